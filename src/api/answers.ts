@@ -1,9 +1,8 @@
 /** Small pieces that several handlers answer with. */
 import { Trouble } from "../base/trouble.ts";
+import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
 
-/** How long a change waits for the controller when the client names no sensible time. */
-export const MIN_DEADLINE_MS = 1_000;
 export const MAX_DEADLINE_MS = 300_000;
 
 /** A client's timeout (any int32) as a deadline of ours. */

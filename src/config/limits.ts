@@ -93,3 +93,9 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
     "upload.size.bytes": clampToPages(limitBytes / 32, 8 * MEBIBYTE, 64 * MEBIBYTE),
   };
 }
+
+/**
+ * How long a change waits for the controller when the client names no sensible time. Such a client wants the change to be begun, and may take a timeout for success.
+ * So the change is not withdrawn at this deadline.
+ */
+export const MIN_DEADLINE_MS = 1_000;

@@ -3,6 +3,8 @@
  * the log is enough to answer a repeated request. The link is the controller itself while the cluster is one process.
  *
  * A change resolves only when this broker's own image shows it, whoever answered.
+ *
+ * A change can be withdrawn. It may still be made if it is in a slot that is being written, or in line at the controller. Both come before whatever is asked later.
  */
 import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -14,8 +16,12 @@ import type { Occupation } from "./sole-broker.ts";
 /** Resolves when the answer is certain, whoever is controller meanwhile. It passes over "stale": that is the answer to a copy which nobody waits for. */
 export type ControllerLink = (request: Request) => Promise<Answer>;
 
+/** Names changes that are withdrawn together. */
+export type Ticket = symbol;
+
 interface QueuedChange {
   readonly change: Change;
+  readonly ticket: Ticket | undefined;
   readonly resolve: (outcome: ChangeOutcome) => void;
   readonly reject: (reason: unknown) => void;
 }
@@ -25,6 +31,8 @@ const TARGET_REQUEST_BYTES = 524_288;
 const MAX_CHANGES_PER_REQUEST = 2_000;
 /** Changes that may wait; beyond, `submit` rejects with a retryable trouble. */
 const MAX_QUEUED_CHANGES = 100_000;
+/** Takes the place of a withdrawn change. Every copy of a request has as many outcomes, whichever of them the log answers. */
+const NO_CHANGE: Change = { kind: "remove-objects", objectKeys: [] };
 
 /** Resolves when this broker's image has reached the slot; rejects when `signal` aborts. */
 export type ReachSlot = (slot: number, signal: AbortSignal) => Promise<void>;
@@ -34,6 +42,8 @@ export class BrokerChannel {
   readonly #reach: ReachSlot;
   readonly #registration: BrokerRegistration;
   #queue: QueuedChange[] = [];
+  /** The request in flight. The link reads `changes` anew for each attempt. */
+  #inFlight: { readonly sent: readonly QueuedChange[]; readonly changes: Change[] } | undefined;
   #isSending = false;
   #brokerEpoch: number | undefined;
   #sequence = 0;
@@ -70,16 +80,29 @@ export class BrokerChannel {
   }
 
   /** Rejects with Trouble "broker-fenced" (fatal), "metadata-busy" (retryable), or the controller's failure. */
-  submit(change: Change): Promise<ChangeOutcome> {
+  submit(change: Change, ticket?: Ticket): Promise<ChangeOutcome> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#queue.length >= MAX_QUEUED_CHANGES) {
       const message = `too many metadata changes are waiting (${MAX_QUEUED_CHANGES})`;
       return Promise.reject(new Trouble({ code: "metadata-busy", message, retryable: true }));
     }
     return new Promise((resolve, reject) => {
-      this.#queue.push({ change, resolve, reject });
+      this.#queue.push({ change, ticket, resolve, reject });
       if (!this.#isSending) void this.#send();
     });
+  }
+
+  /** Rejects the changes of `ticket` with `reason`. No further attempt is made to write them. */
+  withdraw(ticket: Ticket, reason: Trouble): void {
+    for (const queued of this.#queue) if (queued.ticket === ticket) queued.reject(reason);
+    this.#queue = this.#queue.filter((queued) => queued.ticket !== ticket);
+    if (this.#inFlight === undefined) return;
+    const { sent, changes } = this.#inFlight;
+    for (const [index, queued] of sent.entries()) {
+      if (queued.ticket !== ticket) continue;
+      changes[index] = NO_CHANGE;
+      queued.reject(reason);
+    }
   }
 
   /** Ends all waiting and future changes with `reason`. */
@@ -97,6 +120,7 @@ export class BrokerChannel {
       const sent = this.#takeRequest();
       try {
         const changes = sent.map(({ change }) => change);
+        this.#inFlight = { sent, changes };
         const sequence = ++this.#sequence;
         const { nodeId } = this.#registration;
         const answer = await this.#link({ kind: "changes", nodeId, brokerEpoch: this.brokerEpoch, sequence, changes });
@@ -110,6 +134,7 @@ export class BrokerChannel {
         this.fail(error);
       }
     }
+    this.#inFlight = undefined;
     this.#isSending = false;
   }
 

@@ -7,6 +7,7 @@ import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
+import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import { MERGE_FORMAT } from "../metadata/cluster-format.ts";
 import type {
   ClusterMetadata,
@@ -35,7 +36,7 @@ import type {
 } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
-import type { BrokerChannel } from "./broker-channel.ts";
+import type { BrokerChannel, Ticket } from "./broker-channel.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason } from "./changes.ts";
 import type { Controller } from "./controller.ts";
 import type { GarbageCollector } from "./garbage-collector.ts";
@@ -139,59 +140,63 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   }
 
   async createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    const ticket = Symbol();
     const work = topics.map(async (topic) => {
       const topicId = randomUuid(this.#deps.random);
-      const outcome = await this.#change({ kind: "create-topic", topicId, topic });
+      const outcome = await this.#change({ kind: "create-topic", topicId, topic }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? viewOf(topicId, topic));
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs);
+    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async deleteTopics(topicIds: readonly string[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    const ticket = Symbol();
     const work = topicIds.map(async (topicId): Promise<TopicOutcome> => {
       const topic = this.image.getTopicById(topicId);
       if (topic === undefined) return { kind: "unknown-topic" };
-      return toTopicOutcome(await this.#change({ kind: "delete-topic", topicId }), () => topic);
+      return toTopicOutcome(await this.#change({ kind: "delete-topic", topicId }, ticket), () => topic);
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs);
+    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    const ticket = Symbol();
     const work = changes.map(async (growth): Promise<TopicOutcome> => {
       const { topicId } = growth;
       const before = this.image.getTopicById(topicId);
       if (before === undefined) return { kind: "unknown-topic" };
-      const outcome = await this.#change({ kind: "create-partitions", growth });
+      const outcome = await this.#change({ kind: "create-partitions", growth }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? before);
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs);
+    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async alterConfigs(changes: readonly ConfigChange[], deadlineMs: number): Promise<readonly ConfigOutcome[]> {
+    const ticket = Symbol();
     const work = changes.map(async (change): Promise<ConfigOutcome> => {
-      const outcome = await this.#change({ kind: "alter-configs", change });
+      const outcome = await this.#change({ kind: "alter-configs", change }, ticket);
       assert(outcome.kind === "config", `a configuration change was answered with ${outcome.kind}`);
       return outcome.outcome;
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs);
+    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async updateFeatures(updates: readonly FeatureUpdate[], deadlineMs: number): Promise<FeatureOutcome> {
-    const outcome = await this.#withDeadline(this.#change({ kind: "update-features", updates }), deadlineMs);
+    const outcome = await this.#changeWithin({ kind: "update-features", updates }, deadlineMs);
     assert(outcome.kind === "config", `feature levels answered with ${outcome.kind}`);
     assert(outcome.outcome === "done" || outcome.outcome === "conflict", `feature levels answered with ${outcome.outcome}`);
     return outcome.outcome;
   }
 
   async raiseFormat(level: number, deadlineMs: number): Promise<boolean> {
-    const outcome = await this.#withDeadline(this.#change({ kind: "raise-format", level }), deadlineMs);
+    const outcome = await this.#changeWithin({ kind: "raise-format", level }, deadlineMs);
     assert(outcome.kind === "config", `a format was answered with ${outcome.kind}`);
     return outcome.outcome === "done";
   }
 
   async advanceLogStarts(starts: readonly LogStart[], deadlineMs: number): Promise<readonly boolean[]> {
     if (starts.length === 0) return [];
-    const outcome = await this.#withDeadline(this.#change({ kind: "advance-log-starts", starts }), deadlineMs);
+    const outcome = await this.#changeWithin({ kind: "advance-log-starts", starts }, deadlineMs);
     assert(outcome.kind === "ranges" && outcome.accepted.length === starts.length, `log starts answered with ${outcome.kind}`);
     return outcome.accepted;
   }
@@ -228,7 +233,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
 
   /** Forgets a broker that has left. Answers why not. */
   async removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
-    const outcome = await this.#withDeadline(this.#deps.channel.submit({ kind: "remove-broker", nodeId }), deadlineMs);
+    const ticket = Symbol();
+    const outcome = await this.#withDeadline(this.#deps.channel.submit({ kind: "remove-broker", nodeId }, ticket), deadlineMs, ticket);
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
@@ -290,8 +296,13 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     }
   }
 
-  async #change(change: Change): Promise<ChangeOutcome> {
-    const outcome = await this.#deps.channel.submit(change);
+  #changeWithin(change: Change, deadlineMs: number): Promise<ChangeOutcome> {
+    const ticket = Symbol();
+    return this.#withDeadline(this.#change(change, ticket), deadlineMs, ticket);
+  }
+
+  async #change(change: Change, ticket?: Ticket): Promise<ChangeOutcome> {
+    const outcome = await this.#deps.channel.submit(change, ticket);
     if (outcome.kind !== "refused") return outcome;
     throw new Trouble({
       code: outcome.code,
@@ -313,13 +324,15 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     }
   }
 
-  /** The work goes on after the deadline; its outcome is then not known to the caller. */
-  #withDeadline<T>(work: Promise<T>, deadlineMs: number): Promise<T> {
+  /** At the deadline the changes of `ticket` are withdrawn: made later, they could undo what the caller has done through another broker since. Other work goes on. */
+  #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
     let timer: TimerHandle | undefined;
     const deadline = new Promise<never>((_resolve, reject) => {
       timer = this.#deps.clock.schedule(deadlineMs, () => {
         const message = `the change was not written to the metadata log within ${deadlineMs} ms; it may still be written`;
-        reject(new Trouble({ code: "metadata-timeout", message, retryable: true }));
+        const trouble = new Trouble({ code: "metadata-timeout", message, retryable: true });
+        reject(trouble);
+        if (ticket !== undefined && deadlineMs > MIN_DEADLINE_MS) this.#deps.channel.withdraw(ticket, trouble);
       });
     });
     return Promise.race([work, deadline]).finally(() => timer?.cancel());

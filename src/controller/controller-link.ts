@@ -10,7 +10,7 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { ControllerLink } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import type { Answer, Request } from "./changes.ts";
-import type { Controller } from "./controller.ts";
+import { type Controller, NOT_CONTROLLER, notController } from "./controller.ts";
 
 export interface ControllerLinkOptions {
   readonly log: MetadataLog;
@@ -25,16 +25,15 @@ type CopiedAnswer = Answer & { readonly copy?: SlotCopy };
 const ANSWER_WITHIN_MS = 3_000;
 /** A controller that has not answered a ping for so long is too busy or cut off. Changes do not wait for it. */
 const SILENCE_MS = 1_000;
-const NOT_CONTROLLER = "not-controller";
 
 export function linkToController({ log, controller, peers, nodeId }: ControllerLinkOptions): ControllerLink {
   peers.handle("controller", async (from, body) => {
     const request = body as Request;
     const { controllerNodeId } = log.image;
     if (request.kind !== "changes" || request.nodeId !== from)
-      throw refused("peer-request-invalid", `broker ${from} sent what it may not send`);
-    if (controllerNodeId !== nodeId) throw refused(NOT_CONTROLLER, `broker ${controllerNodeId} is the controller`);
-    const answer = await controller.submit(request);
+      throw new Trouble({ code: "peer-request-invalid", message: `broker ${from} sent what it may not send`, retryable: true });
+    if (controllerNodeId !== nodeId) throw notController(controllerNodeId);
+    const answer = await controller.submit(request, { isForwarded: true });
     // The asker waits for this slot.
     return { ...answer, copy: log.newestSlot };
   });
@@ -71,8 +70,4 @@ export function linkToController({ log, controller, peers, nodeId }: ControllerL
   };
 
   return async (request) => (request.kind === "changes" ? await askReigning(request) : undefined) ?? controller.submit(request);
-}
-
-function refused(code: string, message: string): Trouble {
-  return new Trouble({ code, message, retryable: true });
 }

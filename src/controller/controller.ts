@@ -3,7 +3,8 @@
  * the next one (group commit), and answers none before its slot is certain.
  *
  * Standing for election costs no PUT of its own: the record leads the batch that carries the requests. Whoever loses a slot has been replaced: it steps
- * down, reads to the end, waits a random time, and evaluates its requests anew; those that were applied after all are known by sequence number.
+ * down, reads to the end, waits a random time, and evaluates its own requests anew; those that were applied after all are known by sequence number. Requests that
+ * other brokers have forwarded go back to them.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -40,6 +41,7 @@ export interface ControllerDependencies {
 
 interface Pending {
   readonly request: Request;
+  readonly isForwarded: boolean;
   readonly resolve: (answer: Answer) => void;
   readonly reject: (reason: unknown) => void;
 }
@@ -86,10 +88,10 @@ export class Controller {
   }
 
   /** Resolves when the answer is certain. Rejects when the log cannot be followed any more, or on close. */
-  submit(request: Request): Promise<Answer> {
+  submit(request: Request, { isForwarded = false } = {}): Promise<Answer> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      this.#pending.push({ request, resolve, reject });
+      this.#pending.push({ request, isForwarded, resolve, reject });
       if (this.#isRunning) return;
       this.#isRunning = true;
       // One turn of the event loop to gather in; while a PUT is in flight, its duration.
@@ -127,6 +129,7 @@ export class Controller {
     const { log, nodeId } = this.#deps;
     // The asker has seen later slots than we have: by our image we would take it for replaced.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
+    if (log.image.controllerNodeId !== nodeId) this.#returnForwarded();
     const { evaluation, verdicts } = this.#evaluate();
     if (evaluation.records.length > 0) {
       const proposal = { draft: evaluation.draft, records: evaluation.records, nodeId };
@@ -139,6 +142,13 @@ export class Controller {
     const { slot } = log.image;
     const answered = this.#pending.splice(0, verdicts.length);
     for (const [index, { resolve }] of answered.entries()) resolve({ ...verdicts[index]!, slot });
+  }
+
+  /** Another controller has made changes since. Only the asker knows whether its own are still wanted. */
+  #returnForwarded(): void {
+    const { controllerNodeId } = this.#deps.log.image;
+    for (const { isForwarded, reject } of this.#pending) if (isForwarded) reject(notController(controllerNodeId));
+    this.#pending = this.#pending.filter(({ isForwarded }) => !isForwarded);
   }
 
   /** Answers to the first requests in line, as the next slot would make them true. */
@@ -211,6 +221,12 @@ export class Controller {
     this.#reignEpoch = undefined;
     for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
   }
+}
+
+export const NOT_CONTROLLER = "not-controller";
+
+export function notController(controllerNodeId: number): Trouble {
+  return new Trouble({ code: NOT_CONTROLLER, message: `broker ${controllerNodeId} is the controller`, retryable: true });
 }
 
 function beginCluster(evaluation: Evaluation, format: number): void {

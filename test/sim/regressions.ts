@@ -175,4 +175,10 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     bug: "Log compaction cleaned an object before the partition's owner was told that it was committed. From then on the owner's WAL gave back records that were gone",
     fix: "What was cleaned is noted as it is, and compared with the committed end when somebody reads (`src/storage/stream/stream-log.ts`)",
   },
+  {
+    seed: 1620102,
+    scenario: "cluster",
+    bug: "A broker without the object store created a topic long after the request had timed out. The client had created and deleted the topic through another broker by then",
+    fix: "A change is withdrawn at its deadline (`src/controller/broker-channel.ts`)",
+  },
 ];

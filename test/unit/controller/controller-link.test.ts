@@ -4,11 +4,13 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import type { Answer, Request } from "../../../src/controller/changes.ts";
 import { type ControllerLinkOptions, linkToController } from "../../../src/controller/controller-link.ts";
+import { FaultyStore, NO_FAULTS } from "../../../src/objectstore/faulty-store.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { type PeerHandler, type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { countRequests, createTopic, drive, LISTENERS, openCluster } from "./cluster-harness.ts";
+import { SeededRandom } from "../support/seeded-random.ts";
+import { countRequests, createTopic, DEADLINE_MS, drive, LISTENERS, openCluster } from "./cluster-harness.ts";
 
 const REQUEST: Request = { kind: "changes", nodeId: 1, brokerEpoch: 3, sequence: 1, changes: [] };
 const ANSWER: Answer = { kind: "outcomes", slot: 9, outcomes: [] };
@@ -48,7 +50,7 @@ function makePeers(all: Handlers, nodeId: number): PeerNetwork {
     request: async (to, kind, body) => {
       const handler = all.get(to)?.get(kind);
       if (handler === undefined) throw unreachable(to, "it is gone");
-      return handler(nodeId, body);
+      return handler(nodeId, structuredClone(body));
     },
     tell: () => {},
     handle: (kind, handler) => void own.set(kind, handler),
@@ -104,4 +106,52 @@ test("brokers that write in turn leave the reign where it is, until its holder c
   handlers.delete(3);
   const left = brokers.slice(0, 2);
   expect(await writeInTurn("two", [...left, ...left])).toEqual([1, 4]);
+});
+
+/** Broker 2 reigns and has lost the object store, as broker 1 has. Broker 3 reaches the store and no other broker. */
+async function startOutage() {
+  const clock = new ManualClock();
+  const store = new MemoryStore(clock);
+  const faulty = new FaultyStore(store, clock, new SeededRandom(1), NO_FAULTS);
+  const handlers: Handlers = new Map();
+  const start = async (nodeId: number, from: ObjectStore, known: Handlers): Promise<BrokerMetadata> => {
+    const cluster = await openCluster({ store: from, clock, nodeId, seed: nodeId });
+    return cluster.register({ walId: `wal-${nodeId}`, rack: undefined, listeners: LISTENERS, peers: makePeers(known, nodeId) });
+  };
+  const healthy = await drive(clock, start(3, store, new Map()));
+  const follower = await drive(clock, start(1, faulty, handlers));
+  const controller = await drive(clock, start(2, faulty, handlers));
+  await drive(clock, follower.reach(controller.image.slot));
+  faulty.rates = { ...NO_FAULTS, unavailable: 1 };
+  const timeOut = async (broker: BrokerMetadata, name: string, deadlineMs: number): Promise<void> => {
+    const creation = broker.createTopics([{ name, partitionCount: 1, replicationFactor: 1, configs: new Map() }], deadlineMs);
+    expect(await drive(clock, creation).catch((error) => error.code)).toBe("metadata-timeout");
+  };
+  const healAndList = async (broker: BrokerMetadata): Promise<readonly string[]> => {
+    faulty.rates = NO_FAULTS;
+    await drive(clock, createTopic(broker, "later"));
+    return [...broker.image.topics()].map(({ name }) => name).sort();
+  };
+  return { clock, healthy, follower, controller, timeOut, healAndList };
+}
+
+test.each(["controller", "follower"] as const)("a creation that timed out at the %s does not bring a deleted topic back", async (role) => {
+  const world = await startOutage();
+  const { clock, healthy, timeOut, healAndList } = world;
+  const patient = createTopic(world[role], "patient");
+  await timeOut(world[role], "in-flight", 2_000);
+  await timeOut(world[role], "queued", 2_000);
+  for (const name of ["in-flight", "queued"]) {
+    const topicId = await drive(clock, createTopic(healthy, name));
+    await drive(clock, healthy.deleteTopics([topicId], DEADLINE_MS));
+  }
+  expect(await healAndList(world[role])).toEqual(["later", "patient"]);
+  expect(await patient).toBe(world[role].image.getTopic("patient")!.topicId);
+});
+
+test("the change of a client that does not wait is made after its timeout", async () => {
+  const { clock, healthy, controller, timeOut, healAndList } = await startOutage();
+  await timeOut(controller, "hasty", 1_000);
+  await drive(clock, createTopic(healthy, "between"));
+  expect(await healAndList(controller)).toEqual(["between", "hasty", "later"]);
 });
