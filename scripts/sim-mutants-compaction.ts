@@ -11,6 +11,7 @@ const REWRITER = "src/storage/clean/rewriter.ts";
 const MERGER = "src/storage/merge/merger.ts";
 const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
 const EVALUATE = "src/controller/evaluate.ts";
+const UNCLEANED = "src/metadata/uncleaned.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
 
 const KEY_MAP = "src/partition/cleaning/key-map.ts";
@@ -40,6 +41,30 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     file: BATCH_CLEANER,
     find: "  if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;\n",
     replace: "  if ((batch.attributes & CONTROL_BIT) !== 0) return undefined;\n",
+  },
+  {
+    name: "aborted-outlive-their-markers",
+    scenario: "compaction",
+    harm: "the owner goes on telling readers of aborted transactions whose markers log compaction has removed",
+    file: "src/partition/partition-log.ts",
+    find: "    this.#transactions.trimTo(purgedEndOffset);\n",
+    replace: "",
+  },
+  {
+    name: "aborted-forgotten-before-restore",
+    scenario: "forks",
+    harm: "aborted transactions are forgotten while their records can be restored, and are committed in the restored topic",
+    file: UNCLEANED,
+    find: "  return uncleaned?.[0]?.cleanedEndOffset ?? cleanedEndOffset;",
+    replace: "  return cleanedEndOffset;",
+  },
+  {
+    name: "restore-undoes-last-run-only",
+    scenario: "forks",
+    harm: "a restored topic lacks what earlier runs have removed, and is said to be complete",
+    file: UNCLEANED,
+    find: "[...listUncleanedRanges(partition), ...partition.ranges]",
+    replace: "[...listUncleanedRanges(partition).toReversed(), ...partition.ranges]",
   },
   {
     name: "compaction-trusts-aborted",

@@ -55,6 +55,8 @@ const WINDOW: u32 = 32;
 pub struct Sifted {
     pub kept: u32,
     pub tombstones: u32,
+    /// Of those that are taken out.
+    pub keyless: u32,
     /// Greatest of the records that are left.
     pub max_timestamp_delta: i64,
     /// The records that are left, when some are gone.
@@ -174,6 +176,7 @@ impl<'a> KeyTable<'a> {
                     found.max_timestamp_delta = found.max_timestamp_delta.max(*timestamp_delta);
                 } else {
                     found.records.extend_from_slice(&records[run..start]);
+                    found.keyless += u32::from(place.is_none());
                     run = end;
                 }
                 start = end;
@@ -250,7 +253,7 @@ mod tests {
         assert_eq!(table.note(&all, 5, 100, 3).expect("whole"), Some(3));
         let sifted = table.sift(&all, 5, 100, false).expect("whole");
         let left = records[2..].concat();
-        assert_eq!(sifted, Sifted { kept: 3, tombstones: 1, max_timestamp_delta: 7, records: left });
+        assert_eq!(sifted, Sifted { kept: 3, tombstones: 1, keyless: 1, max_timestamp_delta: 7, records: left });
         let sifted = table.sift(&all, 5, 100, true).expect("whole");
         assert_eq!((sifted.kept, sifted.tombstones, sifted.records), (2, 0, records[3..].concat()));
         // At higher offsets nothing is newer, and nothing is copied.

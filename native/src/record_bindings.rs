@@ -46,6 +46,7 @@ pub fn note_keys(
 pub struct RawSifted {
     pub kept: u32,
     pub tombstones: u32,
+    pub keyless: u32,
     #[napi(js_name = "maxTimestampDelta")]
     pub max_timestamp_delta: f64,
     pub records: Option<Uint8Array>,
@@ -68,6 +69,7 @@ pub fn sift_records(
     Some(RawSifted {
         kept: found.kept,
         tombstones: found.tombstones,
+        keyless: found.keyless,
         max_timestamp_delta: found.max_timestamp_delta as f64,
         records: some_are_left.then(|| Uint8Array::new(found.records)),
     })

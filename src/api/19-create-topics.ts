@@ -14,7 +14,6 @@
  */
 
 import { messageOf } from "../base/trouble.ts";
-import { FORK_AT } from "../config/fork-settings.ts";
 import type { NewTopic, TopicView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
@@ -33,7 +32,7 @@ import type { RequestContext, SerialHandler } from "./handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
 import { ABOVE_MUTATION_QUOTA, type ApiError, findCountError, outcomeError, planTopic, TIMED_OUT } from "./topic-creation.ts";
-import { isFork, planFork } from "./topic-fork.ts";
+import { describeFork, isFork, planFork } from "./topic-fork.ts";
 import { CLUSTER_METADATA_TOPIC, findRepeated } from "./topic-names.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
@@ -143,11 +142,8 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     const configs = describeCreatedConfigs(this.#services.config, plan.configs).map(({ name, value, source }) =>
       newCreatableTopicConfigs({ name, value, configSource: source, readOnly: false, isSensitive: false }),
     );
-    if (plan.fork !== undefined) {
-      const value = plan.fork.endOffsets.join(",");
-      configs.push(
-        newCreatableTopicConfigs({ name: FORK_AT, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false }),
-      );
+    for (const [name, value] of plan.fork === undefined ? [] : describeFork(this.#services.metadata.image, plan.fork, created)) {
+      configs.push(newCreatableTopicConfigs({ name, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false }));
     }
     const result = newCreatableTopicResult({
       name: plan.name,

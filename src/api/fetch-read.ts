@@ -274,7 +274,15 @@ async function readColdOne(
   if (log === undefined) return;
   const limits = { endOffset: one.seenEnd, maxBytes: Math.max(0, Math.min(one.target.maxBytes, share)), atLeastOneBatch };
   try {
-    take(read, one, log, await log.read(one.target.fetchOffset, limits, signal), options);
+    for (;;) {
+      const { purgedEndOffset } = log;
+      const slice = await log.read(one.target.fetchOffset, limits, signal);
+      const isCurrent = log.purgedEndOffset === purgedEndOffset || one.target.fetchOffset >= log.purgedEndOffset;
+      if (!options.isReadCommitted || (isCurrent && log.isServing)) return take(read, one, log, slice, options);
+      // The records and the list of aborted transactions may be from both sides of a log compaction. A closed log does not notice it.
+      slice.release();
+      if (!log.isServing) return fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+    }
   } catch (error) {
     if (!signal.aborted) failRead(services, one, error);
   }

@@ -7,8 +7,8 @@
  * The fork takes over the source's settings. Those of the request go first.
  */
 import { messageOf } from "../base/trouble.ts";
-import { FORK_AT, FORK_SOURCE } from "../config/fork-settings.ts";
-import type { TopicFork, TopicView } from "../metadata/cluster-metadata.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../config/fork-settings.ts";
+import type { ImageView, TopicFork, TopicView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { clampDeadline } from "./answers.ts";
 import { findTopic } from "./served-log.ts";
@@ -17,6 +17,13 @@ import { type ApiError, TIMED_OUT, type TopicRequest } from "./topic-creation.ts
 
 /** Between looks at what other brokers have uploaded. */
 const LOOK_MS = 50;
+const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
+/** With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the old ones would expire at once. */
+const KEEP_EVERYTHING = [
+  ["cleanup.policy", "delete"],
+  ["retention.ms", "-1"],
+  ["retention.bytes", "-1"],
+] as const;
 
 interface WantedEnd {
   readonly offset: number;
@@ -36,7 +43,7 @@ export interface ForkOptions {
 }
 
 export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
-  return configs.some(({ name }) => name === FORK_SOURCE || name === FORK_AT);
+  return configs.some(({ name }) => FORK_SETTINGS.has(name));
 }
 
 /** Never rejects. */
@@ -53,19 +60,41 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
     return refuse(`${FORK_AT} must name an offset for each of the ${source.partitionCount} partitions of ${sourceName}, such as 120,98+`);
   }
   if (request.partitionCount !== -1 || request.assignments.length > 0) return refuse("A fork has the partitions of its source.");
+  const uncleaned =
+    request.configs
+      .find(({ name }) => name === FORK_UNCLEANED)
+      ?.value?.trim()
+      .toLowerCase() ?? "false";
+  if (uncleaned !== "true" && uncleaned !== "false") return refuse(`${FORK_UNCLEANED} must be true or false.`);
+  const isUncleaned = uncleaned === "true";
   try {
     const endOffsets = await findEndOffsets(services, source, ends, options);
     if (endOffsets === undefined) return TIMED_OUT;
-    const configs = new Map<string, string | null>(source.configs);
-    for (const { name, value } of request.configs) if (name !== FORK_SOURCE && name !== FORK_AT) configs.set(name, value);
+    const configs = new Map<string, string | null>([...source.configs, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
+    for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
     return {
       request: { ...request, partitionCount: source.partitionCount, configs: [...configs].map(([name, value]) => ({ name, value })) },
-      fork: { sourceTopicId: source.topicId, endOffsets },
+      fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned },
     };
   } catch (error) {
     services.logger.warn("topic.fork-failed", messageOf(error), { topic: request.name, source: sourceName });
     return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: `Topic ${sourceName} cannot be forked now: ${messageOf(error)}` };
   }
+}
+
+/** What the answer says of a fork, as settings. `created` is undefined in a dry run. */
+export function describeFork(
+  image: ImageView,
+  { endOffsets, isUncleaned }: TopicFork,
+  created: TopicView | undefined,
+): ReadonlyMap<string, string> {
+  const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
+  if (isUncleaned !== true || created === undefined) return settings;
+  const firstOffsets = endOffsets.map((endOffset, partition) => {
+    const view = image.getPartition(created.topicId, partition);
+    return view === undefined ? endOffset : Math.max(view.logStartOffset, view.compaction?.completeFromOffset ?? 0);
+  });
+  return settings.set(FORK_COMPLETE_FROM, firstOffsets.join(","));
 }
 
 function parseEnds(text: string): readonly WantedEnd[] | undefined {

@@ -16,12 +16,12 @@ import { DATA_PREFIX, writerEpochOf } from "../metadata/keys.ts";
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import { type AuditedCluster, listPages } from "./audited-cluster.ts";
 import { countObject, type Finding, type ObjectCount, type ReportFinding } from "./findings.ts";
-import { findReferences } from "./references.ts";
+import { countUncleanedReferences, findReferences } from "./references.ts";
 
 export interface AuditSummary {
   readonly all: ObjectCount;
   readonly referenced: ObjectCount;
-  /** Their data was merged into others; they are kept for `replaced.object.retention.ms`. */
+  /** Their data was merged or compacted into others; they are kept for `replaced.object.retention.ms`. */
   readonly keptAfterMerge: ObjectCount;
   /** Nothing refers to them; brokers delete them soon. */
   readonly garbage: ObjectCount;
@@ -44,6 +44,7 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   const { store, log } = cluster;
   const before = log.image;
   const summary = { all: newCount(), referenced: newCount(), keptAfterMerge: newCount(), garbage: newCount() };
+  const uncleaned = countUncleanedReferences(before);
   const isFound = new Uint8Array(before.parts.counters.nextObjectNumber);
   const uncommitted: ObjectInfo[] = [];
   const changed: ObjectInfo[] = [];
@@ -54,7 +55,7 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
       if (state === undefined) uncommitted.push(object);
       else {
         isFound[state.object.number] = 1;
-        countObject(summary[classify(state)], object.sizeBytes);
+        countObject(summary[classify(state, uncleaned)], object.sizeBytes);
         if (state.references > 0 && state.object.sizeBytes !== object.sizeBytes) changed.push(object);
       }
     }
@@ -87,7 +88,7 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   for (const object of await awaitCommits(uncommitted, before, { cluster, clock, onProgress })) report(describeOrphan(object, log.image));
   for (const { key, sizeBytes } of uncommitted) {
     const state = log.image.parts.objects.get(key);
-    if (state !== undefined) countObject(summary[classify(state)], sizeBytes);
+    if (state !== undefined) countObject(summary[classify(state, uncleaned)], sizeBytes);
   }
   return summary;
 }
@@ -133,9 +134,12 @@ function explainOrphan(key: string, image: ClusterImage): string {
   return `its writer stopped before it was committed; ${isSwept ? "a running broker deletes it within about an hour" : "it can be deleted"}`;
 }
 
-function classify({ references, replacedAtMs }: ObjectState): "referenced" | "keptAfterMerge" | "garbage" {
-  if (references > 0) return "referenced";
-  return replacedAtMs === undefined ? "garbage" : "keptAfterMerge";
+function classify(
+  { object, references, replacedAtMs }: ObjectState,
+  uncleaned: ReadonlyMap<number, number>,
+): "referenced" | "keptAfterMerge" | "garbage" {
+  if (references > (uncleaned.get(object.number) ?? 0)) return "referenced";
+  return references === 0 && replacedAtMs === undefined ? "garbage" : "keptAfterMerge";
 }
 
 function newCount(): ObjectCount {

@@ -106,7 +106,7 @@ function listParts(key: string, { index, damagedBlocks, damagedCheckpoints }: Ch
         batches: batchCount,
         storedBytes,
         rawBytes,
-        isReferenced: own.some((each) => each.what === "records" && each.baseOffset < endOffset && each.endOffset > baseOffset),
+        isReferenced: own.some((each) => each.what !== "producer-state" && each.baseOffset < endOffset && each.endOffset > baseOffset),
         isWhole: !damagedBlocks.has(number),
       });
     }

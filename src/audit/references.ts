@@ -1,7 +1,8 @@
 /** What the metadata says of a segment object: which records and producer states of which partitions lie in it. */
 import type { ClusterImage } from "../metadata/image.ts";
-import type { SegmentObject } from "../metadata/range-run.ts";
+import type { RangeEntry, SegmentObject } from "../metadata/range-run.ts";
 import { findSourceId } from "../metadata/topic-fork.ts";
+import { listUncleanedRanges } from "../metadata/uncleaned.ts";
 import type { CheckedSegment } from "../storage/segment/verify-segment.ts";
 import type { StreamId } from "../storage/types.ts";
 
@@ -11,8 +12,8 @@ export interface Reference {
   readonly partition: number;
   /** Under which topic the object holds it: a fork shares the objects of the topic that it was made from. */
   readonly storedTopicId: string;
-  /** "producer-state": the newest checkpoint of the partition, without which it cannot be opened. */
-  readonly what: "records" | "producer-state";
+  /** "producer-state": the newest checkpoint of the partition, without which it cannot be opened. "uncleaned-records": only a restore reads them. */
+  readonly what: "records" | "uncleaned-records" | "producer-state";
   /** Of records. A producer state has all records up to `endOffset`. */
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -29,19 +30,32 @@ export function findReferences({ parts }: ClusterImage, keys: ReadonlySet<string
   for (const state of parts.topicsById.values()) {
     const { topicId, name: topic, partitions } = state;
     const storedIn = (object: SegmentObject): string => findSourceId(state, object) ?? topicId;
-    for (const [partition, { ranges, checkpoint, logStartOffset }] of partitions.entries()) {
+    for (const [partition, partitionState] of partitions.entries()) {
+      const { ranges, checkpoint, logStartOffset } = partitionState;
       const place = { topic, topicId, partition };
-      for (const { object, baseOffset, endOffset } of ranges) {
-        if (!keys.has(object.key) || endOffset <= logStartOffset) continue;
-        const offsets = { baseOffset: Math.max(baseOffset, logStartOffset), endOffset };
-        add(object.key, { ...place, storedTopicId: storedIn(object), what: "records", ...offsets });
-      }
+      const addRanges = (what: Reference["what"], all: Iterable<RangeEntry>): void => {
+        for (const { object, baseOffset, endOffset } of all) {
+          if (!keys.has(object.key) || endOffset <= logStartOffset) continue;
+          add(object.key, { ...place, storedTopicId: storedIn(object), what, baseOffset: Math.max(baseOffset, logStartOffset), endOffset });
+        }
+      };
+      addRanges("records", ranges);
+      addRanges("uncleaned-records", listUncleanedRanges(partitionState));
       if (checkpoint === undefined || !keys.has(checkpoint.object.key)) continue;
       const storedTopicId = storedIn(checkpoint.object);
       add(checkpoint.object.key, { ...place, storedTopicId, what: "producer-state", baseOffset: 0, endOffset: checkpoint.endOffset });
     }
   }
   return found;
+}
+
+/** By object number: how many of its references are only the way back from log compaction. */
+export function countUncleanedReferences({ parts }: ClusterImage): ReadonlyMap<number, number> {
+  const counts = new Map<number, number>();
+  for (const { partitions } of parts.topicsById.values()) {
+    for (const { object } of partitions.flatMap(listUncleanedRanges)) counts.set(object.number, (counts.get(object.number) ?? 0) + 1);
+  }
+  return counts;
 }
 
 /** The part of `references` that damage makes unreadable. */
@@ -59,7 +73,7 @@ export function selectDamaged(references: readonly Reference[], segment: Checked
       for (const reference of own) {
         const baseOffset = Math.max(reference.baseOffset, block.baseOffset);
         const endOffset = Math.min(reference.endOffset, block.endOffset);
-        if (reference.what === "records" && baseOffset < endOffset) damaged.push({ ...reference, baseOffset, endOffset });
+        if (reference.what !== "producer-state" && baseOffset < endOffset) damaged.push({ ...reference, baseOffset, endOffset });
       }
     }
   }
@@ -68,7 +82,8 @@ export function selectDamaged(references: readonly Reference[], segment: Checked
 
 export function describeReference({ topic, partition, what, baseOffset, endOffset }: Reference): string {
   if (what === "producer-state") return `producer state of ${topic}-${partition}`;
-  return `${topic}-${partition} offsets ${baseOffset} to ${endOffset - 1}`;
+  const offsets = `${topic}-${partition} offsets ${baseOffset} to ${endOffset - 1}`;
+  return what === "records" ? offsets : `${offsets} as they were before log compaction`;
 }
 
 function isOf(reference: Reference, { topicId, partition }: StreamId): boolean {

@@ -103,7 +103,20 @@ function addTopicVerbs(program: Command, finish: Finish): void {
     .action((source: string, name: string, flags: ForkFlags) =>
       run(flags, async (session) => {
         const { at, withGroup: groups, config: configs } = flags;
-        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at, groups, configs });
+        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at, groups, configs, isUncleaned: false });
+      }),
+    );
+  withBrokerOptions(
+    topic
+      .command("restore-uncleaned <source> <name>")
+      .description("fork a topic with the records that log compaction has removed recently"),
+  )
+    .option("--with-group <group>", "copy the offsets that this group has committed for the source; can be repeated", collect, [])
+    .option("--config <key=value>", "a setting of the new topic, which otherwise keeps all records; can be repeated", collect, [])
+    .action((source: string, name: string, flags: Omit<ForkFlags, "at">) =>
+      run(flags, async (session) => {
+        const { withGroup: groups, config: configs } = flags;
+        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
       }),
     );
   withBrokerOptions(topic.command("delete <names...>").description("delete topics and all their records"))

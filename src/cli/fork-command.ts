@@ -1,10 +1,10 @@
-/** `weir topic fork`: a new topic that begins with the log of another one and shares its objects. The broker's part is in `api/topic-fork.ts`. */
+/** `weir topic fork` and `restore-uncleaned`: a new topic that begins with the log of another one and shares its objects. The broker's part is in `api/topic-fork.ts`. */
 
 import { Trouble } from "../base/trouble.ts";
 import { expectNone } from "../client/client-troubles.ts";
 import { byLeader, LATEST, readOffsets } from "../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../client/kafka-client.ts";
-import { FORK_AT, FORK_SOURCE } from "../config/fork-settings.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../config/fork-settings.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
   type CreatableTopicResult,
@@ -34,50 +34,67 @@ export interface ForkArguments {
   readonly groups: readonly string[];
   /** "KEY=VALUE" each. */
   readonly configs: readonly string[];
+  /** With what log compaction has removed. */
+  readonly isUncleaned: boolean;
 }
 
+/** By partition. */
+type Offsets = ReadonlyMap<number, bigint>;
+
 export async function forkTopic({ client, output, print }: BrokerSession, args: ForkArguments): Promise<number> {
-  const { source, name, groups } = args;
-  const configs = args.configs.map(parseTopicConfig);
-  const ends = await client.retrying(async () => {
-    const [topic] = await client.topics([source]);
-    if (topic === undefined) throw new Trouble({ code: "unknown-topic", message: `there is no topic ${source}`, retryable: false });
-    const settings = [...configs, [FORK_SOURCE, source], [FORK_AT, await planEnds(client, topic, args.at)]] as const;
-    const wanted = newCreatableTopic({
-      name,
-      numPartitions: -1,
-      replicationFactor: -1,
-      configs: settings.map(([key, value]) => newCreatableTopicConfig({ name: key, value })),
-    });
-    const ask = async (nodeId: number | undefined): Promise<CreatableTopicResult | undefined> => {
-      const validateOnly = nodeId !== undefined;
-      const broker = nodeId === undefined ? await client.controller() : await client.broker(nodeId);
-      const answer = await broker.request(
-        createTopicsApi,
-        newCreateTopicsRequest({ topics: [wanted], timeoutMs: TIMEOUT_MS, validateOnly }),
-      );
-      const result = answer.topics[0];
-      expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `topic ${source} was not forked`, result?.errorMessage);
-      return result;
-    };
-    const leaders = [...byLeader(topic).keys()];
-    // Each of several owners uploads what it has; a single one does so when it is asked to fork.
-    if (leaders.length > 1) await Promise.all(leaders.map(ask));
-    const forkedAt = (await ask(undefined))?.configs?.find((config) => config.name === FORK_AT)?.value?.split(",");
-    return forkedAt && new Map(forkedAt.map((offset, partition) => [partition, BigInt(offset)]));
-  });
+  const { source, name, groups, isUncleaned } = args;
+  const created = await client.retrying(() => createFork(client, args));
   // Whoever may not see settings sees the fork's end.
-  const forkedAt = ends ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
+  const forkedAt =
+    findOffsets(created, FORK_AT) ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
+  const completeFrom = findOffsets(created, FORK_COMPLETE_FROM);
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));
-  const partitions = [...forkedAt].sort(([left], [right]) => left - right).map(([partition, offset]) => ({ partition, forkedAt: offset }));
+  const partitions = [...forkedAt]
+    .sort(([left], [right]) => left - right)
+    .map(([partition, offset]) => ({ partition, ...(completeFrom && { completeFrom: completeFrom.get(partition)! }), forkedAt: offset }));
   if (output === "json") await print(renderJson({ topic: name, source, partitions, groups }));
   else {
-    await print(`forked topic ${source} as ${name}\n`);
-    const rows = partitions.map((each) => [each.partition, each.forkedAt]);
-    await print(renderTable(["partition", "forked at"], rows));
+    await print(`${isUncleaned ? "restored" : "forked"} topic ${source} as ${name}\n`);
+    const titles = ["partition", ...(completeFrom === undefined ? [] : ["complete from"]), "forked at"];
+    await print(renderTable(titles, partitions.map(Object.values)));
     for (const group of groups) await print(`copied the offsets of group ${group}\n`);
   }
   return 0;
+}
+
+function findOffsets(created: CreatableTopicResult | undefined, setting: string): Offsets | undefined {
+  const offsets = created?.configs?.find(({ name }) => name === setting)?.value?.split(",");
+  return offsets && new Map(offsets.map((offset, partition) => [partition, BigInt(offset)]));
+}
+
+async function createFork(
+  client: KafkaClient,
+  { source, name, at, configs, isUncleaned }: ForkArguments,
+): Promise<CreatableTopicResult | undefined> {
+  const settings = configs.map(parseTopicConfig);
+  const [topic] = await client.topics([source]);
+  if (topic === undefined) throw new Trouble({ code: "unknown-topic", message: `there is no topic ${source}`, retryable: false });
+  settings.push([FORK_SOURCE, source], [FORK_AT, await planEnds(client, topic, at)]);
+  if (isUncleaned) settings.push([FORK_UNCLEANED, "true"]);
+  const failure = `topic ${source} was not ${isUncleaned ? "restored" : "forked"}`;
+  const wanted = newCreatableTopic({
+    name,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: settings.map(([key, value]) => newCreatableTopicConfig({ name: key, value })),
+  });
+  const ask = async (nodeId: number | undefined): Promise<CreatableTopicResult | undefined> => {
+    const validateOnly = nodeId !== undefined;
+    const broker = nodeId === undefined ? await client.controller() : await client.broker(nodeId);
+    const answer = await broker.request(createTopicsApi, newCreateTopicsRequest({ topics: [wanted], timeoutMs: TIMEOUT_MS, validateOnly }));
+    const result = answer.topics[0];
+    expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, failure, result?.errorMessage);
+    return result;
+  };
+  const leaders = [...byLeader(topic).keys()];
+  // Each of several owners uploads what it has; a single one does so when it is asked to fork.
+  if (leaders.length > 1) await Promise.all(leaders.map(ask));
+  return ask(undefined);
 }
 
 /** In the form of the setting: for each partition an offset, with "+" for its whole log. */
@@ -100,13 +117,7 @@ async function planEnds(client: KafkaClient, topic: TopicInfo, at: string): Prom
 }
 
 /** An offset behind the fork's beginning becomes that one: what the group has read there is not in the fork. */
-async function copyOffsets(
-  client: KafkaClient,
-  groupId: string,
-  source: string,
-  name: string,
-  forkedAt: ReadonlyMap<number, bigint>,
-): Promise<void> {
+async function copyOffsets(client: KafkaClient, groupId: string, source: string, name: string, forkedAt: Offsets): Promise<void> {
   const committed = (await readCommitted(client, groupId)).find((topic) => topic.name === source)?.partitions ?? [];
   const partitions = committed.flatMap(({ partitionIndex, committedOffset, metadata }) => {
     const end = forkedAt.get(partitionIndex);

@@ -8,3 +8,9 @@ export const FORK_SOURCE = "weir.fork.source";
  * offsets that were taken.
  */
 export const FORK_AT = "weir.fork.at";
+
+/** "true": the fork also has the records that log compaction has removed from the source, as far as they are kept. */
+export const FORK_UNCLEANED = "weir.fork.uncleaned";
+
+/** In the answer to such a request: for each partition, the offset from which no record is missing. */
+export const FORK_COMPLETE_FROM = "weir.fork.complete.from";

@@ -414,7 +414,7 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     "replaced.object.retention.ms",
     "long",
     "86400000",
-    "Segment objects whose data has been merged into others are deleted after this time.",
+    "Segment objects that merging or log compaction has replaced are deleted after this time. `weir topic restore-uncleaned` reaches this far back.",
     {
       min: 0,
     },

@@ -25,7 +25,7 @@ import type {
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
-import { UnknownRecord } from "../metadata/records.ts";
+import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
 import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
 import type { Occupation } from "./sole-broker.ts";
 
@@ -50,6 +50,8 @@ export interface HandedPartition {
   /** Its last offset + 1, which must be committed: nothing of the partition may lie in a WAL. */
   readonly endOffset: number;
 }
+
+export type UncleanedRelease = RecordBodies["uncleaned-released"];
 
 export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic }
@@ -76,6 +78,8 @@ export type Change =
       readonly replacements: readonly Replacement[];
       readonly cleaning?: RangeCleaning | undefined;
     }
+  /** Steps that are gone already are passed over. Outcome: done. */
+  | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
   | { readonly kind: "remove-objects"; readonly objectKeys: readonly string[] }
   | { readonly kind: "advance-log-starts"; readonly starts: readonly LogStart[] }
@@ -181,6 +185,8 @@ export function estimateBytes(change: Change): number {
       return 256 + 3 * change.objectKey.length + 80 * change.replacements.length;
     case "remove-objects":
       return change.objectKeys.reduce((sum, key) => sum + key.length + 4, 64);
+    case "release-uncleaned":
+      return 64 + 32 * change.releases.length;
     case "advance-log-starts":
       return 64 + 80 * change.starts.length;
     case "alter-configs":

@@ -3,7 +3,7 @@
  * give the same records. Nothing here awaits, so a batch is one consistent decision.
  */
 
-import { ACL_FORMAT, FIRST_FORMAT, MEMBERS_FORMAT, MERGE_FORMAT } from "../metadata/cluster-format.ts";
+import { ACL_FORMAT, FIRST_FORMAT, MEMBERS_FORMAT, MERGE_FORMAT, UNCLEANED_FORMAT } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { endedEpochNote } from "../metadata/ended-epochs.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
@@ -11,9 +11,10 @@ import type { ImageDraft } from "../metadata/image-draft.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
+import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
 import type { IsAbsent } from "./absence.ts";
-import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeKind } from "./changes.ts";
+import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeKind, UncleanedRelease } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
 import { PartitionPlacer } from "./placement.ts";
 import { tryRaiseFormat } from "./registration.ts";
@@ -55,6 +56,9 @@ export class Evaluation {
         return this.#commitObject(change, asker);
       case "replace-ranges":
         return this.#replaceRanges(change, asker);
+      case "release-uncleaned":
+        for (const release of change.releases) this.#releaseUncleaned(release);
+        return { kind: "done" };
       case "write-off-object":
         if (this.draft.getObject(change.objectKey) !== undefined) return refused("object-known", `${change.objectKey} is in the log`);
         this.add({ type: "object-written-off", objectKey: change.objectKey, nodeId: asker.nodeId, walId: change.walId });
@@ -99,7 +103,10 @@ export class Evaluation {
     const isInternal = INTERNAL_TOPICS.has(name);
     const placements = this.#placer.place(partitionCount, asker, topic.owners);
     this.add({ type: "topic-created", topicId, name, replicationFactor: Math.max(1, replicationFactor), isInternal, configs, placements });
-    if (fork !== undefined) this.add({ type: "topic-forked", topicId, ...fork });
+    if (fork !== undefined) {
+      const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
+      this.add({ type: isUncleaned ? "topic-restored" : "topic-forked", topicId, sourceTopicId, endOffsets });
+    }
     return topicOutcome("done");
   }
 
@@ -169,6 +176,7 @@ export class Evaluation {
       this.#mayClean(replacement, cleaning) ? this.#judgeReplacement(replacement) : undefined,
     );
     const records = judged.filter((record) => record !== undefined);
+    for (const record of records) this.#keepUncleaned(record, cleaning !== undefined, replacedAtMs);
     if (records.length === 0) this.add({ type: "object-written-off", objectKey, nodeId, walId });
     else this.add({ type: "ranges-replaced", objectKey, sizeBytes, nodeId, walId, replacedAtMs, replacements: records });
     const [cleaned] = records;
@@ -176,8 +184,21 @@ export class Evaluation {
     return { kind: "ranges", accepted: judged.map((record) => record !== undefined) };
   }
 
+  #keepUncleaned({ topicId, partition, baseOffset, endOffset }: ReplacementRecord, isCleaning: boolean, replacedAtMs: number): void {
+    if (this.draft.formatLevel < UNCLEANED_FORMAT || endOffset === baseOffset) return;
+    const isStep = isCleaning || touchesUncleaned(this.draft.getTopic(topicId)!.partitions[partition]!, baseOffset);
+    if (isStep) this.add({ type: "uncleaned-kept", topicId, partition, baseOffset, endOffset, replacedAtMs });
+  }
+
+  #releaseUncleaned(release: UncleanedRelease): void {
+    const oldest = this.draft.getTopic(release.topicId)?.partitions[release.partition]?.uncleaned?.[0];
+    if (oldest !== undefined && oldest.slot <= release.lastSlot) this.add({ type: "uncleaned-released", ...release });
+  }
+
   #noteCleaned({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCleaning): void {
-    if (endOffset !== undefined) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
+    const { cleanedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
+    // The run of a former owner may have come further meanwhile.
+    if (endOffset !== undefined && endOffset > cleanedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
     const known = findForkLimit(this.draft.getTopic(topicId)!.partitions[partition]!);
     if (forkLimit > known) this.add({ type: "fork-limit", topicId, partition, offset: forkLimit });
   }

@@ -1,5 +1,5 @@
 /** Whether a topic can be forked where it is asked for. Pure. */
-import { FORMAT_FEATURE, MERGE_FORMAT } from "../metadata/cluster-format.ts";
+import { FORMAT_FEATURE, MERGE_FORMAT, UNCLEANED_FORMAT } from "../metadata/cluster-format.ts";
 import type { TopicFork } from "../metadata/cluster-metadata.ts";
 import { findForkLimit, type TopicState } from "../metadata/entities.ts";
 
@@ -8,8 +8,12 @@ interface ForkSources {
   getTopic(topicId: string): TopicState | undefined;
 }
 
+const NOTHING_IS_KEPT = `Nothing can be restored. What log compaction removes is kept only after the cluster's format is raised: weir features upgrade ${FORMAT_FEATURE}=${UNCLEANED_FORMAT}; earlier releases cannot open the cluster afterwards.`;
+
 /** undefined: it can. */
-export function findForkError(metadata: ForkSources, { sourceTopicId, endOffsets }: TopicFork, partitionCount: number): string | undefined {
+export function findForkError(metadata: ForkSources, fork: TopicFork, partitionCount: number): string | undefined {
+  const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
+  if (isUncleaned && metadata.formatLevel < UNCLEANED_FORMAT) return NOTHING_IS_KEPT;
   if (metadata.formatLevel < MERGE_FORMAT) {
     return `Topics can be forked once the cluster's format is raised: weir features upgrade ${FORMAT_FEATURE}=${MERGE_FORMAT}; earlier releases cannot open the cluster afterwards.`;
   }
@@ -18,6 +22,9 @@ export function findForkError(metadata: ForkSources, { sourceTopicId, endOffsets
   const { name, partitions } = source;
   if (partitionCount !== partitions.length || endOffsets.length !== partitions.length) {
     return `Topic ${name} has ${partitions.length} partitions, and so must its fork.`;
+  }
+  if (isUncleaned && partitions.every(({ uncleaned }) => uncleaned === undefined)) {
+    return `Nothing can be restored. Topic ${name} was not compacted within replaced.object.retention.ms.`;
   }
   for (const [index, endOffset] of endOffsets.entries()) {
     const partition = partitions[index]!;

@@ -17,6 +17,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { BrokerChannel } from "./broker-channel.ts";
 import { OrphanSweep } from "./orphan-sweep.ts";
 import { deletePaced, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
+import { UncleanedExpiry } from "./uncleaned-expiry.ts";
 
 export interface GarbageCollectorDependencies {
   readonly log: MetadataLog;
@@ -36,6 +37,7 @@ export class GarbageCollector {
   readonly #deps: GarbageCollectorDependencies;
   readonly #closing = new AbortController();
   readonly #orphans: OrphanSweep;
+  readonly #uncleaned: UncleanedExpiry;
   #timer: TimerHandle | undefined;
 
   constructor(dependencies: GarbageCollectorDependencies) {
@@ -54,10 +56,12 @@ export class GarbageCollector {
     log.onImage(() => this.#arm());
     this.#arm();
     this.#orphans = new OrphanSweep(dependencies);
+    this.#uncleaned = new UncleanedExpiry(dependencies);
   }
 
   close(): void {
     this.#orphans.close();
+    this.#uncleaned.close();
     this.#closing.abort();
     this.#timer?.cancel();
   }

@@ -6,7 +6,8 @@
  * | 1     | what commit 7466fd3 reads                              |
  * | 2     | records 18 to 21 and the entity `member`: several brokers |
  * | 3     | ACLs, which an older release would not check           |
- * | 4     | records 22 to 24: merged objects, log compaction, forks |
+ * | 4     | records 22 to 25: merged objects, log compaction, forks |
+ * | 5     | records 26 to 28: uncleaned ranges; compacted logs without abort markers |
  *
  * The level is the feature `weir.format` of the metadata log, 1 when it is absent. The record `cluster-format` sets it, and a release that does not know the record
  * refuses the log, as one does that does not know the level. A new cluster begins with the newest level. In an older one the registration of a second node id raises it,
@@ -31,7 +32,9 @@ export const MEMBERS_FORMAT = 2;
 export const ACL_FORMAT = 3;
 /** The first level for ranges that were replaced, and for forks. */
 export const MERGE_FORMAT = 4;
-export const NEWEST_FORMAT = MERGE_FORMAT;
+/** The first level for the way back from log compaction. An older release would also tell readers of aborted transactions whose markers are gone. */
+export const UNCLEANED_FORMAT = 5;
+export const NEWEST_FORMAT = UNCLEANED_FORMAT;
 const NOTE_TYPE = OwnResourceType.BROKER_NOTE;
 const NOTE_NAME = "member";
 const EMPTY_WAL_NOTE_NAME = "empty-wal";

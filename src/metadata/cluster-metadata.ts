@@ -22,6 +22,15 @@ export interface PartitionView {
   readonly term: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
+  /** Absent while log compaction has not been there. */
+  readonly compaction?: CompactionView;
+}
+
+export interface CompactionView {
+  /** From this offset on, log compaction has removed nothing. */
+  readonly completeFromOffset: number;
+  /** Transactions that were aborted below it have no record left, and none can be restored. Readers must not be told of them, because their markers may be gone. */
+  readonly purgedEndOffset: number;
 }
 
 export interface BrokerView {
@@ -71,6 +80,8 @@ export interface NewTopic {
 export interface TopicFork {
   readonly sourceTopicId: string;
   readonly endOffsets: readonly number[];
+  /** With the records that log compaction has removed, as far as they are kept (`uncleaned.ts`). */
+  readonly isUncleaned?: boolean;
 }
 
 export interface TopicGrowth {

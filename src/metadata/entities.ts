@@ -19,7 +19,10 @@
  * | 11   | member     | nodeId, brokerEpoch varints, member as in records.ts                                                         |
  * | 12   | replaced   | object number varint, replacedAtMs i64: when a replacement took the object's last reference                  |
  * | 13   | cleaned    | topicId uuid, partition, endOffset varints: up to where log compaction has been                              |
- * | 14   | fork       | topicId uuid, sources (topicId uuid, objectNumber varint, endOffsets varints, each): see ForkState                  |
+ * | 14   | fork       | topicId uuid, sources (topicId uuid, objectNumber varint, endOffsets varints, each): see ForkState           |
+ * | 15   | forkLimit  | topicId uuid, partition, offset varints: no fork ends below it                                               |
+ * | 16   | uncleaned  | topicId uuid, partition, slot varints, replacedAtMs i64, cleanedEndOffset, forkLimitOffset varints, ranges:  |
+ * |      |            | baseOffset, endOffset varints, maxTimestampMs i64, sizeBytes, object number varints, each                    |
  *
  * The form of a kind never changes, and no kind gets another field: the hashes of old logs cover the bytes. What is new goes into a new kind, which exists only
  * from a higher cluster format on (`cluster-format.ts`).
@@ -89,7 +92,7 @@ export interface WalState {
 
 export interface ObjectState {
   readonly object: SegmentObject;
-  /** Ranges and checkpoints that name it. 0: garbage. */
+  /** Ranges, uncleaned ranges and checkpoints that name it. 0: garbage. */
   readonly references: number;
   /** When a replacement took the last reference: such an object is kept for a while. An entity of its own. */
   readonly replacedAtMs?: number;
@@ -108,6 +111,19 @@ export interface PartitionState {
   readonly cleanedEndOffset?: number;
   /** No fork ends below it, where that is above `cleanedEndOffset`. An entity of its own. */
   readonly forkLimitOffset?: number;
+  /** The oldest first, and never empty. Each is an entity of its own. */
+  readonly uncleaned?: readonly UncleanedStep[];
+}
+
+/** Consecutive ranges that were replaced by one, and are kept as a way back (`uncleaned.ts`). */
+export interface UncleanedStep {
+  /** Of the replacement. */
+  readonly slot: number;
+  readonly replacedAtMs: number;
+  /** Those of the partition before the replacement. */
+  readonly cleanedEndOffset: number;
+  readonly forkLimitOffset: number;
+  readonly ranges: readonly RangeEntry[];
 }
 
 /** Of a topic that began as a copy of another one's log, in the same objects. Never changes, and stays true when the source is deleted. */
@@ -148,6 +164,7 @@ export const ENTITY = {
   cleaned: 13,
   fork: 14,
   forkLimit: 15,
+  uncleaned: 16,
 } as const;
 
 /** Writes one entity's body. */
@@ -391,32 +408,45 @@ export function rangeBody(topicId: string, partition: number, range: RangeEntry)
   return (w) => {
     w.uuid(topicId);
     w.varint(partition);
-    w.varint(range.baseOffset);
-    w.varint(range.endOffset);
-    w.i64(range.maxTimestampMs);
-    w.varint(range.sizeBytes);
-    w.varint(range.object.number);
+    writeRangeEntry(w, range);
   };
 }
 
-export interface ReadRange {
-  readonly topicId: string;
-  readonly partition: number;
-  readonly baseOffset: number;
-  readonly endOffset: number;
-  readonly maxTimestampMs: number;
-  readonly sizeBytes: number;
-  readonly objectNumber: number;
+function writeRangeEntry(w: ByteWriter, range: RangeEntry): void {
+  w.varint(range.baseOffset);
+  w.varint(range.endOffset);
+  w.i64(range.maxTimestampMs);
+  w.varint(range.sizeBytes);
+  w.varint(range.object.number);
 }
 
-export function readRangeEntity(r: ByteReader): ReadRange {
+type FindObject = (objectNumber: number) => SegmentObject;
+
+/** What follows topic id and partition. */
+export function readRangeEntry(r: ByteReader, findObject: FindObject): RangeEntry {
+  return { baseOffset: r.varint(), endOffset: r.varint(), maxTimestampMs: r.i64(), sizeBytes: r.varint(), object: findObject(r.varint()) };
+}
+
+export function uncleanedBody(topicId: string, partition: number, step: UncleanedStep): EntityBody {
+  return (w) => {
+    w.uuid(topicId);
+    w.varint(partition);
+    w.varint(step.slot);
+    w.i64(step.replacedAtMs);
+    w.varint(step.cleanedEndOffset);
+    w.varint(step.forkLimitOffset);
+    w.varint(step.ranges.length);
+    for (const range of step.ranges) writeRangeEntry(w, range);
+  };
+}
+
+/** What follows topic id and partition. */
+export function readUncleanedStep(r: ByteReader, findObject: FindObject): UncleanedStep {
   return {
-    topicId: r.uuid(),
-    partition: r.varint(),
-    baseOffset: r.varint(),
-    endOffset: r.varint(),
-    maxTimestampMs: r.i64(),
-    sizeBytes: r.varint(),
-    objectNumber: r.varint(),
+    slot: r.varint(),
+    replacedAtMs: r.i64(),
+    cleanedEndOffset: r.varint(),
+    forkLimitOffset: r.varint(),
+    ranges: readList(r, 12, () => readRangeEntry(r, findObject)),
   };
 }

@@ -7,18 +7,17 @@
  */
 import { assert } from "../base/assert.ts";
 import { BrokerTable } from "./broker-table.ts";
-import { FORMAT_FEATURE, formatLevelOf, MEMBERS_FORMAT, MERGE_FORMAT } from "./cluster-format.ts";
+import { FORMAT_FEATURE, formatLevelOf, MEMBERS_FORMAT, MERGE_FORMAT, UNCLEANED_FORMAT } from "./cluster-format.ts";
+import { CompactionEdits } from "./compaction-edits.ts";
 import type { CowMapEdit } from "./cow-map.ts";
 import {
   type BrokerState,
   type ControllerState,
   type CounterState,
-  cleanedBody,
   configBody,
   controllerBody,
   countersBody,
   ENTITY,
-  type EntityBody,
   featureBody,
   forkBody,
   type MemberState,
@@ -40,6 +39,7 @@ import type { CommittedRangeRecord, Placement, ReplacementRecord } from "./recor
 import type { MetadataRecord, RecordBodies } from "./records.ts";
 import { changeResource } from "./resource-configs.ts";
 import { findCheckpointEnd, forkFrom, forkPartition } from "./topic-fork.ts";
+import { undoSteps } from "./uncleaned.ts";
 
 export class ImageDraft {
   /** Slot that the batch will take. */
@@ -56,6 +56,7 @@ export class ImageDraft {
   readonly #topics: CowMapEdit<TopicState>;
   readonly #topicIdsByName: CowMapEdit<string>;
   readonly #objects: ObjectEdits;
+  readonly #compaction: CompactionEdits;
   readonly #partitionCounts: Map<string, number>;
   /** Partition arrays that belong to this draft alone. */
   readonly #ownedPartitions = new Map<string, PartitionState[]>();
@@ -74,6 +75,7 @@ export class ImageDraft {
     this.#topics = parts.topicsById.edit();
     this.#topicIdsByName = parts.topicIdsByName.edit();
     this.#objects = new ObjectEdits(parts, this.#hash);
+    this.#compaction = new CompactionEdits(this.#hash, this.#objects);
     this.#partitionCounts = new Map(parts.partitionCounts);
   }
 
@@ -238,13 +240,20 @@ export class ImageDraft {
         this.#replaceRanges(record);
         return;
       case "partition-cleaned":
-        this.#noteCleaned(record);
+        this.#editPartition(MERGE_FORMAT, record, (before) => this.#compaction.noteCleaned(before, record));
         return;
       case "fork-limit":
-        this.#limitForks(record);
+        this.#editPartition(MERGE_FORMAT, record, (before) => this.#compaction.limitForks(before, record));
+        return;
+      case "uncleaned-kept":
+        this.#editPartition(UNCLEANED_FORMAT, record, (before) => this.#compaction.keepRanges(before, record, this.slot));
+        return;
+      case "uncleaned-released":
+        this.#editPartition(UNCLEANED_FORMAT, record, (before) => this.#compaction.releaseSteps(before, record));
         return;
       case "topic-forked":
-        this.#forkTopic(record);
+      case "topic-restored":
+        this.#forkTopic(record, record.type === "topic-restored");
         return;
     }
   }
@@ -292,7 +301,7 @@ export class ImageDraft {
     const topic = this.#requireTopic(topicId);
     topic.partitions.forEach((partition, index) => {
       for (const range of partition.ranges) this.#hash.replace(ENTITY.range, rangeBody(topicId, index, range), undefined);
-      this.#rehashCleaned(topicId, index, partition, undefined);
+      this.#compaction.remove(topicId, index, partition);
       this.#countPartitions(partition.ownerWalId, -1);
       this.#hash.replace(ENTITY.partition, partitionBody(topicId, index, partition), undefined);
     });
@@ -306,14 +315,15 @@ export class ImageDraft {
   }
 
   /** The ranges are those of the source in this image, which every reader has. */
-  #forkTopic({ topicId, sourceTopicId, endOffsets }: RecordBodies["topic-forked"]): void {
-    this.#requireFormat(MERGE_FORMAT);
+  #forkTopic({ topicId, sourceTopicId, endOffsets }: RecordBodies["topic-forked"], isUncleaned: boolean): void {
+    this.#requireFormat(isUncleaned ? UNCLEANED_FORMAT : MERGE_FORMAT);
     const source = this.#requireTopic(sourceTopicId);
     assert(endOffsets.length === source.partitionCount, `a fork of ${source.partitionCount} partitions has ${endOffsets.length}`);
+    const sources = isUncleaned ? source.partitions.map(undoSteps) : source.partitions;
     endOffsets.forEach((endOffset, index) => {
-      const partition = forkPartition(source.partitions[index]!, this.#requirePartition(topicId, index), endOffset);
+      const partition = forkPartition(sources[index]!, this.#requirePartition(topicId, index), endOffset);
       this.#setPartition(topicId, index, partition);
-      this.#rehashCleaned(topicId, index, undefined, partition);
+      this.#compaction.addForked(topicId, index, partition);
       for (const range of partition.ranges) this.#hash.replace(ENTITY.range, undefined, rangeBody(topicId, index, range));
     });
     const topic = this.#requireTopic(topicId);
@@ -413,33 +423,14 @@ export class ImageDraft {
     return (added === undefined ? 0 : 1) + (movedFrom === undefined ? 0 : 1);
   }
 
-  #noteCleaned({ topicId, partition: index, endOffset }: RecordBodies["partition-cleaned"]): void {
-    this.#requireFormat(MERGE_FORMAT);
-    const before = this.#requirePartition(topicId, index);
-    const after = { ...before, cleanedEndOffset: endOffset };
-    assert(endOffset <= before.committedEndOffset, `${topicId}-${index} is cleaned up to ${endOffset}, above its committed end`);
-    this.#setPartition(topicId, index, after);
-    this.#rehashCleaned(topicId, index, before, after);
-  }
-
-  /** It may lie above the committed end. */
-  #limitForks({ topicId, partition: index, offset }: RecordBodies["fork-limit"]): void {
-    this.#requireFormat(MERGE_FORMAT);
-    const before = this.#requirePartition(topicId, index);
-    assert(
-      offset > (before.forkLimitOffset ?? 0),
-      `forks of ${topicId}-${index} end above ${before.forkLimitOffset}, and now above ${offset}`,
-    );
-    const after = { ...before, forkLimitOffset: offset };
-    this.#setPartition(topicId, index, after);
-    this.#rehashCleaned(topicId, index, before, after);
-  }
-
-  #rehashCleaned(topicId: string, index: number, before: PartitionState | undefined, after: PartitionState | undefined): void {
-    const bodyOf = (offset: number | undefined): EntityBody | undefined =>
-      offset === undefined ? undefined : cleanedBody(topicId, index, offset);
-    this.#hash.replace(ENTITY.cleaned, bodyOf(before?.cleanedEndOffset), bodyOf(after?.cleanedEndOffset));
-    this.#hash.replace(ENTITY.forkLimit, bodyOf(before?.forkLimitOffset), bodyOf(after?.forkLimitOffset));
+  /** Applies a record that needs cluster format `level`. */
+  #editPartition(
+    level: number,
+    { topicId, partition: index }: { readonly topicId: string; readonly partition: number },
+    edit: (before: PartitionState) => PartitionState,
+  ): void {
+    this.#requireFormat(level);
+    this.#setPartition(topicId, index, edit(this.#requirePartition(topicId, index)));
   }
 
   /**

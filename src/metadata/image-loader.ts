@@ -36,13 +36,15 @@ import {
   readMemberState,
   readObject,
   readPartition,
-  readRangeEntity,
+  readRangeEntry,
   readResourceConfig,
   readTopic,
+  readUncleanedStep,
   readWal,
   replacedBody,
   type TopicState,
   topicBody,
+  uncleanedBody,
   type WalState,
   walBody,
 } from "./entities.ts";
@@ -155,17 +157,10 @@ export class ImageLoader {
         this.#addPartition(reader);
         return;
       case ENTITY.cleaned:
-      case ENTITY.forkLimit: {
-        const [topicId, index, offset] = [reader.uuid(), reader.varint(), reader.varint()];
-        const partitions = this.#topic(topicId).partitions;
-        const partition = partitions[index];
-        if (partition === undefined) throw new DamagedBytes(`unknown partition ${topicId}-${index} was cleaned`);
-        partitions[index] = { ...partition, [kind === ENTITY.cleaned ? "cleanedEndOffset" : "forkLimitOffset"]: offset };
-        this.#count(kind, cleanedBody(topicId, index, offset));
-        return;
-      }
+      case ENTITY.forkLimit:
       case ENTITY.range:
-        this.#addRange(reader);
+      case ENTITY.uncleaned:
+        this.#addToPartition(kind, reader);
         return;
       default:
         throw new UnknownRecord(`entity kind ${kind}`);
@@ -232,14 +227,26 @@ export class ImageLoader {
     this.#count(ENTITY.partition, partitionBody(read.topicId, read.index, partition));
   }
 
-  #addRange(reader: ByteReader): void {
-    const { topicId, partition: index, objectNumber, ...rest } = readRangeEntity(reader);
+  #addToPartition(kind: number, reader: ByteReader): void {
+    const topicId = reader.uuid();
+    const index = reader.varint();
     const partitions = this.#topic(topicId).partitions;
     const partition = partitions[index];
-    if (partition === undefined) throw new DamagedBytes(`range of unknown partition ${topicId}-${index}`);
-    const range = { ...rest, object: this.#refer(objectNumber) };
-    partitions[index] = { ...partition, ranges: partition.ranges.append(range) };
-    this.#count(ENTITY.range, rangeBody(topicId, index, range));
+    if (partition === undefined) throw new DamagedBytes(`entity of kind ${kind} of unknown partition ${topicId}-${index}`);
+    const refer = (objectNumber: number): SegmentObject => this.#refer(objectNumber);
+    if (kind === ENTITY.range) {
+      const range = readRangeEntry(reader, refer);
+      partitions[index] = { ...partition, ranges: partition.ranges.append(range) };
+      this.#count(kind, rangeBody(topicId, index, range));
+    } else if (kind === ENTITY.uncleaned) {
+      const step = readUncleanedStep(reader, refer);
+      partitions[index] = { ...partition, uncleaned: [...(partition.uncleaned ?? []), step] };
+      this.#count(kind, uncleanedBody(topicId, index, step));
+    } else {
+      const offset = reader.varint();
+      partitions[index] = { ...partition, [kind === ENTITY.cleaned ? "cleanedEndOffset" : "forkLimitOffset"]: offset };
+      this.#count(kind, cleanedBody(topicId, index, offset));
+    }
   }
 
   #topic(topicId: string): LoadedTopic {

@@ -4,21 +4,23 @@
  * `hash` is the sum (mod 2^64) of the hashes of all entities (entities.ts). Every log batch states the hash after it and every snapshot the hash
  * of what it holds; a difference is fatal, so "image = snapshot + log" is checked all the time.
  */
-import { formatLevelOf, isOwnFeature } from "./cluster-format.ts";
+import { formatLevelOf, isOwnFeature, UNCLEANED_FORMAT } from "./cluster-format.ts";
 import type { BrokerView, ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
-import type {
-  BrokerState,
-  ControllerState,
-  CounterState,
-  MemberState,
-  ObjectState,
-  PartitionState,
-  TopicState,
-  WalState,
+import {
+  type BrokerState,
+  type ControllerState,
+  type CounterState,
+  findForkLimit,
+  type MemberState,
+  type ObjectState,
+  type PartitionState,
+  type TopicState,
+  type WalState,
 } from "./entities.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
+import { findPurgedEnd } from "./uncleaned.ts";
 
 export interface ImageParts {
   readonly clusterId: string;
@@ -115,12 +117,16 @@ export class ClusterImage implements ImageView {
     const state = this.getPartitionState(topicId, partition);
     if (state === undefined) return undefined;
     const isOffline = this.#whyOffline(state) !== undefined;
-    return {
+    const view = {
       ownerNodeId: isOffline ? -1 : state.ownerNodeId,
       term: state.term,
       logStartOffset: state.logStartOffset,
       committedEndOffset: state.committedEndOffset,
     };
+    const completeFromOffset = findForkLimit(state);
+    if (completeFromOffset === 0) return view;
+    const purgedEndOffset = this.formatLevel < UNCLEANED_FORMAT ? 0 : findPurgedEnd(state);
+    return { ...view, compaction: { completeFromOffset, purgedEndOffset } };
   }
 
   getPartitionState(topicId: string, partition: number): PartitionState | undefined {

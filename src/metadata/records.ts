@@ -33,8 +33,11 @@
  * | 23   | partition-cleaned  | topicId uuid, partition varint, endOffset varint                                                    |
  * | 24   | topic-forked       | topicId uuid, sourceTopicId uuid, endOffsets varints                                                |
  * | 25   | fork-limit         | topicId uuid, partition varint, offset varint                                                       |
+ * | 26   | uncleaned-kept     | topicId uuid, partition, baseOffset, endOffset varints, replacedAtMs i64                            |
+ * | 27   | uncleaned-released | topicId uuid, partition varint, lastSlot varint                                                     |
+ * | 28   | topic-restored     | topicId uuid, sourceTopicId uuid, endOffsets varints                                                |
  *
- * Types 18 to 21 are written only from cluster format 2 on, types 22 to 25 from format 4 on (`cluster-format.ts`): commit 7466fd3 refuses them.
+ * Types 18 to 21 are written only from cluster format 2 on, types 22 to 25 from format 4 on, types 26 to 28 from format 5 on (`cluster-format.ts`): commit 7466fd3 refuses them.
  *
  * A broker-registered without listeners is the sign-off of a broker that stopped (`controller/sole-broker.ts`).
  *
@@ -137,7 +140,19 @@ export interface RecordBodies {
   /** No fork ends below `offset`: log compaction has removed records because of others that lie before it, or are committed before it. */
   "fork-limit": PartitionOffset;
   /** The topic, created just before, begins with what the source has in objects now: each partition up to its end offset. */
-  "topic-forked": { readonly topicId: string; readonly sourceTopicId: string; readonly endOffsets: readonly number[] };
+  "topic-forked": ForkedTopic;
+  /** The ranges that make up [baseOffset, endOffset) are about to be replaced. They become a step of `uncleaned.ts`. */
+  "uncleaned-kept": {
+    readonly topicId: string;
+    readonly partition: number;
+    readonly baseOffset: number;
+    readonly endOffset: number;
+    readonly replacedAtMs: number;
+  };
+  /** The steps that were made up to that slot are dropped. */
+  "uncleaned-released": { readonly topicId: string; readonly partition: number; readonly lastSlot: number };
+  /** As "topic-forked", from the source as it would be without its steps. */
+  "topic-restored": ForkedTopic;
 }
 
 export type RecordType = keyof RecordBodies;
@@ -169,6 +184,26 @@ function offsetCodec(number: number) {
       w.varint(r.offset);
     },
     readers: { 1: (r: ByteReader): PartitionOffset => ({ topicId: r.uuid(), partition: r.varint(), offset: r.varint() }) },
+  };
+}
+
+interface ForkedTopic {
+  readonly topicId: string;
+  readonly sourceTopicId: string;
+  readonly endOffsets: readonly number[];
+}
+
+function forkCodec<T extends "topic-forked" | "topic-restored">(number: number): RecordCodec<T> {
+  return {
+    number,
+    version: 1,
+    write(w, r) {
+      w.uuid(r.topicId);
+      w.uuid(r.sourceTopicId);
+      w.varint(r.endOffsets.length);
+      for (const offset of r.endOffsets) w.varint(offset);
+    },
+    readers: { 1: (r) => ({ topicId: r.uuid(), sourceTopicId: r.uuid(), endOffsets: readList(r, 1, (reader) => reader.varint()) }) },
   };
 }
 
@@ -419,18 +454,33 @@ const CODECS: { readonly [T in RecordType]: RecordCodec<T> } = {
     },
     readers: { 1: (r) => ({ topicId: r.uuid(), partition: r.varint(), endOffset: r.varint() }) },
   },
+  "topic-forked": forkCodec(24),
   "fork-limit": offsetCodec(25),
-  "topic-forked": {
-    number: 24,
+  "uncleaned-kept": {
+    number: 26,
     version: 1,
     write(w, r) {
       w.uuid(r.topicId);
-      w.uuid(r.sourceTopicId);
-      w.varint(r.endOffsets.length);
-      for (const offset of r.endOffsets) w.varint(offset);
+      w.varint(r.partition);
+      w.varint(r.baseOffset);
+      w.varint(r.endOffset);
+      w.i64(r.replacedAtMs);
     },
-    readers: { 1: (r) => ({ topicId: r.uuid(), sourceTopicId: r.uuid(), endOffsets: readList(r, 1, (reader) => reader.varint()) }) },
+    readers: {
+      1: (r) => ({ topicId: r.uuid(), partition: r.varint(), baseOffset: r.varint(), endOffset: r.varint(), replacedAtMs: r.i64() }),
+    },
   },
+  "uncleaned-released": {
+    number: 27,
+    version: 1,
+    write(w, r) {
+      w.uuid(r.topicId);
+      w.varint(r.partition);
+      w.varint(r.lastSlot);
+    },
+    readers: { 1: (r) => ({ topicId: r.uuid(), partition: r.varint(), lastSlot: r.varint() }) },
+  },
+  "topic-restored": forkCodec(28),
 };
 
 const TYPE_BY_NUMBER: ReadonlyMap<number, RecordType> = new Map(

@@ -30,6 +30,7 @@ import {
   replacedBody,
   type TopicState,
   topicBody,
+  uncleanedBody,
   walBody,
 } from "./entities.ts";
 import type { ClusterImage } from "./image.ts";
@@ -155,7 +156,9 @@ function* encodeTopics({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint8
   let entities = 0;
   for (const topic of parts.topicsById.values()) {
     entities += 1 + topic.partitions.length;
-    for (const partition of topic.partitions) entities += partition.ranges.count;
+    for (const { ranges, uncleaned = [] } of topic.partitions) {
+      entities += uncleaned.reduce((sum, step) => sum + step.ranges.length, ranges.count);
+    }
   }
   let groups = 1;
   while (groups < MAX_TOPIC_CHUNKS && entities / groups > ENTITIES_PER_TOPIC_CHUNK) groups *= 2;
@@ -179,6 +182,7 @@ function writeTopic(writer: ByteWriter, topic: TopicState): void {
     if (cleanedEndOffset !== undefined) writeEntity(writer, ENTITY.cleaned, cleanedBody(topicId, index, cleanedEndOffset));
     if (forkLimitOffset !== undefined) writeEntity(writer, ENTITY.forkLimit, cleanedBody(topicId, index, forkLimitOffset));
     for (const range of partition.ranges) writeEntity(writer, ENTITY.range, rangeBody(topicId, index, range));
+    for (const step of partition.uncleaned ?? []) writeEntity(writer, ENTITY.uncleaned, uncleanedBody(topicId, index, step));
   });
 }
 

@@ -76,6 +76,8 @@ export interface SiftedRecords {
   readonly kept: number;
   /** Of those that are kept. */
   readonly tombstones: number;
+  /** Of those that are taken out. */
+  readonly keyless: number;
   readonly maxTimestampDelta: number;
   /** There when some records are kept and some are not. */
   readonly records?: Uint8Array | null;

@@ -7,7 +7,7 @@
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
-import { FORMAT_FEATURE, MERGE_FORMAT } from "../metadata/cluster-format.ts";
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { RangeLimits } from "../storage/merge/merge-plan.ts";
 import type { Merger, MergeStream } from "../storage/merge/merger.ts";
@@ -75,7 +75,7 @@ export class Merging {
   async #tellFormat(): Promise<void> {
     if (this.#hasToldFormat) return;
     this.#hasToldFormat = true;
-    const command = `weir features upgrade ${FORMAT_FEATURE}=${MERGE_FORMAT}`;
+    const command = `weir features upgrade ${FORMAT_FEATURE}=${NEWEST_FORMAT}`;
     const message = `segment objects are not merged and compacted topics keep all records until the cluster's format is raised: ${command}; earlier releases cannot open the cluster afterwards`;
     this.#options.logger.warn("merge.format-old", message);
   }

@@ -103,6 +103,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly #epochs = new LeaderEpochs();
   #stream: Stream | undefined;
   #logStartOffset: number;
+  #purgedEndOffset = 0;
   #isServing = false;
   #isFrozen = false;
   #isHandedOver = false;
@@ -147,6 +148,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   get logStartOffset(): number {
     return this.#logStartOffset;
+  }
+
+  /** See `forgetAborted`. */
+  get purgedEndOffset(): number {
+    return this.#purgedEndOffset;
   }
 
   get logEndOffset(): number {
@@ -440,6 +446,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.trimTo(logStartOffset);
     this.stream.trimTo(logStartOffset);
     this.#wakeAll();
+  }
+
+  /** Log compaction has left no aborted record below the offset, and removes the markers next. What was read below it before this call must not be served as committed. */
+  forgetAborted(purgedEndOffset: number): void {
+    if (purgedEndOffset <= this.#purgedEndOffset) return;
+    this.#purgedEndOffset = purgedEndOffset;
+    this.#transactions.trimTo(purgedEndOffset);
   }
 
   expireProducers(nowMs: number, expirationMs: number): number {

@@ -220,7 +220,7 @@ export class PartitionRegistry {
         }
         log.startServing(this.#options.clock.monotonicMs());
         if (room !== undefined) this.#abortOrphans(log, orphans, room);
-        log.advanceLogStart(now.logStartOffset);
+        this.#follow(log, now);
         this.#add(log);
         return log;
       }
@@ -402,7 +402,7 @@ export class PartitionRegistry {
     this.#closeLog(log);
   }
 
-  /** Log starts; what was lost is closed by now. */
+  /** Log starts and log compaction; what was lost is closed by now. */
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
@@ -410,9 +410,17 @@ export class PartitionRegistry {
         const view = this.#options.metadata.image.getPartition(topicId, log.partition);
         assert(view !== undefined, "the log of a partition that is gone was closed");
         if (hasSuccessor(log, view)) this.#closeAsLost(log);
-        else log.advanceLogStart(view.logStartOffset);
+        else this.#follow(log, view);
       }
     }
+  }
+
+  #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {
+    log.advanceLogStart(logStartOffset);
+    if (compaction === undefined) return;
+    // Ring and WAL may still hold the aborted records, whoever has compacted them.
+    this.#options.storage.noteCleaned(log, compaction.purgedEndOffset);
+    log.forgetAborted(compaction.purgedEndOffset);
   }
 
   #scheduleExpiry(): void {

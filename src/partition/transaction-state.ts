@@ -6,7 +6,7 @@
  * - Transactions begin at the log's end, so `#open` is in order of first offset; markers too, so `#aborted` is in order of last offset.
  * - A transaction that ended keeps the last stable offset down until its marker is durable: else a crash could take the end back (case R4).
  *
- * The aborted ones are held in memory and in every checkpoint, 32 bytes each, and go when the log start passes their marker: docs/decisions says why.
+ * The aborted ones are held in memory and in every checkpoint, 32 bytes each, and go when the log start passes their marker or log compaction has purged them: docs/decisions says why.
  */
 import { assert } from "../base/assert.ts";
 
@@ -74,7 +74,7 @@ export class TransactionState {
   /** Aborted transactions that may have records in [fromOffset, endOffset), in order of their markers. */
   listAborted(fromOffset: number, endOffset: number): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
-    for (let index = this.#findMarkerFrom(fromOffset); index < this.#aborted.length; index++) {
+    for (let index = findMarkerFrom(this.#aborted, fromOffset); index < this.#aborted.length; index++) {
       const transaction = this.#aborted[index] as AbortedTransaction;
       if (transaction.firstOffset < endOffset) found.push(transaction);
       if (transaction.lastStableOffset >= endOffset) break;
@@ -82,21 +82,9 @@ export class TransactionState {
     return found;
   }
 
-  /** Index of the first aborted transaction whose marker lies at or above `offset`. */
-  #findMarkerFrom(offset: number): number {
-    let low = 0;
-    let high = this.#aborted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#aborted[middle] as AbortedTransaction).lastOffset >= offset) high = middle;
-      else low = middle + 1;
-    }
-    return low;
-  }
-
-  /** Records below are gone. */
-  trimTo(logStartOffset: number): void {
-    const gone = this.#findMarkerFrom(logStartOffset);
+  /** No aborted record is left below. */
+  trimTo(offset: number): void {
+    const gone = findMarkerFrom(this.#aborted, offset);
     if (gone > 0) this.#aborted = this.#aborted.slice(gone);
   }
 
@@ -105,4 +93,16 @@ export class TransactionState {
     for (const [firstOffset, producerId] of [...open].sort((a, b) => a[0] - b[0])) this.begin(producerId, firstOffset);
     this.#aborted = [...aborted];
   }
+}
+
+/** Index of the first transaction whose marker lies at or above `offset`. They are in order of their markers. */
+export function findMarkerFrom(aborted: readonly AbortedTransaction[], offset: number): number {
+  let low = 0;
+  let high = aborted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((aborted[middle] as AbortedTransaction).lastOffset >= offset) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

@@ -388,7 +388,6 @@ export class LocalStorage implements Storage, MovableStorage {
     return { ...this.lasting, zstdLevel, objectBytes, writer: this.writer, budget: this.uploadBudget };
   }
 
-  /** Committed batches below `endOffset` are read from objects from now on, where they may be fewer. */
   noteCleaned(id: StreamId, endOffset: number): void {
     this.logs.get(streamKey(id))?.noteCleaned(endOffset);
   }

@@ -52,6 +52,9 @@ export interface Storage {
    */
   findBorder(id: StreamId, offset: number): Promise<number>;
 
+  /** Committed batches below `endOffset` are read from objects from now on, where they may be fewer. */
+  noteCleaned(id: StreamId, endOffset: number): void;
+
   /** Uploads and commits everything appended so far (drain). */
   flushToObjects(signal?: AbortSignal): Promise<void>;
   close(): Promise<void>;

@@ -191,6 +191,8 @@ export const EVENTS = {
     "Segment objects are not merged and compacted topics keep all records, because this cluster was created by an earlier release. The line names the command that allows it.",
   "compaction.done": "A compacted partition was worked on: of the records with the same key, the newest stays. The line has the sizes.",
   "compaction.failed": "A partition could not be compacted. The line gives the reason. It is tried again.",
+  "compaction.keyless-removed":
+    "Log compaction removed records without a key, which were written before the topic was compacted. `weir topic restore-uncleaned` brings them back.",
   "compaction.no-room":
     "A partition is not compacted, because the keys of one part of it need more memory. Raise `log.cleaner.dedupe.buffer.size` and `catch.up.memory.bytes`.",
   "retention.applied":

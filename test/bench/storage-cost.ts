@@ -12,6 +12,7 @@
  * those of the whole. The exceptions are runs of log compaction, which cost some requests for each partition. Full size needs 6 GB of memory and a minute of CPU for an hour.
  */
 import { parseArgs } from "node:util";
+import { countUncleanedReferences } from "../../src/audit/references.ts";
 import { type Cell, renderTable } from "../../src/cli/output.ts";
 import { priceOfRequests, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 import { isMergedKey } from "../../src/storage/upload/object-keys.ts";
@@ -90,7 +91,9 @@ function describe(hour: number, broker: SimulatedBroker, before: Used, store: Sp
   const gigabytes = (since("payloadBytes") * scale) / GIGABYTE;
   const dollars = priceOfRequests("put", writes, S3_PRICES) + priceOfRequests("get", reads, S3_PRICES);
   let referencedBytes = 0;
-  for (const { references, object } of metadata.image.parts.objects.values()) if (references > 0) referencedBytes += object.sizeBytes;
+  const uncleaned = countUncleanedReferences(metadata.image);
+  for (const { references, object } of metadata.image.parts.objects.values())
+    if (references > (uncleaned.get(object.number) ?? 0)) referencedBytes += object.sizeBytes;
   const [topic] = metadata.image.parts.topicsById.values();
   const rangeCounts = topic!.partitions.map(({ ranges }) => ranges.count);
   return [

@@ -4,8 +4,15 @@ import type { Failure } from "./cluster-failures.ts";
 export const STORAGE_FAILURES: readonly Failure[] = [
   {
     failure: "Readers with read_committed lose committed records, or see aborted ones.",
-    closedBy: "Markers stay, and so does what readers are told of aborted transactions. Records of open transactions are not cleaned.",
-    bugs: ["compaction-drops-markers", "compaction-trusts-aborted", "compaction-passes-open-transaction"],
+    closedBy:
+      "Aborted records go first, then what readers are told of them, then their markers. Records of open transactions are not cleaned.",
+    bugs: [
+      "compaction-drops-markers",
+      "aborted-outlive-their-markers",
+      "aborted-forgotten-before-restore",
+      "compaction-trusts-aborted",
+      "compaction-passes-open-transaction",
+    ],
   },
   {
     failure: "A deleted key comes back.",
@@ -19,8 +26,9 @@ export const STORAGE_FAILURES: readonly Failure[] = [
   },
   {
     failure: "A run of log compaction removes records although the topic's policy was changed.",
-    closedBy: "A run names the policy that it has seen. With another one the metadata log takes nothing of it.",
-    bugs: ["compaction-outlives-its-policy"],
+    closedBy:
+      "A run names the policy that it has seen. With another one the metadata log takes nothing of it. What earlier runs have removed can be restored.",
+    bugs: ["compaction-outlives-its-policy", "restore-undoes-last-run-only"],
   },
   {
     failure: "The coordinators' topics are cleaned twice.",
@@ -61,7 +69,7 @@ export const STORAGE_FAILURES: readonly Failure[] = [
   },
   {
     failure: "Cleaning small partitions costs more than their data.",
-    closedBy: "A partition is cleaned when it has 16 MiB of new records, or after an hour.",
+    closedBy: "A partition is cleaned when it has 16 MiB of new records, or after six hours.",
     bugs: [],
     unseen: "it costs money, and every record is still read",
   },

@@ -1,8 +1,8 @@
 /**
- * The one client that changes compacted topics while others write and read them: it forks them at an offset, a time or the end, forks forks, changes `cleanup.policy`, deletes
+ * The one client that changes compacted topics while others write and read them: it forks them at an offset, a time or the end, forks forks, restores what log compaction has removed, changes `cleanup.policy`, deletes
  * records, and deletes topics of which others were made.
  */
-import { FORK_AT, FORK_SOURCE } from "../../src/config/fork-settings.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../../src/config/fork-settings.ts";
 import {
   type CreateTopicsResponse,
   createTopicsApi,
@@ -46,7 +46,7 @@ const RETENTION_MS = 12_000;
 /** Retention divides what log compaction and merges write into ranges. */
 const POLICIES = ["compact", "delete", "compact,delete", "compact,delete"];
 
-const ACTIONS = { fork: 5, changePolicy: 3, deleteRecords: 3, deleteTopic: 3 };
+const ACTIONS = { fork: 5, restore: 3, changePolicy: 3, deleteRecords: 3, deleteTopic: 3 };
 
 export class TableKeeper {
   private readonly place: ClientPlace;
@@ -75,7 +75,10 @@ export class TableKeeper {
       const topic = random.pick(this.model.topics);
       switch (pickWeighted(random, ACTIONS)) {
         case "fork":
-          if (this.model.topics.length < MAX_TOPICS) await this.fork(topic);
+          if (this.model.topics.length < MAX_TOPICS) await this.fork(topic, false);
+          break;
+        case "restore":
+          if (this.model.topics.length < MAX_TOPICS) await this.fork(topic, true);
           break;
         case "changePolicy":
           await this.changePolicy(topic, random.pick(POLICIES));
@@ -92,9 +95,10 @@ export class TableKeeper {
     this.channel.close();
   }
 
-  private async fork(source: TableTopic): Promise<void> {
+  private async fork(source: TableTopic, isUncleaned: boolean): Promise<void> {
     const { random } = this.place.process;
-    const policy = random.chance(50) ? source.policy : random.pick(POLICIES);
+    const usualPolicy = isUncleaned ? "delete" : source.policy;
+    const policy = random.chance(50) ? usualPolicy : random.pick(POLICIES);
     const retentionMs = random.chance(50) ? RETENTION_MS : -1;
     const points: string[] = [];
     for (const log of source.logs) points.push(await this.pickPoint(log));
@@ -103,6 +107,7 @@ export class TableKeeper {
       const settings = {
         [FORK_SOURCE]: source.name,
         [FORK_AT]: points.join(","),
+        [FORK_UNCLEANED]: String(isUncleaned),
         "cleanup.policy": policy,
         "retention.ms": String(retentionMs),
       };
@@ -112,12 +117,17 @@ export class TableKeeper {
       const codesOf = ({ topics }: CreateTopicsResponse): number[] => topics.map(({ errorCode }) => errorCode);
       const { answer } = await this.channel.ask(undefined, "fork", createTopicsApi, 7, request, codesOf);
       const [result] = answer.topics;
-      const ends = result?.configs?.find((config) => config.name === FORK_AT)?.value?.split(",");
+      const offsetsOf = (setting: string) =>
+        result?.configs
+          ?.find((config) => config.name === setting)
+          ?.value?.split(",")
+          .map(Number);
+      const ends = offsetsOf(FORK_AT);
       if (result?.errorCode === 0 && ends !== undefined) {
         // The fork begins where the source began then.
         for (const log of source.logs) await this.reader.readStart(log);
-        this.place.process.scheduler.remember(`${source.name} is forked as ${name} at ${ends.join(",")}`);
-        this.add(new TableTopic(name, policy, retentionMs), source, ends.map(Number));
+        this.place.process.scheduler.remember(`${source.name} is ${isUncleaned ? "restored" : "forked"} as ${name} at ${ends.join(",")}`);
+        this.add(new TableTopic(name, policy, retentionMs), source, ends, offsetsOf(FORK_COMPLETE_FROM));
         return;
       }
       if (result?.errorCode === TOPIC_EXISTS) {
@@ -125,6 +135,7 @@ export class TableKeeper {
         await this.requestDeletion(name);
         continue;
       }
+      if (isUncleaned && result?.errorMessage?.startsWith("Nothing can be restored") === true) return this.place.done("restore-refused");
       const [, partition, first] = /^Partition .*-(\d+) is no longer complete below offset (\d+),/.exec(result?.errorMessage ?? "") ?? [];
       if (result?.errorCode !== INVALID_REQUEST || partition === undefined || first === undefined) {
         const said = `${result?.errorCode} (${result?.errorMessage})`;
@@ -136,10 +147,13 @@ export class TableKeeper {
     }
   }
 
-  private add(fork: TableTopic, source: TableTopic, ends: readonly number[]): void {
+  private add(fork: TableTopic, source: TableTopic, ends: readonly number[], completeFrom: readonly number[] | undefined): void {
+    if (completeFrom !== undefined) this.place.done("restore");
     if (fork.policy === "delete") fork.keptSinceMs = this.place.history.nowMs;
     for (const [partition, log] of source.logs.entries())
-      fork.logs.push(new TableLog(fork, partition, this.model, { source: log, endOffset: ends[partition]! }));
+      fork.logs.push(
+        new TableLog(fork, partition, this.model, { source: log, endOffset: ends[partition]!, completeFrom: completeFrom?.[partition] }),
+      );
     this.model.topics.push(fork);
   }
 

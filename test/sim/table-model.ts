@@ -111,6 +111,8 @@ export class TableTopic {
 export interface ForkPoint {
   readonly source: TableLog;
   readonly endOffset: number;
+  /** Of a restored log: the broker has said that no record is missing from there on. */
+  readonly completeFrom: number | undefined;
 }
 
 /** A reader has been from one offset to the end of the log. */
@@ -152,6 +154,11 @@ export class TableLog {
     this.keptSinceMs = of.keptSinceMs;
     // The fork has all that its source had.
     if (fork !== undefined) for (const record of fork.source.listKept(fork.endOffset)) this.kept.add(record);
+    if (fork?.completeFrom === undefined) return;
+    for (let offset = fork.completeFrom; offset < fork.endOffset; offset++) {
+      const record = fork.source.getAt(offset);
+      if (record !== undefined) this.kept.add(record);
+    }
   }
 
   get topic(): string {

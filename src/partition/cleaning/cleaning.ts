@@ -237,6 +237,10 @@ export class Cleaning {
         logger.warn("compaction.no-room", message, { ...fields, keyCount: result.keyCount });
         return false;
       }
+      if (result.keylessCount > 0) {
+        const message = "log compaction removed records without a key; if cleanup.policy is wrong, see weir topic restore-uncleaned";
+        logger.warn("compaction.keyless-removed", message, { ...fields, count: result.keylessCount });
+      }
       const tookMs = Math.round(clock.monotonicMs() - startMs);
       logger.info("compaction.done", "a partition was compacted", { ...fields, ...result, tookMs });
       return result.isComplete && result.endOffset < plan.ranges.at(-1)!.endOffset;
@@ -270,6 +274,7 @@ export class Cleaning {
       cleanedEnd,
       decidedEnd: log.highWatermark,
       aborted: log.listAborted(0, limit),
+      purgedEnd: log.purgedEndOffset,
       deleteRetentionMs: rules.compaction.deleteRetentionMs,
       nowMs,
       mapBytes: Math.min(config.getNumber("log.cleaner.dedupe.buffer.size"), config.catchUpMemoryBytes) / this.#runsAtOnce,

@@ -22,6 +22,7 @@ export class KeyMap {
   readonly #table: Uint8Array;
   readonly #capacity: number;
   #size = 0;
+  #keylessCount = 0;
 
   /** Of at most `maxBytes`, and no larger than `keyCount` keys need. */
   constructor(maxBytes: number, keyCount: number, random: Random, tables: KeyTables) {
@@ -34,6 +35,11 @@ export class KeyMap {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** Records without a key that `sift` has taken out. */
+  get keylessCount(): number {
+    return this.#keylessCount;
   }
 
   get sizeBytes(): number {
@@ -63,6 +69,7 @@ export class KeyMap {
   sift(records: Uint8Array, count: number, baseOffset: number, dropsTombstones: boolean): SiftedRecords {
     const sifted = this.#tables.siftRecords(this.#table, this.#secret, records, count, baseOffset, dropsTombstones);
     assert(sifted !== null && sifted !== undefined, "a stored batch has the records that it counts");
+    this.#keylessCount += sifted.keyless;
     return sifted;
   }
 

@@ -3,8 +3,8 @@
  * offset of each key in the part that no run has seen yet. The second writes the log anew from its start to the end of that part, without what is superseded.
  *
  * Only this removes records. What it may not touch: anything that is not in objects, above the newest checkpoint (producers' sequences would be lost), above the last stable
- * offset, or younger than `min.compaction.lag.ms`. Aborted records go. The marker that commits a transaction goes with the last of its records. Markers of aborted ones stay,
- * and with them what readers are told of aborted transactions.
+ * offset, or younger than `min.compaction.lag.ms`. Aborted records go. The marker that commits a transaction goes with the last of its records. The marker of an aborted one goes
+ * in a later run, when readers are no longer told of the transaction: without the marker they would skip all that its producer has committed since.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -20,7 +20,7 @@ import type { StreamId } from "../../storage/types.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../batch-layout.ts";
 import { readMarker } from "../control-batch.ts";
 import type { Compress, Decompress } from "../record-content.ts";
-import type { AbortedTransaction } from "../transaction-state.ts";
+import { type AbortedTransaction, findMarkerFrom } from "../transaction-state.ts";
 import { cleanBatch, emptyBatch, openRecords } from "./batch-cleaner.ts";
 import { KeyMap } from "./key-map.ts";
 
@@ -44,6 +44,8 @@ export interface CleaningPlan {
   /** All transactions with records in the ranges have ended below it. */
   readonly decidedEnd: number;
   readonly aborted: readonly AbortedTransaction[];
+  /** No owner tells readers of transactions that were aborted below it, now or later. */
+  readonly purgedEnd: number;
   readonly deleteRetentionMs: number;
   readonly nowMs: number;
   readonly mapBytes: number;
@@ -58,6 +60,8 @@ export interface CleaningPlan {
 
 export interface CleaningResult extends RewriteResult {
   readonly keyCount: number;
+  /** Records that were removed because they have no key. */
+  readonly keylessCount: number;
   readonly mapBytes: number;
   readonly endOffset: number;
 }
@@ -94,7 +98,7 @@ async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionClea
   const ranges = plan.ranges.slice(0, firstNew + noted);
   const hasKeysBehind = ranges.length < plan.ranges.length;
   const endOffset = ranges.at(-1)?.endOffset ?? 0;
-  const mapped = { keyCount: map.size, mapBytes: map.sizeBytes, endOffset };
+  const mapped = { keyCount: map.size, keylessCount: 0, mapBytes: map.sizeBytes, endOffset };
   if (endOffset <= cleanedEnd) return { ...mapped, isComplete: false, readBytes: 0, writtenBytes: 0, objectCount: 0, bufferBytes: 0 };
   const rules = { ...options, map, isAborted, nowMs, deleteRetentionMs };
   /** Producers of which records are left in a transaction that has not ended yet. */
@@ -105,7 +109,8 @@ async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionClea
     const view = viewOf(bytes);
     const batch = readStoredBatch(view, 0);
     if ((batch.attributes & CONTROL_BIT) !== 0) {
-      if (!remaining.delete(batch.producerId) && readMarker(bytes, view, batch)?.isCommit !== false) return undefined;
+      const isNeeded = batch.baseOffset >= plan.purgedEnd && readMarker(bytes, view, batch)?.isCommit === false;
+      if (!remaining.delete(batch.producerId) && !isNeeded) return undefined;
     } else if ((batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     return { bytes, maxTimestampMs: batch.maxTimestampMs };
   };
@@ -118,12 +123,15 @@ async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionClea
   const forkLimit = open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
   const cleaning = { policy, endOffset, forkLimit };
   const result = await rewriter.rewrite(stream, ranges, { clean, empty, limits, isWanted, onReplacing }, cleaning, signal);
-  return { ...result, ...mapped };
+  return { ...result, ...mapped, keylessCount: map.keylessCount };
 }
 
 /** Transactions of a producer follow each other, so that at most one of them covers an offset. */
 function makeAbortedSearch(aborted: readonly AbortedTransaction[]): (batch: StoredBatch) => boolean {
   const byProducer = Map.groupBy(aborted, ({ producerId }) => producerId);
-  return ({ producerId, baseOffset }) =>
-    byProducer.get(producerId)?.some(({ firstOffset, lastOffset }) => firstOffset <= baseOffset && baseOffset <= lastOffset) === true;
+  return ({ producerId, baseOffset }) => {
+    const own = byProducer.get(producerId);
+    const next = own?.[findMarkerFrom(own, baseOffset)];
+    return next !== undefined && next.firstOffset <= baseOffset;
+  };
 }

@@ -90,6 +90,23 @@ describe("the last stable offset", () => {
     expect(await fetchCommitted(api, 0)).toMatchObject({ errorCode: ErrorCodes.OFFSET_OUT_OF_RANGE });
     expect(await fetchCommitted(api, 4)).toMatchObject({ errorCode: 0, nextOffset: 5, aborted: [] });
   });
+
+  test("R4: read while log compaction purges an aborted transaction: its records are not answered without it", async () => {
+    const { api, log, topicId } = await harness();
+    await produce(api, { producerId: 7, sequence: 0, records: 3 });
+    endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
+    await produce(api, { producerId: -1, sequence: -1, isTransactional: false });
+    const stream = api.storage.stream(topicId, 0);
+    stream.coldBelow = 100;
+    const read = stream.read.bind(stream);
+    stream.read = async (from, limits) => {
+      const aborted = await read(from, { ...limits, endOffset: 3 });
+      api.metadata.setPartition(topicId, 0, { compaction: { completeFromOffset: 4, purgedEndOffset: 4 } });
+      stream.read = () => read(4, limits);
+      return aborted;
+    };
+    expect(await fetchCommitted(api, 0)).toMatchObject({ errorCode: 0, nextOffset: 5, aborted: [] });
+  });
 });
 
 test("only the coordinator judges the epoch of a producer that the partition does not know", async () => {

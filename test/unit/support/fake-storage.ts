@@ -181,6 +181,8 @@ export class FakeStorage implements Storage {
     return stream;
   }
 
+  noteCleaned(): void {}
+
   closeStream(id: StreamId): void {
     const key = `${id.topicId}-${id.partition}`;
     const stream = this.streams.get(key);

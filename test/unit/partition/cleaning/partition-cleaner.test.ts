@@ -55,6 +55,7 @@ class Log {
   readonly stream: ReturnType<typeof openStream>;
   readonly markers: Marker[] = [];
   cleanedEnd = 0;
+  purgedEnd = 0;
   /** No fork may end below. */
   forkLimit = 0;
   limits: { readonly maxSpanMs?: number } = {};
@@ -143,6 +144,7 @@ class Log {
       return world.metadata.replaceRanges(request);
     };
     const rewriter = world.storage.createRewriter({ ...world.metadata, replaceRanges } as typeof world.metadata, 1e9);
+    const purgedEnd = this.random.chance(50) ? this.cleanedEnd : this.purgedEnd;
     const decidedEnd = this.stream.nextOffset;
     const plan = { stream: STREAM_A, ranges, cleanedEnd: this.cleanedEnd, decidedEnd, aborted: this.aborted, nowMs: this.nowMs };
     const limits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, ...this.limits };
@@ -150,6 +152,7 @@ class Log {
     const rules = {
       deleteRetentionMs: DELETE_RETENTION_MS,
       mapBytes,
+      purgedEnd,
       policy: "compact",
       limits,
       isWanted: () => this.isWanted,
@@ -158,7 +161,9 @@ class Log {
     const options = { rewriter, compress, decompress, crc32c, random: this.random, keyTables, clock: world.clock };
     const result = await drive(world.clock, cleanPartition({ ...plan, ...rules }, options, new AbortController().signal));
     expect(result.mapBytes).toBeLessThanOrEqual(Math.max(mapBytes, 16 * 24));
-    if (result.isComplete) this.cleanedEnd = result.endOffset;
+    if (!result.isComplete) return;
+    this.cleanedEnd = result.endOffset;
+    this.purgedEnd = purgedEnd;
   }
 
   /** What a consumer gets that reads everything. */
@@ -222,7 +227,7 @@ test("random keys, tombstones, codecs and transactions: 40 seeds of writes, uplo
       for (const { offset, producerId, firstOffset, isCommit } of log.markers) {
         const isInTransaction = (record: ModelRecord) =>
           record.producerId === producerId && firstOffset <= record.offset && record.offset < offset;
-        expect(markers.has(offset)).toBe(!isCommit || offset >= log.cleanedEnd || records.some(isInTransaction));
+        expect(markers.has(offset)).toBe(offset >= (isCommit ? log.cleanedEnd : log.purgedEnd) || records.some(isInTransaction));
       }
       const original = new Map(log.records.map((record) => [record.offset, record]));
       for (const record of records) expect(record).toEqual(original.get(record.offset)!);
