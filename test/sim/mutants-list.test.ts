@@ -2,13 +2,14 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { MUTANTS } from "../../scripts/mutants-list.ts";
 import { editsOf, SIM_MUTANTS } from "../../scripts/sim-mutants-list.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
 test("every planted bug has a place in the code", () => {
-  const lost = SIM_MUTANTS.flatMap((mutant) =>
+  const lost = [...SIM_MUTANTS, ...MUTANTS].flatMap((mutant) =>
     editsOf(mutant)
       .filter(({ file, find }) => readFileSync(join(ROOT, file), "utf8").split(find).length !== 2)
       .map(({ file, find }) => `${mutant.name}: ${file}: ${find}`),
