@@ -1,7 +1,7 @@
 /** Storage's view of the image: which segment objects hold a partition log. Always asks the newest image. */
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, StreamOwner } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
-import type { PartitionState } from "./entities.ts";
+import type { PartitionState, TopicState } from "./entities.ts";
 import type { MetadataLog } from "./metadata-log.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
 import { findCheckpointEnd, findForkedEnd, findSourceId } from "./topic-fork.ts";
@@ -15,13 +15,20 @@ export class ImageCommittedRanges implements CommittedRangesPort {
 
   findRange(stream: StreamId, offset: number): CommittedRange | undefined {
     const range = this.#partition(stream)?.ranges.find(offset);
-    return range === undefined ? undefined : this.#toCommittedRange(stream, range);
+    return range === undefined ? undefined : toCommittedRange(range, findStoredAs(this.#topic(stream), stream, range.object));
   }
 
   getRanges(stream: StreamId): readonly CommittedRange[] {
     const ranges: CommittedRange[] = [];
-    for (const range of this.#partition(stream)?.ranges ?? []) ranges.push(this.#toCommittedRange(stream, range));
+    const topic = this.#topic(stream);
+    topic?.partitions[stream.partition]?.ranges.forEach((range) => {
+      ranges.push(toCommittedRange(range, findStoredAs(topic, stream, range.object)));
+    });
     return ranges;
+  }
+
+  getRangesToken(stream: StreamId): object | undefined {
+    return this.#partition(stream)?.ranges;
   }
 
   getCommittedEnd(stream: StreamId): number {
@@ -36,7 +43,9 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   getCheckpoint(stream: StreamId): CheckpointPlace | undefined {
     const checkpoint = this.#partition(stream)?.checkpoint;
     if (checkpoint === undefined) return undefined;
-    return { objectKey: checkpoint.object.key, endOffset: checkpoint.endOffset, ...this.#storedAs(stream, checkpoint.object) };
+    const place = { objectKey: checkpoint.object.key, endOffset: checkpoint.endOffset };
+    const storedAs = findStoredAs(this.#topic(stream), stream, checkpoint.object);
+    return storedAs === undefined ? place : { ...place, storedAs };
   }
 
   getForkedEnd({ topicId, partition }: StreamId): number | undefined {
@@ -49,18 +58,23 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     return topic === undefined ? 0 : findCheckpointEnd(topic, partition);
   }
 
-  #toCommittedRange(stream: StreamId, range: RangeEntry): CommittedRange {
-    const { object, baseOffset, endOffset, maxTimestampMs, sizeBytes } = range;
-    return { objectKey: object.key, baseOffset, endOffset, maxTimestampMs, sizeBytes, ...this.#storedAs(stream, object) };
-  }
-
-  #storedAs({ topicId, partition }: StreamId, object: SegmentObject): { readonly storedAs?: StreamId } {
-    const topic = this.#log.image.parts.topicsById.get(topicId);
-    const sourceId = topic?.fork === undefined ? undefined : findSourceId(topic, object);
-    return sourceId === undefined ? {} : { storedAs: { topicId: sourceId, partition } };
+  #topic({ topicId }: StreamId): TopicState | undefined {
+    return this.#log.image.parts.topicsById.get(topicId);
   }
 
   #partition(stream: StreamId): PartitionState | undefined {
     return this.#log.image.getPartitionState(stream.topicId, stream.partition);
   }
+}
+
+function toCommittedRange(range: RangeEntry, storedAs: StreamId | undefined): CommittedRange {
+  const { object, baseOffset, endOffset, maxTimestampMs, sizeBytes } = range;
+  const committed = { objectKey: object.key, baseOffset, endOffset, maxTimestampMs, sizeBytes };
+  return storedAs === undefined ? committed : { ...committed, storedAs };
+}
+
+/** The stream under which the object holds a fork's records; undefined when it is the stream itself. */
+function findStoredAs(topic: TopicState | undefined, { partition }: StreamId, object: SegmentObject): StreamId | undefined {
+  const sourceId = topic?.fork === undefined ? undefined : findSourceId(topic, object);
+  return sourceId === undefined ? undefined : { topicId: sourceId, partition };
 }

@@ -3,7 +3,7 @@
  * its successors; appending writes behind every older window, so older readers never see it. Dropped ranges leave the columns once they outnumber
  * those that are left: memory follows what is retained.
  */
-import { assert } from "../base/assert.ts";
+import { AssertionFailure, assert } from "../base/assert.ts";
 
 /** Identity of a segment object in the image. */
 export interface SegmentObject {
@@ -72,7 +72,7 @@ export class RangeRun {
   }
 
   get(index: number): RangeEntry {
-    assert(index >= 0 && index < this.count, `range ${index} of ${this.count}`);
+    if (!(index >= 0 && index < this.count)) throw new AssertionFailure(`range ${index} of ${this.count}`);
     return this.#columns.at(this.#from + index);
   }
 
@@ -80,10 +80,16 @@ export class RangeRun {
     for (let index = this.#from; index < this.#to; index++) yield this.#columns.at(index);
   }
 
+  /** Cheaper than the iterator, for walks over all ranges. */
+  forEach(visit: (entry: RangeEntry) => void): void {
+    for (let index = this.#from; index < this.#to; index++) visit(this.#columns.at(index));
+  }
+
   append(entry: RangeEntry): RangeRun {
-    assert(entry.baseOffset < entry.endOffset, `empty range at ${entry.baseOffset}`);
+    if (!(entry.baseOffset < entry.endOffset)) throw new AssertionFailure(`empty range at ${entry.baseOffset}`);
     const last = this.#to - 1;
-    assert(this.count === 0 || this.#columns.ends[last]! <= entry.baseOffset, `range at ${entry.baseOffset} overlaps the one before`);
+    if (this.count > 0 && this.#columns.ends[last]! > entry.baseOffset)
+      throw new AssertionFailure(`range at ${entry.baseOffset} overlaps the one before`);
     // EMPTY is shared by all; a longer column means that another successor of this run exists.
     const isShared = this.#columns.bases.length !== this.#to || this === RangeRun.EMPTY;
     const run: RangeRun = isShared ? this.#copy() : this;

@@ -120,6 +120,8 @@ export interface CommittedRangesPort {
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
   /** All committed ranges in offset order (for time lookups). */
   getRanges(stream: StreamId): readonly CommittedRange[];
+  /** The same object only as long as the stream's ranges are the same. Absent or undefined: they may have changed. */
+  getRangesToken?(stream: StreamId): object | undefined;
   getCommittedEnd(stream: StreamId): number;
   /** Undefined: the stream was deleted. */
   getOwner(stream: StreamId): StreamOwner | undefined;

@@ -75,6 +75,8 @@ export class Merger {
   readonly #options: MergerOptions;
   /** What cannot be read, by object and stream: left where it is for as long as this process lives. */
   readonly #damaged = new Set<string>();
+  /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
+  readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
   readonly #mergedObjects: Counter;
   readonly #mergedBytes: Counter;
 
@@ -95,13 +97,23 @@ export class Merger {
     const keys = new Set<string>();
     const turns = new Turns(this.#options.clock);
     for (const { stream } of streams) {
-      const ranges = this.#options.ranges.getRanges(stream);
-      for (const { objectKey } of ranges) keys.add(objectKey);
+      for (const key of this.#getUnmergedKeys(stream)) keys.add(key);
       if (turns.isOver) await turns.next();
       const checkpoint = this.#options.ranges.getCheckpoint(stream);
       if (checkpoint !== undefined && canMove(checkpoint)) keys.add(checkpoint.objectKey);
     }
     for (const key of keys) if (!this.isSmall(key)) keys.delete(key);
+    return keys;
+  }
+
+  #getUnmergedKeys(stream: StreamId): readonly string[] {
+    const { ranges } = this.#options;
+    const token = ranges.getRangesToken?.(stream);
+    const known = token && this.#unmergedKeys.get(token);
+    if (known !== undefined) return known;
+    const keys: string[] = [];
+    for (const { objectKey } of ranges.getRanges(stream)) if (!isMergedKey(objectKey)) keys.push(objectKey);
+    if (token !== undefined) this.#unmergedKeys.set(token, keys);
     return keys;
   }
 
