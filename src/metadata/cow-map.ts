@@ -11,6 +11,11 @@ export class CowMap<V> {
 
   readonly size: number;
   readonly #buckets: readonly ReadonlyMap<string, V>[];
+  /** The buckets that are not empty, found at the first iteration. A map of brokers or topics often has only a few. */
+  #filled: readonly ReadonlyMap<string, V>[] | undefined;
+  /** A topic is looked up once for each of its partitions, one after another. */
+  #lastKey: string | undefined;
+  #lastValue: V | undefined;
 
   constructor(buckets: readonly ReadonlyMap<string, V>[], size: number) {
     this.#buckets = buckets;
@@ -18,15 +23,19 @@ export class CowMap<V> {
   }
 
   get(key: string): V | undefined {
-    return this.#buckets[bucketOf(key)]!.get(key);
+    if (key !== this.#lastKey) {
+      this.#lastKey = key;
+      this.#lastValue = this.#buckets[bucketOf(key)]!.get(key);
+    }
+    return this.#lastValue;
   }
 
   *values(): Generator<V> {
-    for (const bucket of this.#buckets) yield* bucket.values();
+    for (const bucket of this.#getFilled()) for (const value of bucket.values()) yield value;
   }
 
   *keys(): Generator<string> {
-    for (const bucket of this.#buckets) yield* bucket.keys();
+    for (const bucket of this.#getFilled()) for (const key of bucket.keys()) yield key;
   }
 
   /** The values of the buckets of one of `groups` (a power of two up to 256) equal groups; which group a key is in never changes. */
@@ -39,6 +48,11 @@ export class CowMap<V> {
 
   edit(): CowMapEdit<V> {
     return new CowMapEdit(this.#buckets, this.size);
+  }
+
+  #getFilled(): readonly ReadonlyMap<string, V>[] {
+    this.#filled ??= this.#buckets.filter((bucket) => bucket.size > 0);
+    return this.#filled;
   }
 }
 
@@ -63,7 +77,10 @@ export class CowMapEdit<V> {
 
   /** As it is now. Nothing may be set or deleted meanwhile. */
   *values(): Generator<V> {
-    for (const [index, bucket] of this.#buckets.entries()) yield* (this.#owned.get(index) ?? bucket).values();
+    for (let index = 0; index < BUCKETS; index++) {
+      const bucket = this.#owned.get(index) ?? this.#buckets[index]!;
+      if (bucket.size > 0) yield* bucket.values();
+    }
   }
 
   set(key: string, value: V): void {
@@ -82,6 +99,7 @@ export class CowMapEdit<V> {
 
   /** The next version. The edit must not be used afterwards. */
   done(): CowMap<V> {
+    if (this.#owned.size === 0) return new CowMap(this.#buckets, this.#size);
     const buckets = this.#buckets.slice();
     for (const [index, bucket] of this.#owned) buckets[index] = bucket;
     return new CowMap(buckets, this.#size);
@@ -99,7 +117,7 @@ export class CowMapEdit<V> {
 
 /** FNV-1a, folded to a bucket. */
 function bucketOf(key: string): number {
-  let hash = 0x811c9dc5;
+  let hash = 0x811c9dc5 | 0;
   for (let index = 0; index < key.length; index++) hash = Math.imul(hash ^ key.charCodeAt(index), 0x01000193);
   return ((hash >>> 24) ^ (hash >>> 12) ^ hash) & (BUCKETS - 1);
 }
