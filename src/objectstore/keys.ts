@@ -3,7 +3,7 @@
  * configured prefix is the operator's and gets a trouble (`checkPrefix`). The rules are what every known S3 server takes and lists in the
  * same order: ASCII, no empty part, no "." or ".." part.
  */
-import { assert } from "../base/assert.ts";
+import { AssertionFailure, assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
 
 /** S3 allows 1,024 bytes; the rest is left for the configured prefix. */
@@ -17,7 +17,7 @@ const KEY_PATTERN = new RegExp(`^${PART}(/${PART})*$`);
 const LIST_PREFIX_PATTERN = new RegExp(`^(${PART}/)*(${PART})?$`);
 
 export function assertKey(key: string): void {
-  assert(key.length <= MAX_KEY_BYTES && KEY_PATTERN.test(key), `not an object key: ${JSON.stringify(key)}`);
+  if (key.length > MAX_KEY_BYTES || !KEY_PATTERN.test(key)) throw new AssertionFailure(`not an object key: ${JSON.stringify(key)}`);
 }
 
 /** A prefix to list: "" or the beginning of a key. */

@@ -4,7 +4,7 @@
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
-import { assertKey, assertListPrefix, compareKeys, MAX_LIST_PAGE } from "./keys.ts";
+import { assertKey, assertListPrefix, MAX_LIST_PAGE } from "./keys.ts";
 import type { GetOptions, KeptObject, ListPage, ObjectInfo, ObjectStore, PutResult } from "./object-store.ts";
 import { storeTrouble } from "./troubles.ts";
 
@@ -21,7 +21,7 @@ export class MemoryStore implements ObjectStore {
   readonly #objects = new Map<string, StoredObject>();
   /** How many keys lie below each folder. */
   readonly #folders = new Map<string, number>();
-  #sortedKeys: string[] | undefined = [];
+  readonly #sortedKeys: string[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -71,7 +71,6 @@ export class MemoryStore implements ObjectStore {
 
   async list(prefix: string, after?: string): Promise<ListPage> {
     assertListPrefix(prefix);
-    this.#sortedKeys ??= [...this.#objects.keys()].sort(compareKeys);
     const keys = this.#sortedKeys;
     const objects: ObjectInfo[] = [];
     let next: string | undefined;
@@ -92,7 +91,7 @@ export class MemoryStore implements ObjectStore {
     for (const key of keys) {
       assertKey(key);
       if (!this.#objects.delete(key)) continue;
-      this.#sortedKeys = undefined;
+      this.#sortedKeys.splice(firstCandidate(this.#sortedKeys, key), 1);
       for (const folder of foldersOf(key)) this.#folders.set(folder, this.#folders.get(folder)! - 1);
     }
     return [];
@@ -107,7 +106,7 @@ export class MemoryStore implements ObjectStore {
         assert(!this.#objects.has(folder), `key ${folder} is the folder of ${key}`);
         this.#folders.set(folder, (this.#folders.get(folder) ?? 0) + 1);
       }
-      this.#sortedKeys = undefined;
+      this.#sortedKeys.splice(firstCandidate(this.#sortedKeys, key), 0, key);
     }
     this.#objects.set(key, { bytes: bytes.slice(), lastModifiedMs: this.#clock.wallMs() });
   }
@@ -120,7 +119,7 @@ function foldersOf(key: string): string[] {
 }
 
 /** Index of the first key that is >= `prefix` and > `after`. */
-function firstCandidate(keys: readonly string[], prefix: string, after: string | undefined): number {
+function firstCandidate(keys: readonly string[], prefix: string, after?: string): number {
   let low = 0;
   let high = keys.length;
   while (low < high) {
