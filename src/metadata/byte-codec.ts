@@ -2,13 +2,14 @@
  * Bytes of the metadata formats: little-endian fixed integers, unsigned LEB128 varints up to 2^53, length-prefixed UTF-8, Kafka UUIDs as
  * 16 bytes. A reader that runs past its end or meets an impossible value throws a DamagedBytes; the format's owner names the object.
  */
-import { assert, assertSafe } from "../base/assert.ts";
+import { AssertionFailure, assert, assertSafe } from "../base/assert.ts";
 
 export class DamagedBytes extends Error {
   override readonly name = "DamagedBytes";
 }
 
 const TWO_32 = 0x1_0000_0000;
+const UUID_TEXT = { alphabet: "base64url", omitPadding: true } as const;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
@@ -45,7 +46,7 @@ export class ByteWriter {
 
   u8(value: number): void {
     const at = this.#grow(1);
-    this.#view.setUint8(at, value);
+    this.#bytes[at] = value;
   }
 
   u32(value: number): void {
@@ -60,7 +61,7 @@ export class ByteWriter {
 
   /** A safe integer, negative ones too. */
   i64(value: number): void {
-    assert(Number.isSafeInteger(value), `not a safe integer: ${value}`);
+    if (!Number.isSafeInteger(value)) throw new AssertionFailure(`not a safe integer: ${value}`);
     const at = this.#grow(8);
     const high = Math.floor(value / TWO_32);
     this.#view.setUint32(at, value - high * TWO_32, true);
@@ -70,7 +71,7 @@ export class ByteWriter {
   varint(value: number): void {
     let rest = assertSafe(value, "varint");
     while (rest >= 0x80) {
-      this.u8((rest % 0x80) | 0x80);
+      this.u8((rest & 0x7f) | 0x80);
       rest = Math.floor(rest / 0x80);
     }
     this.u8(rest);
@@ -175,7 +176,8 @@ export class ByteReader {
   }
 
   i64(): number {
-    const value = Number(this.#view.getBigInt64(this.#take(8), true));
+    const at = this.#take(8);
+    const value = this.#view.getInt32(at + 4, true) * TWO_32 + this.#view.getUint32(at, true);
     if (!Number.isSafeInteger(value)) throw new DamagedBytes(`integer out of range: ${value}`);
     return value;
   }
@@ -228,7 +230,7 @@ export class ByteReader {
   }
 
   uuid(): string {
-    return Buffer.from(this.raw(16)).toString("base64url");
+    return this.raw(16).toBase64(UUID_TEXT);
   }
 
   expectEnd(): void {

@@ -7,7 +7,7 @@
  *
  * A property that is undefined is left out. Anything else (bigint, NaN, class instances) is a bug of the caller.
  */
-import { assert } from "../base/assert.ts";
+import { AssertionFailure, assert } from "../base/assert.ts";
 
 const TAG = "$";
 
@@ -26,7 +26,7 @@ function toJson(value: unknown): unknown {
     case "boolean":
       return value;
     case "number":
-      assert(Number.isFinite(value), `${value} cannot be sent to a peer`);
+      if (!Number.isFinite(value)) throw new AssertionFailure(`${value} cannot be sent to a peer`);
       return value;
     case "object":
       return value === null ? null : objectToJson(value);
@@ -42,17 +42,27 @@ function objectToJson(value: object): unknown {
   }
   if (value instanceof Map) return { [TAG]: "map", value: Array.from(value, ([key, held]) => [toJson(key), toJson(held)]) };
   const prototype: unknown = Object.getPrototypeOf(value);
-  assert(prototype === Object.prototype || prototype === null, `a ${value.constructor?.name} cannot be sent to a peer`);
-  const entries = Object.entries(value)
-    .filter(([, held]) => held !== undefined)
-    .map(([key, held]) => [key, toJson(held)] as const);
-  return Object.hasOwn(value, TAG) ? { [TAG]: "object", value: entries } : Object.fromEntries(entries);
+  if (prototype !== Object.prototype && prototype !== null)
+    throw new AssertionFailure(`a ${value.constructor?.name} cannot be sent to a peer`);
+  const converted = convertProperties({ ...value }, toJson);
+  if (!Object.hasOwn(value, TAG)) return converted;
+  return { [TAG]: "object", value: Object.entries(converted).filter(([, held]) => held !== undefined) };
+}
+
+/** In place. Only own properties are assigned, so a key "__proto__" stays a plain key. */
+function convertProperties(object: Record<string, unknown>, convert: (held: unknown) => unknown): Record<string, unknown> {
+  for (const key of Object.keys(object)) {
+    const held = object[key];
+    const converted = held === undefined ? held : convert(held);
+    if (converted !== held) object[key] = converted;
+  }
+  return object;
 }
 
 function fromJson(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(fromJson);
-  if (!Object.hasOwn(value, TAG)) return Object.fromEntries(Object.entries(value).map(([key, held]) => [key, fromJson(held)]));
+  if (!Object.hasOwn(value, TAG)) return convertProperties(value as Record<string, unknown>, fromJson);
   const { [TAG]: tag, value: held } = value as { readonly [TAG]: unknown; readonly value: unknown };
   if (tag === "bytes" && typeof held === "string") return new Uint8Array(Buffer.from(held, "base64"));
   if (tag === "map") return new Map(entriesFromJson(held));

@@ -14,7 +14,7 @@ const UUID_BYTES = 16;
 
 /** The text of the bytes that were asked for last, remembered: the next ones are mostly the same. */
 class RepeatedText {
-  #bytes = new Uint8Array(0);
+  #bytes = Buffer.alloc(0);
   #text = "";
   readonly #decode: (bytes: Buffer) => string;
 
@@ -30,8 +30,9 @@ class RepeatedText {
       while (index >= 0 && known[index] === bytes[start + index]) index--;
       if (index < 0) return this.#text;
     }
-    this.#bytes = bytes.slice(start, start + length);
-    this.#text = this.#decode(Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, length));
+    if (known.length !== length) this.#bytes = Buffer.alloc(length);
+    for (let index = 0; index < length; index++) this.#bytes[index] = bytes[start + index]!;
+    this.#text = this.#decode(this.#bytes);
     return this.#text;
   }
 }
