@@ -143,13 +143,9 @@ class ProcessClock implements Clock {
 
   schedule(delayMs: number, callback: () => void): TimerHandle {
     if (this.process.isDead) return IDLE;
-    let isCancelled = false;
-    const event = this.process.post(delayMs, "timer", () => {
-      if (!isCancelled) callback();
-    });
+    const event = this.process.post(delayMs, "timer", callback);
     return {
       cancel: () => {
-        isCancelled = true;
         event.run = undefined;
       },
     };

@@ -7,6 +7,7 @@
  */
 import { drainMicrotasks } from "bun:jsc";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
+import { EventQueue } from "./event-queue.ts";
 import type { SimProcess } from "./process.ts";
 
 export interface SimEvent {
@@ -27,7 +28,7 @@ export class Scheduler {
   readonly random: SeededRandom;
   nowMs = 0;
   delivered = 0;
-  private readonly heap: SimEvent[] = [];
+  private readonly queue = new EventQueue<SimEvent>();
   private sequence = 0;
   private hashLow = 0x811c9dc5;
   private hashHigh = 0x9e3779b9;
@@ -45,14 +46,14 @@ export class Scheduler {
   post(owner: SimProcess | undefined, delayMs: number, label: string, run: () => void): SimEvent {
     const dueMs = this.nowMs + Math.max(0, delayMs) + this.random.nextFloat() * LATENESS_MS;
     const event: SimEvent = { dueMs, tie: this.random.nextFloat(), sequence: this.sequence++, owner, label, run };
-    this.push(event);
+    this.queue.push(event, this.nowMs);
     return event;
   }
 
   /** Delivers the next event. False when there is none. */
   step(): boolean {
     for (;;) {
-      const event = this.pop();
+      const event = this.queue.pop();
       if (event === undefined) return false;
       this.nowMs = Math.max(this.nowMs, event.dueMs);
       const { run, owner } = event;
@@ -79,22 +80,23 @@ export class Scheduler {
     for (const [index, event] of events.entries()) {
       // The same object: a timer that is cancelled meanwhile must not run.
       event.dueMs = this.nowMs + index * 1e-6;
-      this.push(event);
+      this.queue.push(event, this.nowMs);
     }
   }
 
-  /** Mixes a fact into the trace. */
-  note(label: string, a: number, b: number): void {
+  /** Mixes a fact into the trace. Labels are few. Text that varies goes in `detail`. */
+  note(label: string, a: number, b: number, detail?: string): void {
     let known = this.labelHashes.get(label);
     if (known === undefined) {
-      known = 0x811c9dc5;
-      for (let at = 0; at < label.length; at++) known = Math.imul(known ^ label.charCodeAt(at), 0x01000193);
-      if (this.labelHashes.size < 10_000) this.labelHashes.set(label, known);
+      known = hashText(0x811c9dc5 | 0, label);
+      this.labelHashes.set(label, known);
     }
+    if (detail !== undefined) known = hashText(hashText(known, " "), detail);
     const timeBits = Math.imul(Math.floor(this.nowMs * 1000) | 0, 0x85ebca6b);
     this.hashLow = Math.imul(this.hashLow ^ known ^ timeBits, 0x01000193) ^ (a | 0);
     this.hashHigh = Math.imul((this.hashHigh ^ (b | 0)) + (this.hashLow >>> 7), 0x5bd1e995) ^ (this.hashHigh >>> 15);
-    if (this.wantsTrace) console.log(`${this.nowMs.toFixed(3).padStart(12)} ${label} ${a} ${b}`);
+    if (this.wantsTrace)
+      console.log(`${this.nowMs.toFixed(3).padStart(12)} ${detail === undefined ? label : `${label} ${detail}`} ${a} ${b}`);
   }
 
   /** A line for the shortened trace that a failing seed prints. */
@@ -111,41 +113,11 @@ export class Scheduler {
   get traceHash(): string {
     return (this.hashHigh >>> 0).toString(16).padStart(8, "0") + (this.hashLow >>> 0).toString(16).padStart(8, "0");
   }
-
-  private push(event: SimEvent): void {
-    const { heap } = this;
-    let at = heap.length;
-    heap.push(event);
-    while (at > 0) {
-      const parent = (at - 1) >>> 1;
-      if (!isBefore(event, heap[parent]!)) break;
-      heap[at] = heap[parent]!;
-      at = parent;
-    }
-    heap[at] = event;
-  }
-
-  private pop(): SimEvent | undefined {
-    const { heap } = this;
-    const first = heap[0];
-    const last = heap.pop();
-    if (first === undefined || last === undefined || heap.length === 0) return first;
-    let at = 0;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
-      if (!isBefore(heap[child]!, last)) break;
-      heap[at] = heap[child]!;
-      at = child;
-    }
-    heap[at] = last;
-    return first;
-  }
 }
 
-function isBefore(a: SimEvent, b: SimEvent): boolean {
-  if (a.dueMs !== b.dueMs) return a.dueMs < b.dueMs;
-  if (a.tie !== b.tie) return a.tie < b.tie;
-  return a.sequence < b.sequence;
+/** FNV-1a, continued from `start`. */
+function hashText(start: number, text: string): number {
+  let hash = start;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash;
 }

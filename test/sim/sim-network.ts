@@ -19,7 +19,7 @@ const WINDOW_BYTES = 48 * 1024;
 const TYPICAL_MS = 0.4;
 const TAIL_MS = 800;
 
-const pairOf = (hostA: string, hostB: string): string => [hostA, hostB].sort().join(" and ");
+const pairOf = (hostA: string, hostB: string): string => (hostA < hostB ? `${hostA} and ${hostB}` : `${hostB} and ${hostA}`);
 
 interface Listening {
   readonly process: SimProcess;

@@ -96,7 +96,7 @@ export class SimStore implements ObjectStore {
     const { operation, key, options } = call;
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     if (!process.effect(`store.${operation}`)) return promise;
-    process.scheduler.note(`${operation} ${key}`, process.number, 0);
+    process.scheduler.note(operation, process.number, 0, key);
     let isSettled = false;
     const signal = options?.signal;
     /** True for the first outcome only. */
