@@ -31,9 +31,10 @@ export class Writer {
   #externalBytes = 0;
   #framed = false;
 
-  constructor(initialBytes = 256) {
-    this.#buffer = Buffer.allocUnsafe(initialBytes);
-    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, initialBytes);
+  /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */
+  constructor(initial: number | Buffer = 256) {
+    this.#buffer = typeof initial === "number" ? Buffer.allocUnsafe(initial) : initial;
+    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
   }
 
   /** Bytes written so far, external pieces included. */

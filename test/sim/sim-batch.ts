@@ -165,6 +165,7 @@ export function forEachBatch(bytes: Uint8Array, visit: (all: Buffer, at: number)
 function decodeRecords(all: Buffer, at: number, records: SimRecord[]): void {
   const baseOffset = Number(all.readBigInt64BE(at));
   const count = all.readInt32BE(at + 57);
+  const view = new DataView(all.buffer, all.byteOffset, all.length);
   let position = at + HEADER_BYTES;
   const varint = (): number => {
     let result = 0;
@@ -185,12 +186,20 @@ function decodeRecords(all: Buffer, at: number, records: SimRecord[]): void {
     const counter = all.readUInt32BE(position + 4);
     const valueEnd = position + valueBytes;
     const filler = fillerByte(producer, counter);
-    for (let byte = position + VALUE_HEAD_BYTES; byte < valueEnd; byte++) {
-      if (all[byte] !== filler) throw new Error(`offset ${offset} holds a value that no producer wrote`);
-    }
+    if (!isFilledWith(view, position + VALUE_HEAD_BYTES, valueEnd, filler))
+      throw new Error(`offset ${offset} holds a value that no producer wrote`);
     records.push({ offset, producer, counter });
     position = recordEnd;
   }
+}
+
+function isFilledWith(view: DataView, start: number, end: number, byte: number): boolean {
+  if (end > view.byteLength) return false;
+  const word = Math.imul(byte, 0x01010101);
+  let at = start;
+  for (; at + 4 <= end; at += 4) if (view.getInt32(at, true) !== word) return false;
+  for (; at < end; at++) if (view.getUint8(at) !== byte) return false;
+  return true;
 }
 
 const varintBytes = (value: number): number => (value < 64 ? 1 : value < 8192 ? 2 : value < 1048576 ? 3 : 4);

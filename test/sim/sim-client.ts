@@ -2,16 +2,21 @@
 
 import type { TransportConnection } from "../../src/base/transport.ts";
 import type { ApiDefinition } from "../../src/protocol/api-definition.ts";
-import { decodeResponse, encodeRequest, frame } from "../support/kafka-connection.ts";
+import { writeRequestHeader } from "../../src/protocol/messages/headers.ts";
+import { Writer } from "../../src/protocol/writer.ts";
+import { decodeResponse } from "../support/kafka-connection.ts";
 import type { SimProcess } from "./process.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { HostAndPort } from "./sim-routes.ts";
+import { concatShared } from "./slab.ts";
 
 export class ConnectionLost extends Error {}
 
 const REQUEST_TIMEOUT_MS = 5_000;
 const CONNECT_TIMEOUT_MS = 1_500;
 const WATCH_EVERY_MS = 700;
+/** Each request is encoded here and then copied. */
+const SCRATCH = Buffer.alloc(16 * 1024);
 
 interface Waiting {
   readonly sentMs: number;
@@ -22,7 +27,10 @@ interface Waiting {
 export class SimConnection {
   private readonly process: SimProcess;
   private transport: TransportConnection | undefined;
-  private received: Buffer = Buffer.alloc(0);
+  private received: Uint8Array[] = [];
+  private receivedBytes = 0;
+  /** A length, then a whole answer. */
+  private neededBytes = 4;
   private readonly waiting: Waiting[] = [];
   private unsent: Uint8Array[] = [];
   private correlationId = 0;
@@ -76,7 +84,7 @@ export class SimConnection {
     const correlationId = ++this.correlationId;
     const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
     this.waiting.push({ sentMs: this.process.scheduler.nowMs, resolve, reject });
-    this.unsent.push(frame(encodeRequest(api, version, request, correlationId, this.process.name)));
+    this.unsent.push(this.encode(api, version, request, correlationId));
     // What is asked in one go leaves in one go, as a socket's buffer has it.
     if (this.unsent.length === 1) this.process.clock.defer(() => this.flush());
     this.watch();
@@ -86,6 +94,20 @@ export class SimConnection {
   close(): void {
     this.transport?.terminate();
     this.end();
+  }
+
+  private encode<Request, Response>(
+    api: ApiDefinition<Request, Response>,
+    version: number,
+    request: Request,
+    correlationId: number,
+  ): Buffer {
+    const writer = new Writer(SCRATCH);
+    writer.reserveFrameLength();
+    const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId: this.process.name };
+    writeRequestHeader(writer, header, api.requestHeaderVersion(version));
+    api.writeRequest(writer, request, version);
+    return concatShared([writer.toBytes()]);
   }
 
   /** While something is asked. */
@@ -103,21 +125,25 @@ export class SimConnection {
 
   private flush(): void {
     if (this.unsent.length === 0 || this.isClosed) return;
-    const all = this.unsent.length === 1 ? this.unsent[0]! : Buffer.concat(this.unsent);
+    const all = this.unsent.length === 1 ? this.unsent[0]! : concatShared(this.unsent);
     const written = this.transport!.write(all);
     this.unsent = written < all.length ? [all.subarray(written)] : [];
   }
 
   private take(chunk: Uint8Array): void {
-    this.received =
-      this.received.length === 0 ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length) : Buffer.concat([this.received, chunk]);
-    while (this.received.length >= 4) {
-      const length = this.received.readInt32BE(0);
-      if (this.received.length < 4 + length) return;
-      const body = this.received.subarray(4, 4 + length);
-      this.received = this.received.subarray(4 + length);
-      this.waiting.shift()?.resolve(body);
+    this.received.push(chunk);
+    this.receivedBytes += chunk.length;
+    if (this.receivedBytes < this.neededBytes) return;
+    const bytes = concatShared(this.received);
+    let at = 0;
+    for (;;) {
+      this.receivedBytes = bytes.length - at;
+      this.neededBytes = this.receivedBytes < 4 ? 4 : 4 + bytes.readInt32BE(at);
+      if (this.receivedBytes < this.neededBytes) break;
+      this.waiting.shift()?.resolve(bytes.subarray(at + 4, at + this.neededBytes));
+      at += this.neededBytes;
     }
+    this.received = at === bytes.length ? [] : [bytes.subarray(at)];
   }
 
   private end(): void {

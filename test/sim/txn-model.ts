@@ -230,12 +230,11 @@ export class TxnModel {
     const told = `${slot.input.name}: ${reader} is told offset ${offset}`;
     if (due !== undefined && Math.max(0, offset) < due) this.find("nonmonotonic-offset", `${told}, and ${due} was committed before`);
     if (offset <= 0) return;
-    const holders = slot.attempts.filter(({ input }) => input?.to === offset);
-    if (!holders.some(({ isCommitSent, outcome }) => isCommitSent && outcome !== "aborted"))
-      this.find(
-        "aborted-offset",
-        `${told}, which no transaction has committed (${holders.map(({ number, outcome }) => `${number} ${outcome}`)})`,
-      );
+    const isHolder = ({ input }: Attempt): boolean => input?.to === offset;
+    // From the end: it is nearly always one of the newest.
+    if (slot.attempts.findLast((attempt) => isHolder(attempt) && attempt.isCommitSent && attempt.outcome !== "aborted")) return;
+    const holders = slot.attempts.filter(isHolder).map(({ number, outcome }) => `${number} ${outcome}`);
+    this.find("aborted-offset", `${told}, which no transaction has committed (${holders})`);
   }
 
   /** Everything has ended; `wholes` are the logs, `offsets` what the group has committed. */
