@@ -51,14 +51,8 @@ const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 15_000;
 /** Then it is replaced: memory that a process has once touched stays with it. */
 const SEEDS_PER_WORKER = 30;
-const WORKER_ENVIRONMENT = {
-  // A worker runs much code and each part of it seldom: the runtime's last compiler costs a quarter of the CPU time and brings nothing.
-  BUN_JSC_useFTLJIT: "0",
-  // Freed memory stays with the process, in huge pages. That saves a sixth of the CPU time.
-  MIMALLOC_PURGE_DELAY: "-1",
-  MIMALLOC_ALLOW_THP: "1",
-  MIMALLOC_ALLOW_LARGE_OS_PAGES: "1",
-};
+/** Freed memory stays with a worker, in huge pages. That saves a sixth of the CPU time. */
+const WORKER_ENVIRONMENT = { MIMALLOC_PURGE_DELAY: "-1", MIMALLOC_ALLOW_THP: "1", MIMALLOC_ALLOW_LARGE_OS_PAGES: "1" };
 /** What a soak of one commit is about. */
 const SIMULATED = ["src", "native/src", "test/sim", "test/support", "test/unit/support"];
 
@@ -199,7 +193,8 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
     new Promise((resolve) => {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
-        env: { ...process.env, ...WORKER_ENVIRONMENT },
+        // The runtime's last compiler costs a quarter of the CPU time at first. Only workers of several brokers live long enough to gain from it.
+        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: values.several ? "1" : "0" },
       });
       let seed = 0;
       let left = SEEDS_PER_WORKER;
