@@ -28,7 +28,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     scenario: "cluster",
     harm: "a partition is written to while it is handed over",
     file: REGISTRY,
-    find: "      this.#logs.get(id.topicId)?.[id.partition]?.freeze();\n",
+    find: "      this.#logs.get(id.topicId)?.get(id.partition)?.freeze();\n",
     replace: "",
     also: [
       { find: "      this.#frozen.set(key, { ended, end, timer, isHandedOver: false });\n", replace: "" },

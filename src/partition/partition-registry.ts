@@ -70,7 +70,7 @@ const REBUILD_READ_BYTES = 4 * 1024 * 1024;
 export class PartitionRegistry {
   readonly #options: PartitionRegistryOptions;
   /** By topic id, then partition. */
-  readonly #logs = new Map<string, PartitionLog[]>();
+  readonly #logs = new Map<string, Map<number, PartitionLog>>();
   readonly #byStream = new Map<Stream, PartitionLog>();
   readonly #opening = new Map<string, Promise<Lookup>>();
   /** By `streamKey`. */
@@ -100,7 +100,7 @@ export class PartitionRegistry {
 
   /** The log when it is open, why it cannot be served, or undefined: it has to be opened first (`open`). */
   find(topicId: string, partition: number): Lookup | undefined {
-    const log = this.#logs.get(topicId)?.[partition];
+    const log = this.#logs.get(topicId)?.get(partition);
     if (log?.isServing === true) return log;
     const { ownership, metadata } = this.#options;
     if (ownership.termOf(topicId, partition) !== undefined) return undefined;
@@ -146,7 +146,7 @@ export class PartitionRegistry {
       const key = streamKey(id);
       if (term === undefined || this.#frozen.has(key)) continue;
       this.#frozen.set(key, { ended, end, timer, isHandedOver: false });
-      this.#logs.get(id.topicId)?.[id.partition]?.freeze();
+      this.#logs.get(id.topicId)?.get(id.partition)?.freeze();
       frozen.push({ id, term });
     }
     if (frozen.length === 0) timer.cancel();
@@ -158,7 +158,7 @@ export class PartitionRegistry {
     for (const { id } of partitions) {
       const hold = this.#frozen.get(streamKey(id));
       if (hold !== undefined) hold.isHandedOver = true;
-      this.#logs.get(id.topicId)?.[id.partition]?.markHandedOver();
+      this.#logs.get(id.topicId)?.get(id.partition)?.markHandedOver();
     }
   }
 
@@ -167,7 +167,7 @@ export class PartitionRegistry {
     for (const { id } of partitions) {
       const hold = this.#frozen.get(streamKey(id));
       this.#frozen.delete(streamKey(id));
-      this.#logs.get(id.topicId)?.[id.partition]?.unfreeze();
+      this.#logs.get(id.topicId)?.get(id.partition)?.unfreeze();
       hold?.timer.cancel();
       hold?.end();
     }
@@ -178,7 +178,7 @@ export class PartitionRegistry {
     this.#isClosed = true;
     this.#expiryTimer?.cancel();
     for (const logs of [...this.#logs.values()]) {
-      for (const log of Object.values(logs)) this.#closeLog(log);
+      for (const log of logs.values()) this.#closeLog(log);
     }
   }
 
@@ -346,9 +346,8 @@ export class PartitionRegistry {
   }
 
   #add(log: PartitionLog): void {
-    const logs = this.#logs.get(log.topicId) ?? [];
-    logs[log.partition] = log;
-    this.#logs.set(log.topicId, logs);
+    const logs = this.#logs.get(log.topicId) ?? new Map<number, PartitionLog>();
+    this.#logs.set(log.topicId, logs.set(log.partition, log));
     this.#byStream.set(log.stream, log);
     this.#openCount += 1;
     // The partition was frozen while its log was being opened.
@@ -379,16 +378,14 @@ export class PartitionRegistry {
     this.#byStream.delete(log.stream);
     this.#openCount -= 1;
     const logs = this.#logs.get(log.topicId);
-    if (logs !== undefined) {
-      delete logs[log.partition];
-      if (Object.keys(logs).length === 0) this.#logs.delete(log.topicId);
-    }
+    logs?.delete(log.partition);
+    if (logs?.size === 0) this.#logs.delete(log.topicId);
     this.#options.storage.closeStream({ topicId: log.topicId, partition: log.partition });
   }
 
   #closeAll(ids: readonly StreamId[]): void {
     for (const { topicId, partition } of ids) {
-      const log = this.#logs.get(topicId)?.[partition];
+      const log = this.#logs.get(topicId)?.get(partition);
       if (log !== undefined) this.#closeAsLost(log);
     }
   }
@@ -406,7 +403,7 @@ export class PartitionRegistry {
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
-      for (const log of Object.values(this.#logs.get(topicId) ?? [])) {
+      for (const log of this.#logs.get(topicId)?.values() ?? []) {
         const view = this.#options.metadata.image.getPartition(topicId, log.partition);
         assert(view !== undefined, "the log of a partition that is gone was closed");
         if (hasSuccessor(log, view)) this.#closeAsLost(log);
@@ -430,7 +427,7 @@ export class PartitionRegistry {
       const expirationMs = config.getNumber("producer.id.expiration.ms");
       const nowMs = clock.wallMs();
       for (const logs of this.#logs.values()) {
-        for (const log of Object.values(logs)) log.expireProducers(nowMs, expirationMs);
+        for (const log of logs.values()) log.expireProducers(nowMs, expirationMs);
       }
       this.#scheduleExpiry();
     });

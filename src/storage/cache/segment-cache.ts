@@ -124,11 +124,19 @@ export class SegmentCache {
       if (tail === undefined) return undefined;
       const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.crc32c);
       this.indexes.set(objectKey, index, index.sizeBytes);
+      this.adoptCheckpoints(index, tail.bytes, tail.sizeBytes - tail.bytes.length);
       if (tail.bytes.length === tail.sizeBytes) await this.adoptBlocks(index, stream, tail.bytes);
       return index;
     } finally {
       lease.release();
     }
+  }
+
+  /** Checkpoints lie just before the index. Where they came with it, a new owner opens its partitions with one request. */
+  private adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
+    if (checkpointsPosition < tailPosition || checkpointsPosition === position) return;
+    const bytes = new Uint8Array(tail.subarray(checkpointsPosition - tailPosition, position - tailPosition));
+    this.checkpoints.set(objectKey, bytes, bytes.length);
   }
 
   /** The whole object came with its tail: keep what the asker will want next. A damaged block is found again, and named, by who reads it. */

@@ -37,7 +37,15 @@ export interface BuiltObject {
   reuse(): void;
 }
 
+interface WaitingBlock {
+  readonly run: PlannedPart["runs"][number];
+  readonly planned: PlannedBlock;
+}
+
+/** Of one stream. */
 const PARALLEL_BLOCKS = 2;
+/** Of any streams, while somebody waits. Each group waits for a turn of the event loop, and hundreds of partitions have a small block each. */
+const URGENT_PARALLEL_BLOCKS = 128;
 /** Index, directories, checkpoints. */
 const OVERHEAD_BYTES = 64 * 1024;
 /** Blocks under way. */
@@ -82,20 +90,23 @@ export class PartBuilder {
     const runs = [...part.runs].sort((a, b) => compareStreams(a.log.id, b.log.id));
     const buffer = this.buffers.take(objectBytesAtMost(part));
     const writer = new SegmentWriter(buffer, this.options.crc32c);
+    const waiting = runs.flatMap((run) => run.blocks.map((planned) => ({ run, planned })));
     let turnBytes = 0;
-    for (const run of runs) {
-      const checkpoint = run.checkpoint === undefined ? undefined : { bytes: run.checkpoint, endOffset: run.endOffset };
-      writer.beginStream(run.log.id, checkpoint);
-      for (const together of groupBlocks(run.blocks)) {
-        for (const { block, release } of await Promise.all(together.map((planned) => this.buildBlock(run.log, planned)))) {
-          writer.addBlock(block);
-          turnBytes += block.rawBytes;
-          release();
-        }
-        if (turnBytes < (isUrgent() ? URGENT_TURN_BYTES : TURN_BYTES)) continue;
-        turnBytes = 0;
-        await new Promise<void>((resolve) => this.options.clock.defer(resolve));
+    for (let next = 0; next < waiting.length; ) {
+      const together = takeGroup(waiting, next, isUrgent());
+      next += together.length;
+      const built = await Promise.all(together.map(({ run, planned }) => this.buildBlock(run.log, planned)));
+      for (const [at, { block, release }] of built.entries()) {
+        const { run, planned } = together[at]!;
+        if (planned === run.blocks[0])
+          writer.beginStream(run.log.id, run.checkpoint && { bytes: run.checkpoint, endOffset: run.endOffset });
+        writer.addBlock(block);
+        turnBytes += block.rawBytes;
+        release();
       }
+      if (turnBytes < (isUrgent() ? URGENT_TURN_BYTES : TURN_BYTES)) continue;
+      turnBytes = 0;
+      await new Promise<void>((resolve) => this.options.clock.defer(resolve));
     }
     return { bytes: writer.finish(), reuse: () => this.buffers.give(buffer) };
   }
@@ -172,16 +183,20 @@ export class PartBuilder {
   }
 }
 
-/** Blocks that are built at the same time; a large one alone, for its memory. */
-function groupBlocks(blocks: readonly PlannedBlock[]): PlannedBlock[][] {
-  const groups: PlannedBlock[][] = [];
-  for (const block of blocks) {
-    const group = groups.at(-1);
-    const isAlone = block.payloadBytes > LARGE_BATCH_BYTES || (group?.[0]?.payloadBytes ?? 0) > LARGE_BATCH_BYTES;
-    if (group === undefined || group.length === PARALLEL_BLOCKS || isAlone) groups.push([block]);
-    else group.push(block);
+/** Blocks that are built at the same time, from `first` on. A large one is built alone, for its memory. */
+function takeGroup(waiting: readonly WaitingBlock[], first: number, isUrgent: boolean): readonly WaitingBlock[] {
+  const { run, planned } = waiting[first]!;
+  let bytes = planned.payloadBytes;
+  let end = first + 1;
+  for (; end < waiting.length; end += 1) {
+    const next = waiting[end]!;
+    bytes += next.planned.payloadBytes;
+    if (Math.max(planned.payloadBytes, next.planned.payloadBytes) > LARGE_BATCH_BYTES) break;
+    const fitsUsual = next.run === run && end - first < PARALLEL_BLOCKS;
+    const fitsUrgent = isUrgent && end - first < URGENT_PARALLEL_BLOCKS && bytes <= URGENT_TURN_BYTES;
+    if (!fitsUsual && !fitsUrgent) break;
   }
-  return groups;
+  return waiting.slice(first, end);
 }
 
 /** With every block stored as it is. */

@@ -164,7 +164,7 @@ test.each([
   expect(defer.mock.calls.length).toBe(turns);
 });
 
-test("the checkpoints of all streams of an object come with two requests", async () => {
+test("the checkpoints of all streams of an object come with its index", async () => {
   const ids = Array.from({ length: 20 }, (_, partition) => ({ ...STREAM_A, partition }));
   const writer = await openWorld({ streams: ids });
   for (const id of ids) {
@@ -179,7 +179,7 @@ test("the checkpoints of all streams of an object come with two requests", async
   const read = (id: StreamId) => reader.storage.readCheckpoint(id).then((bytes) => bytes && new TextDecoder().decode(bytes));
   const states = await drive(reader.clock, Promise.all(ids.map(read)));
   expect(states).toEqual(ids.map(({ partition }) => (partition % 3 === 0 ? undefined : `state of ${partition}`)));
-  expect(reads.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+  expect(reads.map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
 });
 
 test("a slice of the tail is copied in pieces, in any order, across batches", async () => {

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Jobs } from "../../../../src/base/jobs.ts";
 import type { Stream } from "../../../../src/storage/types.ts";
 import {
+  drive,
   makeBatch,
   openStream,
   openWorld,
@@ -59,4 +60,23 @@ test("at level 0 nothing is compressed", async () => {
   const world = await openWorld({ storage: { jobs, isBatchCompressed: () => false, segmentZstdLevel: 0 } });
   world.metadata.add(STREAM_A);
   expect(await upload(world, jobs, openStream(world, STREAM_A), 3)).toEqual([0, 0, 0]);
+});
+
+test("small blocks of many streams are compressed side by side only while somebody waits for the upload", async () => {
+  let running = 0;
+  let most = 0;
+  const zstdCompress: Jobs["zstdCompress"] = async (bytes, level) => {
+    most = Math.max(most, ++running);
+    await new Promise<void>((resolve) => world.clock.defer(resolve));
+    running -= 1;
+    return syncJobs.zstdCompress(bytes, level);
+  };
+  const ids = Array.from({ length: 40 }, (_, partition) => ({ ...STREAM_A, partition }));
+  const world = await openWorld({ streams: ids, storage: { jobs: { ...syncJobs, zstdCompress }, isBatchCompressed: () => false } });
+  for (const id of ids.slice(0, 20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
+  await drive(world.clock, world.clock.sleep(3_000));
+  expect([most, world.metadata.commits.length]).toEqual([1, 1]);
+  for (const id of ids.slice(20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
+  await drive(world.clock, world.storage.flushToObjects());
+  expect([most, world.metadata.commits.length]).toEqual([20, 2]);
 });
