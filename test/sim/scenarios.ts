@@ -309,7 +309,8 @@ const clusterCompaction: Scenario = {
   tableClients: 2,
   largestSkewMs: 0,
   churnsTopics: false,
-  nodes: { ...cluster.nodes, commandEveryMs: 3_000 },
+  // Its clients wait for transactions, and never reach the pace at which an hour counts.
+  nodes: { ...cluster.nodes, commandEveryMs: 3_000, soakShare: 0 },
   pauseMs: 40,
   soakShare: 2,
   pickSizes: pickTableSizes,
