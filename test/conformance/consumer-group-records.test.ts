@@ -32,9 +32,10 @@ const KAFKA_SEEDS = 10;
 const TIMEOUT_MS = 240_000;
 
 const jars = findKafkaJars();
-const server = ServerUnderTest.forThisFile({
-  settings: { "group.consumer.assignment.interval.ms": "0", "group.initial.rebalance.delay.ms": "0" },
-});
+const settings = { "group.consumer.assignment.interval.ms": "0", "group.initial.rebalance.delay.ms": "0" };
+const server = ServerUnderTest.forThisFile({ settings });
+/** A console consumer reads one partition without a group. The records of its own group would count towards --max-messages. */
+const onePartition = ServerUnderTest.forThisFile({ settings: { ...settings, "offsets.topic.num.partitions": "1" } });
 
 interface OracleTopic {
   readonly name: string;
@@ -178,15 +179,13 @@ async function fetchLog(connection: KafkaConnection, partition: number, end: num
   return Buffer.concat(parts);
 }
 
-/** What a consumer gets of the topic: all but the ends of transactions. */
+/** What a consumer gets of the first partition: all but the ends of transactions. */
 async function countRecords(connection: KafkaConnection): Promise<number> {
   let count = 0;
-  for (const [partition, end] of (await readEnds(connection)).entries()) {
-    const bytes = await fetchLog(connection, partition, end);
-    forEachBatch(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), ({ attributes, recordCount }) => {
-      if ((attributes & CONTROL_BIT) === 0) count += recordCount;
-    });
-  }
+  const bytes = await fetchLog(connection, 0, Number((await listOffset(connection, OFFSETS_TOPIC, 0, -1n)).offset));
+  forEachBatch(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), ({ attributes, recordCount }) => {
+    if ((attributes & CONTROL_BIT) === 0) count += recordCount;
+  });
   return count;
 }
 
@@ -270,13 +269,23 @@ testIf(hasOracle, oracleMissing)(
 testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : serverMissing)(
   "Kafka's formatters read a topic with the records of consumer groups",
   async () => {
-    const life = new GroupsLife(server);
+    const life = new GroupsLife(onePartition);
     for (const step of life.steps()) await step();
-    using connection = await server.connect();
+    using connection = await onePartition.connect();
     const count = await countRecords(connection);
     const consume = async (formatter: string): Promise<string> => {
       const until = ["--max-messages", String(count), "--command-property", "enable.auto.commit=false"];
-      const args = ["--bootstrap-server", server.bootstrap, "--topic", OFFSETS_TOPIC, "--from-beginning", ...until];
+      const args = [
+        "--bootstrap-server",
+        onePartition.bootstrap,
+        "--topic",
+        OFFSETS_TOPIC,
+        "--partition",
+        "0",
+        "--offset",
+        "earliest",
+        ...until,
+      ];
       const { stdout, stderr } = await runKafkaTool("console-consumer", [
         ...args,
         "--formatter",
