@@ -65,6 +65,7 @@ export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }:
   return {
     isNear: (member) => neighbours.isNear(member),
     look: (member) => neighbours.look(member),
+    countSwitches: (member) => neighbours.countSwitches(member),
     kill: (member) => neighbours.kill(member),
     evacuate: (id) => neighbours.evacuate(id, (slot) => void passOn(slot)),
   };

@@ -1,6 +1,6 @@
 /** Processes of other brokers on this machine: looked at through /proc, ended by process id, and evacuated by a child process. */
 import type { MemberInfo } from "../metadata/record-parts.ts";
-import { describeThisProcess, listOwnProgram, PROCESS_SPACE, readProcess } from "./process-place.ts";
+import { describeThisProcess, listOwnProgram, PROCESS_SPACE, readProcess, readSwitchCount } from "./process-place.ts";
 
 /** "unknown": of another machine or container, or the system does not tell. Then only the lock of its WAL says whether it lives. */
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
@@ -9,6 +9,8 @@ export interface Neighbours {
   /** Whether its WAL can be reached from here. */
   isNear(member: MemberInfo): boolean;
   look(member: MemberInfo): ProcessCondition;
+  /** Of a process that is stopped: another number when it has run since the last call. */
+  countSwitches(member: MemberInfo): number;
   /** Ends a process that is stopped (SIGSTOP, a debugger), as `look` has just found it. */
   kill(member: MemberInfo): void;
   /** Runs `weir wal evacuate` for a broker. Resolves with its exit code. `onSlot` is told of slots that it has written to the metadata log. */
@@ -42,6 +44,10 @@ export class SystemNeighbours implements Neighbours {
     const found = readProcess(processId);
     if (found === undefined || found.start !== processStart || "ZX".includes(found.state)) return "gone";
     return found.state === "T" || found.state === "t" ? "stopped" : "running";
+  }
+
+  countSwitches({ processId }: MemberInfo): number {
+    return readSwitchCount(processId);
   }
 
   kill(member: MemberInfo): void {

@@ -2,7 +2,7 @@
  * Notices that another broker of this machine has ended, and has its partitions given to the living ones.
  *
  * A broker is suspected when its connection is lost or a ping is not answered. That alone moves nothing: a process that runs is left alone, however busy it is.
- * One that is stopped (SIGSTOP) is ended first. When it is gone, the living broker with the lowest node id starts the evacuation (`evacuation.ts`), the next
+ * One that stays stopped (SIGSTOP) is ended first. When it is gone, the living broker with the lowest node id starts the evacuation (`evacuation.ts`), the next
  * one a second later, and so on, unless one says that it is at work. All of them may be wrong: the evacuation needs the lock of the WAL, which ends with its
  * process.
  *
@@ -17,6 +17,7 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "./membership.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "./neighbours.ts";
+import { StopWatch } from "./stop-watch.ts";
 
 export interface PeerWatchOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "newestSlot" | "onChange" | "reach">;
@@ -41,6 +42,8 @@ interface Suspect {
 const TICK_MS = 250;
 /** A ping that waits so long is suspicious. */
 const SILENCE_MS = 1_500;
+/** A suspect that has not run for so long is ended. */
+const STOPPED_MS = 1_500;
 /** A broker that we have never reached may be starting, or we are. */
 const FIRST_CONTACT_MS = 1_500;
 /** One that has stopped as the last of the cluster may be coming back now. */
@@ -60,12 +63,14 @@ export class PeerWatch {
   private readonly lost = new Map<number, number>();
   /** Node id -> how long it is left to the broker that takes over from it. */
   private readonly leftUntilMs = new Map<number, number>();
+  private readonly stops: StopWatch;
   private readonly takeovers: { add(value: number): void };
   private timer: TimerHandle | undefined;
   private isClosed = false;
 
   constructor(options: PeerWatchOptions) {
     this.options = options;
+    this.stops = new StopWatch(options.neighbours, options.clock);
     const { peers, metadata, metrics } = options;
     this.takeovers = metrics.counter("weir_takeovers_total", "Dead brokers whose partitions this broker has had handed over.");
     peers.onLost((nodeId) => {
@@ -107,6 +112,7 @@ export class PeerWatch {
     for (const nodeId of this.suspects.keys()) if (!others.some((broker) => broker.nodeId === nodeId)) this.suspects.delete(nodeId);
     for (const broker of others) {
       const graceMs = this.findGrace(broker);
+      this.watchStop(broker.nodeId, graceMs !== undefined);
       if (graceMs === undefined) {
         this.suspects.delete(broker.nodeId);
         continue;
@@ -116,6 +122,13 @@ export class PeerWatch {
       if (suspect.isRunning) this.tellTakeover(broker.nodeId);
       else if (nowMs >= Math.max(suspect.nextTryMs, suspect.sinceMs + graceMs)) this.act(broker, suspect);
     }
+  }
+
+  /** From the first late answer on, so that the time of a stop is not added to that of the silence. */
+  private watchStop(nodeId: number, isSuspected: boolean): void {
+    const { peers, metadata } = this.options;
+    const isLate = isSuspected || (peers.getState(nodeId)?.silentMs ?? 0) >= TICK_MS;
+    this.stops.look(nodeId, isLate ? metadata.image.getMember(nodeId) : undefined);
   }
 
   /** How long a suspicion must last before something is done; undefined: there is none. */
@@ -153,6 +166,7 @@ export class PeerWatch {
       return;
     }
     if (condition === "stopped") {
+      if (this.stops.getStoppedMs(nodeId) < STOPPED_MS) return;
       logger.warn("peer.killed", `broker ${nodeId} is stopped and does not answer; its process is ended`, {
         peer: nodeId,
         processId: member.processId,

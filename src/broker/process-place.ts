@@ -43,6 +43,11 @@ export function readProcess(processId: number): ProcessState | undefined {
   return state === undefined || startTime === undefined ? undefined : { state, start: `${startTime} ${PROCESS_SPACE}` };
 }
 
+/** How often the main thread has given up the processor, which it does at each stop. 0: the system does not tell. */
+export function readSwitchCount(processId: number): number {
+  return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(readText(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
+}
+
 function readSpace(): string {
   try {
     return readlinkSync("/proc/self/ns/pid");

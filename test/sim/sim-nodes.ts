@@ -207,6 +207,8 @@ export class SimNodes implements SimBrokers {
         if (state === "running") return "running";
         return state === "paused" ? "stopped" : "gone";
       },
+      // Pauses lie seconds apart, so a look finds the process running between them.
+      countSwitches: () => 0,
       kill: (member) => find(member)?.kill("stopped and silent"),
       evacuate: (nodeId) => this.evacuate(own, machineId, nodeId),
     };

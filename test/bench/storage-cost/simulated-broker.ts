@@ -128,7 +128,7 @@ export async function startBroker({ process }: SimulatedTime, store: SparseStore
     hasWal: () => false,
     openWalDevice: async () => new MemoryWalDevice(4 * config.ringCapacityBytes),
     describeProcess: () => ({ machineId: "host", walPlace: "memory:", processId: 1, processStart: "" }),
-    neighbours: { isNear: () => false, look: () => "unknown", kill: () => {}, evacuate: async () => 1 },
+    neighbours: { isNear: () => false, look: () => "unknown", countSwitches: () => 0, kill: () => {}, evacuate: async () => 1 },
     restoreCommand: "weir restore",
     openPeers: async () => new NoPeers(),
     startHttpServer: undefined,

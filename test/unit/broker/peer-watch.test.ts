@@ -17,6 +17,7 @@ class Watching {
   readonly brokers = new Map<number, BrokerState>();
   readonly states = new Map<number, PeerState>();
   condition: ProcessCondition = "running";
+  switchCount = 0;
   exitCode = 0;
   readonly killed: number[] = [];
   readonly evacuated: { readonly nodeId: number; readonly atMs: number }[] = [];
@@ -42,6 +43,7 @@ class Watching {
     const neighbours: Neighbours = {
       isNear: () => true,
       look: () => this.condition,
+      countSwitches: () => this.switchCount,
       kill: ({ processId }) => void this.killed.push(processId),
       evacuate: async (id) => {
         this.evacuated.push({ nodeId: id, atMs: this.clock.monotonicMs() });
@@ -168,11 +170,24 @@ test("a process that is stopped is ended once it has not answered for a while", 
   using watching = new Watching(1, [1, 2]);
   watching.condition = "stopped";
   watching.states.set(2, { ...WELL, silentMs: 1_000 });
-  await watching.pass(500);
+  await watching.pass(2_000);
   expect(watching.killed).toEqual([]);
   watching.states.set(2, { ...WELL, silentMs: 1_500 });
   await watching.pass(500);
   expect([watching.killed, watching.evacuated.length]).toEqual([[2], 1]);
+});
+
+test("M15: a process that runs between its stops is left alone, also when its connection is lost", async () => {
+  using watching = new Watching(1, [1, 2]);
+  watching.condition = "stopped";
+  watching.lose(2);
+  for (let stop = 0; stop < 5; stop++) {
+    watching.switchCount++;
+    await watching.pass(1_400);
+  }
+  expect([watching.killed, watching.evacuated]).toEqual([[], []]);
+  await watching.pass(750);
+  expect(watching.killed).toEqual([2]);
 });
 
 test("an evacuation that finds the WAL in use, or fails, is tried again ever more slowly", async () => {
