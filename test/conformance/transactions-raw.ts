@@ -212,26 +212,44 @@ export async function readBatches(
   visit: (batch: Buffer) => void,
 ): Promise<number> {
   for (let offset = 0; ; ) {
-    const partition = newFetchPartition({ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: 1 << 20 });
-    const request = newFetchRequest({
-      replicaId: -1,
-      maxWaitMs: 0,
-      isolationLevel: isCommittedOnly ? 1 : 0,
-      maxBytes: 1 << 20,
-      topics: [newFetchTopic({ topic, partitions: [partition] })],
-    });
-    const found = (await connection.request(fetchApi, 12, request)).responses[0]?.partitions[0];
-    if (found === undefined || found.errorCode !== 0) throw new Error(`Fetch of ${topic} at ${offset} answered ${found?.errorCode}`);
-    const bytes = found.records instanceof Uint8Array ? found.records : new Uint8Array(0);
-    const aborted = (found.abortedTransactions ?? []).map((each) => ({
-      producerId: each.producerId,
-      firstOffset: Number(each.firstOffset),
-    }));
-    offset = takeBatches(Buffer.from(bytes), aborted, offset, visit);
-    const end = Number(isCommittedOnly ? found.lastStableOffset : found.highWatermark);
-    if (offset >= end) return end;
-    if (bytes.length === 0) throw new Error(`Fetch of ${topic} at ${offset} gave nothing below ${end}`);
+    const { next, end } = await fetchBatches(connection, { topic, offset, isCommittedOnly, maxBytes: 1 << 20 }, visit);
+    if (next >= end) return end;
+    offset = next;
   }
+}
+
+interface FetchPlace {
+  readonly topic: string;
+  readonly offset: number;
+  readonly isCommittedOnly: boolean;
+  readonly maxBytes: number;
+}
+
+/** One request of `readBatches`. */
+export async function fetchBatches(
+  connection: KafkaConnection,
+  { topic, offset, isCommittedOnly, maxBytes }: FetchPlace,
+  visit: (batch: Buffer) => void,
+): Promise<{ readonly next: number; readonly end: number }> {
+  const partition = newFetchPartition({ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes });
+  const request = newFetchRequest({
+    replicaId: -1,
+    maxWaitMs: 0,
+    isolationLevel: isCommittedOnly ? 1 : 0,
+    maxBytes,
+    topics: [newFetchTopic({ topic, partitions: [partition] })],
+  });
+  const found = (await connection.request(fetchApi, 12, request)).responses[0]?.partitions[0];
+  if (found === undefined || found.errorCode !== 0) throw new Error(`Fetch of ${topic} at ${offset} answered ${found?.errorCode}`);
+  const bytes = found.records instanceof Uint8Array ? found.records : new Uint8Array(0);
+  const aborted = (found.abortedTransactions ?? []).map((each) => ({
+    producerId: each.producerId,
+    firstOffset: Number(each.firstOffset),
+  }));
+  const next = takeBatches(Buffer.from(bytes), aborted, offset, visit);
+  const end = Number(isCommittedOnly ? found.lastStableOffset : found.highWatermark);
+  if (next < end && bytes.length === 0) throw new Error(`Fetch of ${topic} at ${offset} gave nothing below ${end}`);
+  return { next, end };
 }
 
 /** As Kafka's consumer goes through batches: an aborted transaction begins at its first offset and ends at its marker. Answers the next offset. */
