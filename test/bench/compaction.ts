@@ -140,6 +140,7 @@ async function measureWeir(folder: string): Promise<void> {
     "log.cleaner.backoff.ms": "200",
     "upload.interval.ms": "500",
     "merge.interval.ms": "-1",
+    "log.cleaner.dedupe.buffer.size": String(128 * mebibyte),
     "replaced.object.retention.ms": "10000",
     ...overrides,
   };
@@ -160,6 +161,7 @@ async function measureWeir(folder: string): Promise<void> {
       const { keyCount = 0, mapBytes = 0, bufferBytes = 0, readBytes = 0, writtenBytes = 0, tookMs = 0 } = run;
       const moved = `read ${inMebibytes(readBytes)}, wrote ${inMebibytes(writtenBytes)}`;
       console.log(`  pass: ${keyCount} keys in ${inMebibytes(mapBytes)}, buffers ${inMebibytes(bufferBytes)}, ${moved}, ${tookMs} ms`);
+      if (mapBytes > Number(settings["log.cleaner.dedupe.buffer.size"])) throw new Error("the key map is larger than its limit");
     }
   } finally {
     await weir.kill();
