@@ -52,6 +52,7 @@ import type { Reservation } from "../storage/types.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import { clampDeadline, listNodeEndpoints, troubleCode } from "./answers.ts";
 import { makeContentCodecs } from "./content-codecs.ts";
+import { EarlyBatches } from "./early-batches.ts";
 import type { PipelinedHandler, RequestContext } from "./handler.ts";
 import { hasSeveralProducers, lateAppendCode, needsVerification, type VerifiedAppend, verifyAppends } from "./produce-verification.ts";
 import { isAllowed, mayUseRecords, RIGHTS } from "./rights.ts";
@@ -107,6 +108,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly #services: ApiServices;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
   readonly #refused = new RefusedSequences();
+  readonly #early = new EarlyBatches();
   readonly #bytesIn: Counter;
   readonly #batchesIn: Counter;
 
@@ -167,6 +169,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         else if (topic === undefined) answer.errorCode = unknownTopicCode(context.apiVersion);
         else if (topic.isInternal && context.clientId !== ADMIN_CLIENT_ID) answer.errorCode = ErrorCodes.INVALID_TOPIC_EXCEPTION;
         else this.#preparePartition(produce, topic, answer, records, image);
+        if (answer.errorCode !== ErrorCodes.NONE) this.#early.note(topicData, answer, records, this.#services.clock.monotonicMs());
       }
     }
     return produce;
@@ -270,8 +273,9 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   /** A batch of a new producer that would overtake an earlier one, which this broker or the partition's last owner has refused. */
   #isBehindRefused(append: PendingAppend, log: PartitionLog): boolean {
     const { producerId, baseSequence } = append.batch;
-    if ((this.#refused.size === 0 && !log.hasMovedHere) || log.knowsProducer(producerId)) return false;
+    if ((this.#refused.size === 0 && this.#early.isEmpty && !log.hasMovedHere) || log.knowsProducer(producerId)) return false;
     const nowMs = this.#services.clock.monotonicMs();
+    if (producerId >= 0 && !this.#early.admit(placeOf(append), append.topic.name, nowMs)) return true;
     if (baseSequence <= 0 || !log.expectsFirstBatches(nowMs)) return this.#refused.isBehind(placeOf(append), nowMs);
     this.#refused.note(placeOf(append), nowMs);
     return true;

@@ -1,5 +1,5 @@
 /**
- * Idempotent batches that were refused for a while (the partition could not be opened, no room). A partition that does not know a producer takes any sequence for its
+ * Idempotent batches that were refused for a while (the partition was not known yet or could not be opened, no room). A partition that does not know a producer takes any sequence for its
  * beginning; so a batch that was sent behind a refused one, and comes once the partition is open, would overtake it: the refused one is then out of order
  * for good, and its records are lost without a word (KAFKA-14359, KAFKA-15591). Until the refused one has come again, what lies behind it is refused as well.
  *
@@ -17,6 +17,7 @@ const SEQUENCE_MASK = 0x7fffffff;
 const HALF_OF_SEQUENCES = 0x40000000;
 
 export interface SequencePlace {
+  /** Or the name, of a topic that this broker does not know. */
   readonly topicId: string;
   readonly partition: number;
   readonly producerId: number;
@@ -33,6 +34,11 @@ interface Refused {
 export class RefusedSequences {
   /** By partition and producer, in the order in which they were last refused. */
   readonly #refused = new Map<string, Refused>();
+  readonly #rememberedMs: number;
+
+  constructor(rememberedMs = REMEMBERED_MS) {
+    this.#rememberedMs = rememberedMs;
+  }
 
   get size(): number {
     return this.#refused.size;
@@ -47,7 +53,7 @@ export class RefusedSequences {
     const isLater = known?.epoch === epoch && isAfter(baseSequence, known.lowestSequence);
     const lowestSequence = isLater ? known.lowestSequence : baseSequence;
     this.#refused.delete(key);
-    this.#refused.set(key, { epoch, lowestSequence, untilMs: nowMs + REMEMBERED_MS });
+    this.#refused.set(key, { epoch, lowestSequence, untilMs: nowMs + this.#rememberedMs });
     if (this.#refused.size <= MAX_REFUSED) return;
     for (const oldest of this.#refused.keys()) {
       this.#refused.delete(oldest);

@@ -181,4 +181,10 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     bug: "A broker without the object store created a topic long after the request had timed out. The client had created and deleted the topic through another broker by then",
     fix: "A change is withdrawn at its deadline (`src/controller/broker-channel.ts`)",
   },
+  {
+    seed: 876603,
+    scenario: "cluster-long",
+    bug: "A broker without the object store heard of a new topic between two batches of a new producer. It refused the first and took the second, so the first was out of order for good",
+    fix: "Batches for unknown partitions are remembered, and later ones wait for them (`src/api/early-batches.ts`)",
+  },
 ];

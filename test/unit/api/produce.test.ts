@@ -330,6 +330,20 @@ describe("Produce", () => {
     expect(api.storage.openReservations).toBe(0);
   });
 
+  test("a new producer keeps its order when this broker hears of the topic between two of its batches", async () => {
+    const api = harness();
+    const topic = api.metadata.topics.get("t")!;
+    const send = async (producerId: bigint, baseSequence: number) =>
+      first(await api.call(produceApi, 9, request(makeBatch({ producerId, producerEpoch: 0, baseSequence })))).errorCode;
+    api.metadata.topics.delete("t");
+    for (const producerId of [7n, 8n]) expect(await send(producerId, 0)).toBe(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
+    api.metadata.topics.set("t", topic);
+    expect(await send(7n, 1)).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+    expect([await send(7n, 0), await send(7n, 1), await send(9n, 4)]).toEqual([0, 0, 0]);
+    await api.clock.advance(30_000);
+    expect(await send(8n, 1)).toBe(ErrorCodes.NONE);
+  });
+
   test("a new producer whose batch waited in vain for room keeps its order; a new epoch begins anew", async () => {
     const api = harness();
     const topicId = api.metadata.topics.get("t")?.topicId ?? "";
