@@ -67,7 +67,9 @@ function cpuSeconds(): number {
 /** What has been copied into others is not read again. */
 async function forgetReplaced({ metadata }: SimulatedBroker, store: SparseStore): Promise<void> {
   const { clusterId, parts } = metadata.image;
-  for (const key of parts.garbage.keys()) await store.forget(`${clusterId}/${key}`);
+  const uncleaned = countUncleanedReferences(metadata.image);
+  for (const { references, object } of parts.objects.values())
+    if (references === (uncleaned.get(object.number) ?? 0)) await store.forget(`${clusterId}/${object.key}`);
 }
 
 interface Used {
