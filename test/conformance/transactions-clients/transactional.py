@@ -83,7 +83,8 @@ def run_kafka_python(bootstrap, source, output, name):
     copied = 0
     offsets = {}
     while copied < INPUTS:
-        for at, records in consumer.poll(timeout_ms=200).items():
+        # kafka-python 3.0.12 never applies its assignment when a poll times out while it joins again.
+        for at, records in consumer.poll(timeout_ms=30_000).items():
             for record in records:
                 producer.send(output, value=b"copy-" + record.value, partition=0)
                 offsets[at] = OffsetAndMetadata(record.offset + 1, "", -1)
