@@ -48,23 +48,19 @@ export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
 
 /** Never rejects. */
 export async function planFork(services: ApiServices, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
-  const sourceName = request.configs.find(({ name }) => name === FORK_SOURCE)?.value ?? "";
+  const sourceName = findSetting(request, FORK_SOURCE) ?? "";
   if (!options.mayRead(sourceName)) {
     return { code: ErrorCodes.TOPIC_AUTHORIZATION_FAILED, message: `Not authorized to read topic ${sourceName}, which is to be forked.` };
   }
   const source = await findTopic(services.metadata, sourceName);
   if (source === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${sourceName} to fork.` };
   if (source.isInternal) return refuse(`Topic ${sourceName} is internal and cannot be forked.`);
-  const ends = parseEnds(request.configs.find(({ name }) => name === FORK_AT)?.value ?? "");
+  const ends = parseEnds(findSetting(request, FORK_AT) ?? "");
   if (ends?.length !== source.partitionCount) {
     return refuse(`${FORK_AT} must name an offset for each of the ${source.partitionCount} partitions of ${sourceName}, such as 120,98+`);
   }
   if (request.partitionCount !== -1 || request.assignments.length > 0) return refuse("A fork has the partitions of its source.");
-  const uncleaned =
-    request.configs
-      .find(({ name }) => name === FORK_UNCLEANED)
-      ?.value?.trim()
-      .toLowerCase() ?? "false";
+  const uncleaned = findSetting(request, FORK_UNCLEANED)?.trim().toLowerCase() ?? "false";
   if (uncleaned !== "true" && uncleaned !== "false") return refuse(`${FORK_UNCLEANED} must be true or false.`);
   const isUncleaned = uncleaned === "true";
   try {
@@ -95,6 +91,10 @@ export function describeFork(
     return view === undefined ? endOffset : Math.max(view.logStartOffset, view.compaction?.completeFromOffset ?? 0);
   });
   return settings.set(FORK_COMPLETE_FROM, firstOffsets.join(","));
+}
+
+function findSetting({ configs }: TopicRequest, setting: string): string | undefined {
+  return configs.find(({ name }) => name === setting)?.value ?? undefined;
 }
 
 function parseEnds(text: string): readonly WantedEnd[] | undefined {

@@ -71,8 +71,6 @@ const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 export class ClusterImage implements ImageView {
   readonly parts: ImageParts;
   #kafkaFeatures: ReadonlyMap<string, number> | undefined;
-  /** Whoever looks at partitions mostly looks at all of a topic. */
-  #lastTopic: TopicState | undefined;
 
   constructor(parts: ImageParts) {
     this.parts = parts;
@@ -130,8 +128,7 @@ export class ClusterImage implements ImageView {
   }
 
   getPartitionState(topicId: string, partition: number): PartitionState | undefined {
-    if (this.#lastTopic?.topicId !== topicId) this.#lastTopic = this.parts.topicsById.get(topicId);
-    return this.#lastTopic?.partitions[partition];
+    return this.parts.topicsById.get(topicId)?.partitions[partition];
   }
 
   /** Why nobody serves the partition, for operators; undefined when its owner does. */
