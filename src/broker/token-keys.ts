@@ -2,6 +2,7 @@
  * Brokers with different keys do not accept each other's delegation tokens. Each leaves a mark of its `delegation.token.secret.key` in the metadata log, and compares it
  * with those of the others when it starts.
  */
+import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
@@ -9,16 +10,19 @@ import type { TokenStore } from "../security/token-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 const NOTE_NAME = "token-key";
+/** A broker leaves its mark after it has registered. Until then it looks like one without a key. */
+const MARK_WITHIN_MS = 5_000;
 
 export interface TokenKeysOptions {
   readonly metadata: ClusterMetadata;
   readonly tokens: TokenStore;
   readonly nodeId: number;
+  readonly clock: Pick<Clock, "sleep">;
   readonly logger: Logger;
   readonly deadlineMs: number;
 }
 
-export async function compareTokenKeys({ metadata, tokens, nodeId, logger, deadlineMs }: TokenKeysOptions): Promise<void> {
+export async function compareTokenKeys({ metadata, tokens, nodeId, clock, logger, deadlineMs }: TokenKeysOptions): Promise<void> {
   const mark = await tokens.markKey(metadata.image.clusterId);
   const markOf = (id: number): string | undefined => metadata.image.getConfigs(OwnResourceType.BROKER_NOTE, String(id)).get(NOTE_NAME);
   const former = markOf(nodeId);
@@ -33,8 +37,10 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, logger, deadl
     logger.warn("token.key-unknown", `delegation.token.secret.key could not be compared with that of the other brokers: ${error.message}`);
     return;
   }
-  const running = metadata.image.brokers().filter((broker) => !broker.isFenced && broker.listeners.length > 0 && broker.nodeId !== nodeId);
-  const others = running.map((broker) => broker.nodeId).filter((id) => markOf(id) !== mark);
+  const differs = (id: number): boolean => id !== nodeId && markOf(id) !== mark;
+  const suspected = listRunning(metadata).filter(differs);
+  if (suspected.some((id) => markOf(id) === undefined)) await clock.sleep(MARK_WITHIN_MS);
+  const others = listRunning(metadata).filter((id) => suspected.includes(id) && differs(id));
   const issued = [...tokens.list()].length;
   if (others.length > 0) {
     const message =
@@ -47,4 +53,8 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, logger, deadl
     const message = "delegation.token.secret.key was changed: clients cannot log in with the tokens that were issued before";
     logger.warn("token.key-changed", message, { tokens: issued });
   }
+}
+
+function listRunning({ image }: ClusterMetadata): readonly number[] {
+  return image.brokers().flatMap(({ nodeId, isFenced, listeners }) => (isFenced || listeners.length === 0 ? [] : [nodeId]));
 }

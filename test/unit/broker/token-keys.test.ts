@@ -10,9 +10,9 @@ describe("at its start a broker says", () => {
     metadata.brokers = [...metadata.brokers, { ...metadata.brokers[0]!, nodeId }];
   };
   /** Names of the log lines, and the other brokers in them. */
-  const compare = async (metadata: FakeMetadata, nodeId: number, secretKey: string) => {
+  const compare = async (metadata: FakeMetadata, nodeId: number, secretKey: string, sleep = async () => {}) => {
     const { tokens, logger } = makeTokenParts(secretKey, metadata);
-    await compareTokenKeys({ metadata, tokens, nodeId, logger, deadlineMs: DEADLINE_MS });
+    await compareTokenKeys({ metadata, tokens, nodeId, clock: { sleep }, logger, deadlineMs: DEADLINE_MS });
     return logger.events.map(({ event, fields }) => [event, fields.brokers]);
   };
 
@@ -26,6 +26,13 @@ describe("at its start a broker says", () => {
     expect(await compare(metadata, 2, "new")).toEqual([["token.key-differs", "1,3"]]);
     expect(await compare(metadata, 2, "")).toEqual([["token.key-differs", "1,3"]]);
     expect(await compare(metadata, 2, "old")).toEqual([]);
+  });
+
+  test("nothing of a broker that starts at the same time with the same key", async () => {
+    const metadata = new FakeMetadata();
+    addBroker(metadata, 2);
+    const meanwhile = async () => expect(await compare(metadata, 2, "key")).toEqual([]);
+    expect(await compare(metadata, 1, "key", meanwhile)).toEqual([]);
   });
 
   test("that a new key makes the tokens of the old one useless", async () => {
