@@ -1,11 +1,12 @@
 /** Explains one segment object: who wrote it, what lies in it, which of that is in use, and whether its checksums hold. */
+
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { DATA_PREFIX, writerEpochOf } from "../metadata/keys.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/verify-segment.ts";
 import { isMergedKey, walPartOf } from "../storage/upload/object-keys.ts";
 import type { AuditedCluster, AuditWorld } from "./audited-cluster.ts";
-import { describeReference, findReferences } from "./references.ts";
+import { countUncleanedReferences, describeReference, findReferences } from "./references.ts";
 
 export interface ObjectPart {
   /** The topic's id when it has been deleted. */
@@ -25,7 +26,7 @@ export interface ObjectPart {
   readonly isWhole: boolean;
 }
 
-export type ObjectUse = "referenced" | "replaced by a merge" | "unreferenced" | "not committed";
+export type ObjectUse = "referenced" | "kept after compaction" | "replaced by a merge" | "unreferenced" | "not committed";
 
 export interface ObjectReport {
   readonly key: string;
@@ -79,10 +80,11 @@ export async function reportObject(key: string, { store, log }: AuditedCluster, 
   };
 }
 
-function describeUse(key: string, { parts }: ClusterImage): ObjectUse {
-  const state = parts.objects.get(key);
+function describeUse(key: string, image: ClusterImage): ObjectUse {
+  const state = image.parts.objects.get(key);
   if (state === undefined) return "not committed";
-  if (state.references > 0) return "referenced";
+  if (state.references > (countUncleanedReferences(image).get(state.object.number) ?? 0)) return "referenced";
+  if (state.references > 0) return "kept after compaction";
   return state.replacedAtMs === undefined ? "unreferenced" : "replaced by a merge";
 }
 

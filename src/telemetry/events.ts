@@ -192,7 +192,7 @@ export const EVENTS = {
   "compaction.done": "A compacted partition was worked on: of the records with the same key, the newest stays. The line has the sizes.",
   "compaction.failed": "A partition could not be compacted. The line gives the reason. It is tried again.",
   "compaction.keyless-removed":
-    "Log compaction removed records without a key, which were written before the topic was compacted. `weir topic restore-uncleaned` brings them back.",
+    "Log compaction removed records without a key, which were written before the topic was compacted. With `weir.format` 5 or later, `weir topic restore-uncleaned` brings them back.",
   "compaction.no-room":
     "A partition is not compacted, because the keys of one part of it need more memory. Raise `log.cleaner.dedupe.buffer.size` and `catch.up.memory.bytes`.",
   "retention.applied":
