@@ -184,6 +184,8 @@ testIf(hasWeir, weirMissing)(
       });
     const [first = 0, second = 0] = getFreePorts(2);
     await using one = await start(1, "same", first);
+    // A broker compares when it has stored the mark of its key. Until then the first one could rightly report the wrong one too.
+    while ((await Bun.$`grep -r -q -F token-key ${join(folder.path, "store")}`.nothrow().quiet()).exitCode !== 0) await Bun.sleep(20);
     const wrong = await start(2, "other", second);
     await wrong.waitForLog("token.key-differs");
     expect(wrong.log()).toMatch(/token\.key-differs .* brokers=1/);
