@@ -19,6 +19,29 @@ def write(lines):
         sys.stdout.flush()
 
 
+class RebalanceRepeats:
+    """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (docs/clients.md).
+
+    Only those are left out, and only once. Any other repetition reaches the checker.
+    """
+
+    def __init__(self):
+        self.last = set()
+        self.expected = set()
+
+    def on_rebalance(self, _consumer, changed):
+        moved = {each.partition for each in changed}
+        self.expected = {(partition, offset) for partition, offset in self.expected | self.last if partition not in moved}
+        self.last = set()
+
+    def leave_out(self, records):
+        fresh = [record for record in records if record not in self.expected]
+        advanced = {partition for partition, _ in fresh}
+        self.expected = {(partition, offset) for partition, offset in self.expected - set(records) if partition not in advanced}
+        self.last = set(records) or self.last
+        return fresh
+
+
 def run_confluent(topic, number, settings):
     from confluent_kafka import Consumer, KafkaException
 
@@ -40,12 +63,13 @@ def run_confluent(topic, number, settings):
         **by_protocol,
         **static,
     })
-    consumer.subscribe([topic])
+    repeats = RebalanceRepeats()
+    consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
     while not stopping.is_set():
-        messages = [message for message in consumer.consume(50, 0.2) if message.error() is None]
-        if not messages:
+        records = repeats.leave_out([(each.partition(), each.offset()) for each in consumer.consume(50, 0.2) if each.error() is None])
+        if not records:
             continue
-        write(lines_of("R", number, [(message.partition(), message.offset()) for message in messages]))
+        write(lines_of("R", number, records))
         time.sleep(0.005)
         try:
             committed = consumer.commit(asynchronous=False)
