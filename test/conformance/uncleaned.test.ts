@@ -62,6 +62,10 @@ run("a topic that was compacted by mistake comes back whole, after several runs 
   await expectCommitted(first, "orders", ["four"]);
   expect(first.log()).toMatch(/compaction\.keyless-removed .* topic=orders partition=0 count=1/);
   await first.kill();
+  const inspect = [weirExecutable, "object", "inspect", "--override", `object.store=file:${folder.path}/store`];
+  let reports = "";
+  for (const key of new Bun.Glob("*/data/*").scanSync(join(folder.path, "store"))) reports += (await runTool([...inspect, key])).stdout;
+  for (const state of [/state:? +referenced/, /state:? +kept after compaction/]) expect(reports).toMatch(state);
 
   await using weir = await start(folder);
   using connection = await KafkaConnection.open(weir.kafkaPort);
