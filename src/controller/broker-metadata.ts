@@ -293,6 +293,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
       await this.#withDeadline(this.#deps.channel.signOff(isWalEmpty), SIGN_OFF_WITHIN_MS);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
+      const message = "the stop could not be recorded in the object store: keep this WAL, and start the broker with it again";
+      this.#deps.logger.warn("broker.wal-needed", message, { code: error.code });
     }
   }
 

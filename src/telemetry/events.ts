@@ -11,6 +11,8 @@ export const EVENTS = {
   "broker.ended": "Another broker has left the cluster, or it was dead and its partitions were handed over.",
   "broker.keeps-partitions":
     "A broker that stops could not hand its partitions over. They wait for its next start, or until another broker recovers them.",
+  "broker.wal-needed":
+    "A broker could not record its stop in the object store. Partitions may still wait for its WAL. Start it with the same WAL, and stop it again before you replace the WAL.",
   "broker.unregistered": "A broker that had left the cluster was removed from its metadata, because a client asked for it.",
   "broker.unregister-failed":
     "A broker could not be removed, because the metadata log could not be written in time. The client receives a retriable error.",

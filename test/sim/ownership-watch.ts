@@ -4,6 +4,7 @@
  *   two-owners    a partition has another owner under the same term, or a lower one
  *   missing-tail  what was acknowledged above a partition's committed end does not lie in the WAL that the log names, or lies in another one as well
  */
+import { hasSignedOff } from "../../src/controller/registration.ts";
 import { shardOfKey } from "../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../src/group/group-coordinator.ts";
 import type { PartitionState } from "../../src/metadata/entities.ts";
@@ -78,10 +79,10 @@ export class OwnershipWatch {
     return this.image?.getPartitionState(topicId, partition)?.ownerNodeId;
   }
 
-  /** No partition waits for the WAL that this node was last registered with. */
+  /** No partition waits for the WAL that this node was last registered with, and none can be given to it any more. */
   isEmptyHanded(nodeId: number): boolean {
     const broker = this.image?.getBroker(nodeId);
-    return broker !== undefined && this.image?.hasPartitionsOf(broker.walId) === false;
+    return broker !== undefined && hasSignedOff(broker) && this.image?.hasPartitionsOf(broker.walId) === false;
   }
 
   /** Of all partitions, those of coordinators too. `logs`: what clients know of some. Takes no time. */

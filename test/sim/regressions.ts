@@ -187,4 +187,10 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     bug: "A broker without the object store heard of a new topic between two batches of a new producer. It refused the first and took the second, so the first was out of order for good",
     fix: "Batches for unknown partitions are remembered, and later ones wait for them (`src/api/early-batches.ts`)",
   },
+  {
+    seed: 890272,
+    scenario: "cluster-long",
+    bug: "A broker without the object store stopped as if cleanly, but stayed registered and was given a partition. Its empty WAL was discarded, and the partition waited for it",
+    fix: "Such a stop warns that the WAL is still needed (`src/controller/broker-metadata.ts`). The simulated operator keeps it until the stop is recorded",
+  },
 ];
