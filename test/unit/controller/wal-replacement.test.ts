@@ -1,18 +1,21 @@
 /** A broker that comes back with another WAL: its partitions follow only when nothing of them lies in the old one alone. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { Trouble } from "../../../src/base/trouble.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { RecordingLogger } from "../support/recording-telemetry.ts";
 import { createTopic, drive, startBroker } from "./cluster-harness.ts";
 
 class Bucket {
   readonly clock = new ManualClock();
   readonly store = new MemoryStore(this.clock);
+  readonly logger = new RecordingLogger();
   #seed = 0;
 
   start(walId: string): Promise<BrokerMetadata> {
-    const { store, clock } = this;
-    return this.drive(startBroker({ store, clock, nodeId: 1, walId, seed: ++this.#seed, allowSeveralBrokers: false }));
+    const { store, clock, logger } = this;
+    return this.drive(startBroker({ store, clock, logger, nodeId: 1, walId, seed: ++this.#seed, allowSeveralBrokers: false }));
   }
 
   /** With another node id, in a cluster of many. */
@@ -43,6 +46,22 @@ test("after a clean stop all partitions continue with the new WAL under the next
       expect(broker.image.getPartitionState(topicId, partition)).toMatchObject({ ownerNodeId: 1, ownerWalId: walId, term });
     await bucket.drive(broker.close(CLEAN));
   }
+});
+
+test("a stop that cannot be recorded says that its WAL is still needed", async () => {
+  const bucket = new Bucket();
+  const warnings = () => bucket.logger.events.filter(({ event }) => event === "broker.wal-needed");
+  await bucket.drive((await bucket.start("wal-a")).close(CLEAN));
+  expect(warnings()).toHaveLength(0);
+  const broker = await bucket.start("wal-a");
+  const topicId = await bucket.drive(createTopic(broker, "orders"));
+  const outage = spyOn(bucket.store, "createOnce").mockImplementation(async () => {
+    throw new Trouble({ code: "store-unavailable", message: "503", retryable: true });
+  });
+  await bucket.drive(broker.close(CLEAN));
+  outage.mockRestore();
+  expect(warnings()).toHaveLength(1);
+  expect((await bucket.start("wal-b")).image.getPartitionState(topicId, 0)).toMatchObject({ ownerWalId: "wal-a" });
 });
 
 test("after a kill, or a stop that left records in the WAL, the partitions wait for it", async () => {
