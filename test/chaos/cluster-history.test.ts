@@ -3,7 +3,14 @@ import { describe, expect, test } from "bun:test";
 import { checkCopy, checkHistory, type PartitionHistory, type Run } from "./cluster/check-history.ts";
 
 const run = (counter: number, offset: number, count: number): Run => ({ counter, offset, count });
-const clean: PartitionHistory = { acknowledged: [run(0, 0, 100)], failed: null, group: [run(0, 0, 100)], log: [run(0, 0, 100)], end: 100 };
+const clean: PartitionHistory = {
+  acknowledged: [run(0, 0, 100)],
+  failed: null,
+  group: [run(0, 0, 100)],
+  log: [run(0, 0, 100)],
+  start: 0,
+  end: 100,
+};
 const check = (changes: Partial<PartitionHistory>): string => checkHistory(7, { ...clean, ...changes }).join("\n");
 
 describe("the checker of cluster runs", () => {
@@ -11,6 +18,13 @@ describe("the checker of cluster runs", () => {
 
   test("finds nothing where retention deleted the beginning, or where an offset was not said", () => {
     expect(check({ log: [run(40, 40, 60)], acknowledged: [run(0, 0, 50), run(50, -1, 50)] })).toBe("");
+  });
+
+  test("lets the last reader skip what retention deleted ahead of it, and no record more", () => {
+    const overtaken = [run(10, 10, 20), run(40, 40, 60)];
+    expect(check({ log: overtaken, start: 40 })).toBe("");
+    expect(check({ log: overtaken, start: 39 })).toContain("the last reader skipped offsets 30 to 39");
+    expect(check({ group: overtaken, start: 40 })).toContain("the consumer group skipped offsets 30 to 39");
   });
 
   test("finds an acknowledged record that is lost", () => {

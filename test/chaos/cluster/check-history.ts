@@ -19,6 +19,8 @@ export interface PartitionHistory {
   readonly group: readonly Run[] | null;
   /** What one reader found at the end. Retention may have deleted the beginning. */
   readonly log: readonly Run[] | null;
+  /** The log's start after that reader had finished. Retention may have overtaken it. */
+  readonly start: number;
   /** The log's end. */
   readonly end: number;
 }
@@ -26,7 +28,7 @@ export interface PartitionHistory {
 /** Findings, empty when all is well. */
 export function checkHistory(partition: number, history: PartitionHistory): string[] {
   const group = history.group ?? [];
-  const log = history.log ?? [];
+  const log = sinceOvertaken(history.log ?? [], history.start);
   const failed = history.failed ?? [];
   const acknowledged = history.acknowledged ?? [];
   const findings = [
@@ -39,6 +41,15 @@ export function checkHistory(partition: number, history: PartitionHistory): stri
     ...(log[0] === undefined ? [] : checkAcknowledged("the last reader", log, acknowledged, log[0].counter)),
   ];
   return findings.map((finding) => `partition ${partition}: ${finding}`);
+}
+
+/** What was read behind the last gap that lies wholly below the log's start. */
+function sinceOvertaken(log: readonly Run[], start: number): readonly Run[] {
+  const first = log.findLastIndex(({ offset }, index) => {
+    const before = log[index - 1];
+    return before === undefined || (before.offset + before.count < offset && offset <= start);
+  });
+  return log.slice(first);
 }
 
 /** What an exactly-once loop made of the records of a partition; its runs have no offsets. */

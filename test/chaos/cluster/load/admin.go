@@ -91,29 +91,32 @@ func (a admin) quorumLeader(ctx context.Context) (int32, error) {
 	return response.Topics[0].Partitions[0].LeaderID, nil
 }
 
-func (a admin) ends(ctx context.Context, partitions int) ([]int64, error) {
+// What ListOffsets takes in place of a time.
+const logEnd, logStart = -1, -2
+
+func (a admin) offsets(ctx context.Context, partitions int, which int64) ([]int64, error) {
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.ReplicaID = -1
 	asked := kmsg.NewListOffsetsRequestTopic()
 	asked.Topic = topic
 	for partition := range partitions {
-		latest := kmsg.NewListOffsetsRequestTopicPartition()
-		latest.Partition, latest.Timestamp = int32(partition), -1
-		asked.Partitions = append(asked.Partitions, latest)
+		place := kmsg.NewListOffsetsRequestTopicPartition()
+		place.Partition, place.Timestamp = int32(partition), which
+		asked.Partitions = append(asked.Partitions, place)
 	}
 	request.Topics = append(request.Topics, asked)
 	response, err := request.RequestWith(ctx, a.client)
 	if err != nil {
 		return nil, err
 	}
-	ends := make([]int64, partitions)
+	offsets := make([]int64, partitions)
 	for _, partition := range response.Topics[0].Partitions {
 		if err := kerr.ErrorForCode(partition.ErrorCode); err != nil {
-			return nil, fmt.Errorf("end of partition %d: %w", partition.Partition, err)
+			return nil, fmt.Errorf("offset of partition %d: %w", partition.Partition, err)
 		}
-		ends[partition.Partition] = partition.Offset
+		offsets[partition.Partition] = partition.Offset
 	}
-	return ends, nil
+	return offsets, nil
 }
 
 // move gives every partition to the broker after its present one, and waits until the metadata says so. Servers with replicas get the new leader

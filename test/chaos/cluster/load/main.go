@@ -232,6 +232,7 @@ type partitionHistory struct {
 	Failed       runs  `json:"failed"`
 	Group        runs  `json:"group"`
 	Log          runs  `json:"log"`
+	Start        int64 `json:"start"`
 	End          int64 `json:"end"`
 }
 
@@ -239,7 +240,7 @@ func (l *load) finish(ctx context.Context) (any, error) {
 	if err := l.producers.finish(ctx); err != nil {
 		return nil, fmt.Errorf("records were neither acknowledged nor refused: %w", err)
 	}
-	ends, err := l.admin.ends(ctx, l.options.partitions)
+	ends, err := l.admin.offsets(ctx, l.options.partitions, logEnd)
 	if err != nil {
 		return nil, err
 	}
@@ -255,6 +256,10 @@ func (l *load) finish(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	starts, err := l.admin.offsets(ctx, l.options.partitions, logStart)
+	if err != nil {
+		return nil, err
+	}
 	copied := []copyHistory{}
 	if l.copies != nil {
 		if copied, err = l.copies.finish(ctx); err != nil {
@@ -263,7 +268,7 @@ func (l *load) finish(ctx context.Context) (any, error) {
 	}
 	var history []partitionHistory
 	for partition, state := range l.producers.partitions {
-		history = append(history, partitionHistory{state.acknowledged, state.failed, l.group.partitions[partition].records, log[partition], ends[partition]})
+		history = append(history, partitionHistory{state.acknowledged, state.failed, l.group.partitions[partition].records, log[partition], starts[partition], ends[partition]})
 	}
 	return map[string]any{"partitions": history, "copies": copied, "findings": append(findings, l.group.findings...), "reread": l.group.reread}, nil
 }
