@@ -69,7 +69,7 @@ export class Ledger {
     await this.#start(settings, "");
     await this.#waitRead(this.#partitions.map(({ end }) => end));
     await this.#stop();
-    const findings = this.#partitions.flatMap((partition, index) => checkHistory(index, { ...partition, log: null }));
+    const findings = this.#partitions.flatMap((partition, index) => checkHistory(index, { ...partition, log: null, start: 0 }));
     return [...this.#errors, ...findings].map((finding) => `librdkafka: ${finding}`);
   }
 
