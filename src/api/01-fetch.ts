@@ -126,7 +126,7 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
       const { principal } = context.connection;
       response.sessionId = this.#sessions.create({ principal, usesTopicIds: context.apiVersion >= 13 }, fetch.targets, results);
     } else if (fetch.kind === "incremental") {
-      selected = this.#sessions.select(fetch.session, fetch.epoch, fetch.targets, results);
+      selected = this.#sessions.select(fetch.session, fetch.epoch, results);
       response.sessionId = fetch.session.id;
       if (selected === undefined) {
         releaseRead(read);

@@ -32,6 +32,7 @@ export interface PartitionResult {
 }
 
 interface SessionPartition {
+  readonly key: string;
   target: FetchTarget;
   highWatermark: bigint;
   logStartOffset: bigint;
@@ -103,20 +104,19 @@ export class FetchSessions {
 
   /** What a request is about; an incremental one changes its session. */
   open(request: FetchSessionRequest): FetchContext {
-    const targets = dropRepeated(request);
     const known = this.#sessions.get(request.sessionId);
     const session = known?.principal === request.principal ? known : undefined;
     if (request.sessionEpoch === FULL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
       if (session !== undefined) this.#sessions.delete(session.id);
-      return { kind: request.sessionEpoch === FINAL_EPOCH ? "sessionless" : "full", targets };
+      return { kind: request.sessionEpoch === FINAL_EPOCH ? "sessionless" : "full", targets: dropRepeated(request) };
     }
     if (session === undefined) return { kind: "unknown-session" };
     if (session.epoch !== request.sessionEpoch) return { kind: "wrong-epoch" };
     if (session.usesTopicIds !== request.usesTopicIds) return { kind: "topic-id-mismatch" };
-    this.#update(session, targets, request.forgotten);
+    this.#update(session, request.targets, request.forgotten);
     if (session.partitions.size === 0) {
       this.#sessions.delete(session.id);
-      return { kind: "sessionless", targets };
+      return { kind: "sessionless", targets: dropRepeated(request) };
     }
     this.#touch(session);
     session.epoch = nextSessionEpoch(session.epoch);
@@ -128,7 +128,7 @@ export class FetchSessions {
     for (const target of targets) {
       const key = keyOf(session.usesTopicIds, target);
       const known = session.partitions.get(key);
-      if (known === undefined) session.partitions.set(key, { target, highWatermark: -1n, logStartOffset: -1n });
+      if (known === undefined) session.partitions.set(key, { key, target, highWatermark: -1n, logStartOffset: -1n });
       else {
         target.topicName ||= known.target.topicName;
         known.target = target;
@@ -154,7 +154,8 @@ export class FetchSessions {
     const partitions = new Map<string, SessionPartition>();
     targets.forEach((target, index) => {
       const result = results[index] as PartitionResult;
-      partitions.set(keyOf(usesTopicIds, target), { target, highWatermark: result.highWatermark, logStartOffset: result.logStartOffset });
+      const key = keyOf(usesTopicIds, target);
+      partitions.set(key, { key, target, highWatermark: result.highWatermark, logStartOffset: result.logStartOffset });
     });
     const id = this.#newId();
     const epoch = nextSessionEpoch(FULL_EPOCH);
@@ -189,20 +190,14 @@ export class FetchSessions {
 
   /**
    * Which of an incremental answer's partitions the client has to see; remembers what it is told. Undefined when another request has used the session
-   * meanwhile (INVALID_FETCH_SESSION_EPOCH). `results` are those of `targets`, in order.
+   * meanwhile (INVALID_FETCH_SESSION_EPOCH). Otherwise it still has the partitions that `open` has listed: `results` are theirs, in order.
    */
-  select(
-    session: FetchSession,
-    epoch: number,
-    targets: readonly FetchTarget[],
-    results: readonly PartitionResult[],
-  ): boolean[] | undefined {
+  select(session: FetchSession, epoch: number, results: readonly PartitionResult[]): boolean[] | undefined {
     if (session.epoch !== epoch) return undefined;
-    return targets.map((target, index) => {
+    // A request that forgot all partitions has ended it.
+    if (session.partitions.size === 0) return results.map(() => true);
+    return [...session.partitions.values()].map((known, index) => {
       const result = results[index] as PartitionResult;
-      const key = keyOf(session.usesTopicIds, target);
-      const known = session.partitions.get(key);
-      if (known === undefined) return true;
       const isNews =
         result.recordsBytes > 0 ||
         result.errorCode !== 0 ||
@@ -212,8 +207,8 @@ export class FetchSessions {
       known.highWatermark = result.highWatermark;
       known.logStartOffset = result.logStartOffset;
       if (result.recordsBytes > 0) {
-        session.partitions.delete(key);
-        session.partitions.set(key, known);
+        session.partitions.delete(known.key);
+        session.partitions.set(known.key, known);
       }
       return isNews;
     });

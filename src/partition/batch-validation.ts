@@ -69,6 +69,8 @@ export interface ValidationContext {
 
 /** A smaller batch is walked here in less time than the call into the addon takes. */
 const SCANNED_FROM_BYTES = 1024;
+/** The same for few records: the walk skips their values. */
+const SCANNED_FROM_RECORDS = 8;
 
 export interface RecordError {
   readonly batchIndex: number;
@@ -279,8 +281,8 @@ function scanRecords(view: DataView, bytes: Uint8Array, rules: BatchRules, conte
   const baseTimestamp = readInt64(view, BASE_TIMESTAMP_AT);
   if (context.scanRecords === undefined || (attributes & LOG_APPEND_TIME_BIT) !== 0 || !Number.isSafeInteger(baseTimestamp))
     return undefined;
-  if (codec === CODEC_NONE && bytes.length < SCANNED_FROM_BYTES) return undefined;
   const count = view.getInt32(RECORD_COUNT_AT);
+  if (codec === CODEC_NONE && (bytes.length < SCANNED_FROM_BYTES || count < SCANNED_FROM_RECORDS)) return undefined;
   const scan = context.scanRecords(codec, bytes, BATCH_HEADER_BYTES, bytes.length, count, baseTimestamp, MAX_DECOMPRESSED_BATCH_BYTES);
   if (scan === undefined || (rules.isCompacted && scan.keyless > 0)) return undefined;
   if (scan.minTimestampMs < 0 && isWrittenAnew(view, rules)) return undefined;

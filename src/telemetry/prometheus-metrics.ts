@@ -9,17 +9,38 @@ type Family = client.Counter | client.Gauge | client.Histogram;
 /** Series of one metric at most: labels come from fixed sets, so more is a bug. */
 const SERIES_MAX = 2000;
 
+/** Counts in a plain number until it is read: the library looks its labels up at each step, and batches are counted one by one. */
+class GatheringCounter implements Counter {
+  private readonly series: client.Counter.Internal;
+  private gathered = 0;
+
+  constructor(series: client.Counter.Internal) {
+    this.series = series;
+  }
+
+  add(value: number): void {
+    assert(value >= 0, "a counter only rises");
+    this.gathered += value;
+  }
+
+  flush(): void {
+    this.series.inc(this.gathered);
+    this.gathered = 0;
+  }
+}
+
 export class PrometheusMetrics implements Metrics {
   private readonly registry = new client.Registry();
   private readonly families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
   private readonly readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
-
+  private readonly counters = new Map<string, GatheringCounter>();
   private readonly familyReaders: (() => Iterable<ObservedFamily>)[] = [];
 
   readonly contentType = this.registry.contentType;
 
   /** The exposition text (Prometheus 0.0.4). */
   async render(): Promise<string> {
+    for (const counter of this.counters.values()) counter.flush();
     const declared = await this.registry.metrics();
     if (this.familyReaders.length === 0) return declared;
     const registry = new client.Registry();
@@ -46,7 +67,10 @@ export class PrometheusMetrics implements Metrics {
     const family = this.family(name, labels, (labelNames) => new client.Counter({ name, help, labelNames, registers: [this.registry] }));
     const series = (family as client.Counter).labels(labels);
     series.inc(0);
-    return { add: (value) => series.inc(value) };
+    const key = `${name}${JSON.stringify(labels)}`;
+    const counter = this.counters.get(key) ?? new GatheringCounter(series);
+    this.counters.set(key, counter);
+    return counter;
   }
 
   gauge(name: string, help: string, labels: Labels = {}): Gauge {

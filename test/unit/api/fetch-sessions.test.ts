@@ -129,7 +129,7 @@ describe("the session cache", () => {
         if (context.kind !== "incremental") throw new Error(`epoch ${epoch}: ${context.kind}`);
         expect(new Map(context.targets.map((one) => [one.partition, one.fetchOffset]))).toEqual(asked);
         const results = look(context.targets);
-        const selected = sessions.select(context.session, context.epoch, context.targets, results);
+        const selected = sessions.select(context.session, context.epoch, results);
         context.targets.forEach((one, index) => {
           if (selected?.[index] === true) client.set(one.partition, results[index] as PartitionResult);
         });
