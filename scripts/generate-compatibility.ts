@@ -24,7 +24,7 @@ const introduction = `# Compatibility
 | consumer groups of both protocols, classic and KIP-848, with online upgrade and downgrade; committed offsets, also within transactions | |
 | topics: create, delete, add partitions, automatic creation; retention by time and size, DeleteRecords, log compaction; settings of topics, brokers and groups that change at run time | |
 | all codecs: gzip, snappy, lz4, zstd; \`compression.type\` with levels | |
-| a single broker; as a preview, several brokers on one machine with takeover and moves ([cluster.md](cluster.md)) | takeover between machines, balancing |
+| a single broker, or several brokers on one machine with takeover and moves ([cluster.md](cluster.md)) | takeover between machines, balancing |
 | WAL on a block device or file; objects on S3, in a directory or in memory | WAL on S3, mirrors |
 | TLS with client certificates; logins by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and delegation tokens; ACLs, roles and an audit log ([security.md](security.md)); all client quotas of Kafka ([operations.md](operations.md#client-quotas)); metrics of clients (KIP-714) | GSSAPI |
 | \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; \`weir topic\`, \`produce\`, \`consume\`, \`group\`, \`config\`, \`features\`, \`cluster\`, \`acl\`, \`token\`, \`doctor\`, \`wal\` | console, \`object\`, \`audit\` |

@@ -8,7 +8,7 @@
  * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit begins anew. `--from commit` picks seeds that nobody has run by the commit
  * at hand, which anybody can compute again. With --report it only adds up.
  *
- * `--several` runs the scenarios of several brokers alone, `cluster-long` most of all, and keeps a state file of its own (`soak-several-COMMIT.jsonl`). Its report adds
+ * `--several` runs the scenarios of several brokers alone, `cluster-long` and `cluster-standby` most of all, and keeps a state file of its own (`soak-several-COMMIT.jsonl`). Its report adds
  * how often partitions and dead brokers' work went to other brokers.
  *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if

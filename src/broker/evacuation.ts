@@ -17,8 +17,9 @@ import { readHeader } from "../storage/wal/header-store.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import { handOverInWaves } from "./evacuation-waves.ts";
-import { findCluster, refused, watchFence } from "./existing-cluster.ts";
+import { refused, watchFence } from "./existing-cluster.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "./owned-partitions.ts";
+import { Standby } from "./standby.ts";
 import { StepTimes } from "./step-times.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
@@ -30,23 +31,27 @@ export interface EvacuationResult {
   readonly steps: Readonly<Record<string, number>>;
 }
 
-/**
- * `startConfig`: of any broker of the cluster. `onSlot` is called with each new slot of the metadata log, in which partitions may have new owners. Rejects with a
- * Trouble, "wal-device-busy" when the broker is alive.
- */
+export interface EvacuationOptions {
+  /** Called with each new slot of the metadata log, in which partitions may have new owners. */
+  readonly onSlot?: (slot: number) => void;
+  /** Has read most of the log already. It is closed here. */
+  readonly standby?: Standby;
+}
+
+/** `startConfig`: of any broker of the cluster. Rejects with a Trouble, "wal-device-busy" when the broker is alive. */
 export async function evacuate(
   startConfig: Config,
   world: World,
   nodeId: number,
-  onSlot: (slot: number) => void = () => {},
+  { onSlot = () => {}, standby = new Standby(world) }: EvacuationOptions = {},
 ): Promise<EvacuationResult> {
   const startedMs = world.clock.monotonicMs();
   const steps = new StepTimes(world.clock);
   const config = new LiveConfig(startConfig);
   const undo = new Undo();
   try {
-    const open = await findCluster(world, undo);
-    const cluster = await open(nodeId);
+    undo.push(() => standby.close());
+    const cluster = await standby.openAs(nodeId);
     const { clusterId } = cluster.image;
     const broker = cluster.previous;
     if (broker === undefined) throw refused("broker-unknown", `node.id=${nodeId} is not registered in cluster ${clusterId}`);
@@ -72,7 +77,12 @@ export async function evacuate(
     const opened = await openOwnWal({ ...owned, device });
     deviceUndo.forget();
     steps.done("recoverMs");
-    const { storage, partitions, ownership, handOver } = ownPartitions({ ...owned, clusterStore: cluster.clusterStore, opened });
+    const { storage, partitions, ownership, handOver } = ownPartitions({
+      ...owned,
+      clusterStore: cluster.clusterStore,
+      opened,
+      hasClients: false,
+    });
     undo.push(() => storage.close());
     undo.push(async () => partitions.close());
     for (const id of storage.getRecoveredStreams()) if (ownership.termOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);

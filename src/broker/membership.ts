@@ -67,6 +67,7 @@ export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }:
     look: (member) => neighbours.look(member),
     countSwitches: (member) => neighbours.countSwitches(member),
     kill: (member) => neighbours.kill(member),
+    standBy: (slot) => neighbours.standBy(slot),
     evacuate: (id) => neighbours.evacuate(id, (slot) => void passOn(slot)),
   };
 }

@@ -1,6 +1,7 @@
 /** Processes of other brokers on this machine: looked at through /proc, ended by process id, and evacuated by a child process. */
 import type { MemberInfo } from "../metadata/record-parts.ts";
-import { describeThisProcess, listOwnProgram, PROCESS_SPACE, readProcess, readSwitchCount } from "./process-place.ts";
+import type { EvacuatorProcesses } from "./evacuator-process.ts";
+import { describeThisProcess, PROCESS_SPACE, readProcess, readSwitchCount } from "./process-place.ts";
 
 /** "unknown": of another machine or container, or the system does not tell. Then only the lock of its WAL says whether it lives. */
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
@@ -15,11 +16,8 @@ export interface Neighbours {
   kill(member: MemberInfo): void;
   /** Runs `weir wal evacuate` for a broker. Resolves with its exit code. `onSlot` is told of slots that it has written to the metadata log. */
   evacuate(nodeId: number, onSlot?: (slot: number) => void): Promise<number>;
-}
-
-/** What `weir wal evacuate` sends to the broker that started it. */
-export interface EvacuationNews {
-  readonly slot: number;
+  /** Keeps a process ready for the next `evacuate`, which reads the metadata log up to `slot`. Called again and again. undefined: none is needed. */
+  standBy(slot: number | undefined): void;
 }
 
 /** Exit code of `weir wal evacuate`: the broker lives (EX_TEMPFAIL). */
@@ -27,11 +25,10 @@ export const WAL_IN_USE_EXIT_CODE = 75;
 
 export class SystemNeighbours implements Neighbours {
   private readonly own = describeThisProcess({ kind: "memory" });
-  /** `--config` and `--override` of this process: the child belongs to the same cluster. */
-  private readonly configArguments: readonly string[];
+  private readonly evacuators: EvacuatorProcesses;
 
-  constructor(configArguments: readonly string[]) {
-    this.configArguments = configArguments;
+  constructor(evacuators: EvacuatorProcesses) {
+    this.evacuators = evacuators;
   }
 
   isNear({ machineId, walPlace }: MemberInfo): boolean {
@@ -60,10 +57,11 @@ export class SystemNeighbours implements Neighbours {
   }
 
   evacuate(nodeId: number, onSlot?: (slot: number) => void): Promise<number> {
-    const child = Bun.spawn([...listOwnProgram(), "wal", "evacuate", "--node", String(nodeId), ...this.configArguments], {
-      stdio: ["ignore", "inherit", "inherit"],
-      ipc: (message: EvacuationNews) => onSlot?.(message.slot),
-    });
-    return child.exited;
+    return this.evacuators.evacuate(nodeId, onSlot);
+  }
+
+  standBy(slot: number | undefined): void {
+    if (slot === undefined) this.evacuators.dismiss();
+    else this.evacuators.standBy(slot);
   }
 }

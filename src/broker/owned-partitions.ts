@@ -112,6 +112,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     blockCacheBytes: config.blockCacheBytes,
     catchUpMemoryBytes: config.catchUpMemoryBytes,
     uploadSizeBytes: config.uploadSizeBytes,
+    keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
     uploadIntervalMs: config.uploadIntervalMs,
     segmentZstdLevel: config.segmentZstdLevel,
   });

@@ -6,6 +6,8 @@
  * one a second later, and so on, unless one says that it is at work. All of them may be wrong: the evacuation needs the lock of the WAL, which ends with its
  * process.
  *
+ * The two brokers that come first keep a process ready for it, so there is one whichever broker ends.
+ *
  * Nothing runs here while no other broker is registered.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -24,6 +26,8 @@ export interface PeerWatchOptions {
   readonly peers: Pick<PeerNetwork, "getState" | "onLost" | "tell" | "handle">;
   readonly neighbours: Neighbours;
   readonly nodeId: number;
+  /** `takeover.standby.enable` */
+  readonly hasStandby: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -52,6 +56,9 @@ const COMING_BACK_MS = 3_000;
 const RANK_DELAY_MS = 1_000;
 /** Another broker that takes over says so at every tick. Silent for so long, it has ended too. */
 const TAKEOVER_NEWS_MS = 2_000;
+const STANDBY_BROKERS = 2;
+/** After a start or a takeover, clients need the processor more than the next standby does. */
+const STANDBY_AFTER_MS = 2_000;
 const LOCKED_PAUSE_MS = 200;
 const FAILURE_PAUSE_MS = 1_000;
 const MAX_PAUSE_MS = 30_000;
@@ -66,11 +73,13 @@ export class PeerWatch {
   private readonly stops: StopWatch;
   private readonly takeovers: { add(value: number): void };
   private timer: TimerHandle | undefined;
+  private standbyFromMs: number;
   private isClosed = false;
 
   constructor(options: PeerWatchOptions) {
     this.options = options;
     this.stops = new StopWatch(options.neighbours, options.clock);
+    this.standbyFromMs = options.clock.monotonicMs() + STANDBY_AFTER_MS;
     const { peers, metadata, metrics } = options;
     this.takeovers = metrics.counter("weir_takeovers_total", "Dead brokers whose partitions this broker has had handed over.");
     peers.onLost((nodeId) => {
@@ -89,6 +98,7 @@ export class PeerWatch {
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
+    this.options.neighbours.standBy(undefined);
   }
 
   /** Other registrations that have not ended. */
@@ -102,8 +112,21 @@ export class PeerWatch {
     this.timer = this.options.clock.schedule(TICK_MS, () => {
       this.timer = undefined;
       this.look();
+      this.keepStandby();
       this.arrange();
     });
+  }
+
+  private keepStandby(): void {
+    const { metadata, neighbours, nodeId, clock, hasStandby } = this.options;
+    if (!hasStandby) return;
+    if ([...this.suspects.values()].some(({ isRunning }) => isRunning)) this.standbyFromMs = clock.monotonicMs() + STANDBY_AFTER_MS;
+    const near = this.listOthers().filter((other) => {
+      const member = metadata.image.getMember(other.nodeId);
+      return member !== undefined && !hasSignedOff(other) && neighbours.isNear(member);
+    });
+    if (near.length === 0 || near.filter((other) => other.nodeId < nodeId).length >= STANDBY_BROKERS) neighbours.standBy(undefined);
+    else if (clock.monotonicMs() >= this.standbyFromMs) neighbours.standBy(metadata.image.slot);
   }
 
   private look(): void {

@@ -1,11 +1,14 @@
 /** How other processes of this machine find a process and its WAL. What the system does not tell stays empty. */
-import { readFileSync, readlinkSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import type { WalConfig } from "../config/config.ts";
 import type { ProcessPlace } from "./world.ts";
 
 /** Another one after each boot; containers of one machine share it. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
+
+const URGENT_NICE = -10;
 
 /** Containers have process ids of their own: the same id means another process there. */
 export const PROCESS_SPACE = readSpace();
@@ -46,6 +49,16 @@ export function readProcess(processId: number): ProcessState | undefined {
 /** How often the main thread has given up the processor, which it does at each stop. 0: the system does not tell. */
 export function readSwitchCount(processId: number): number {
   return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(readText(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
+}
+
+/** Lets all threads of a process go first on a busy machine, where the system allows that (root, or `LimitNICE` of systemd). */
+export function tryRaisePriority(processId: number): void {
+  try {
+    if (getPriority(processId) <= URGENT_NICE) return;
+    for (const thread of readdirSync(`/proc/${processId}/task`)) setPriority(Number(thread), URGENT_NICE);
+  } catch {
+    // Not allowed, or it has ended: it only takes longer.
+  }
 }
 
 function readSpace(): string {

@@ -19,6 +19,7 @@ import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { declareProcessMetrics } from "../telemetry/process-metrics.ts";
 import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { EvacuatorProcesses } from "./evacuator-process.ts";
 import { SystemNeighbours } from "./neighbours.ts";
 import { describeThisProcess } from "./process-place.ts";
 import { KAFKA_VERSION, VERSION } from "./version.ts";
@@ -73,7 +74,7 @@ export function makeSystemWorld(
       });
     },
     describeProcess: ({ wal }) => describeThisProcess(wal),
-    neighbours: new SystemNeighbours(configArguments),
+    neighbours: new SystemNeighbours(new EvacuatorProcesses(configArguments, clock)),
     restoreCommand: describeRestore(configArguments),
     openPeers: async (config) =>
       openPeers(config, {

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
+import { hasSignedOff } from "../controller/registration.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { TokenStore } from "../security/token-store.ts";
@@ -56,5 +57,5 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, clock, logger
 }
 
 function listRunning({ image }: ClusterMetadata): readonly number[] {
-  return image.brokers().flatMap(({ nodeId, isFenced, listeners }) => (isFenced || listeners.length === 0 ? [] : [nodeId]));
+  return image.brokers().flatMap((broker) => (hasSignedOff(broker) ? [] : [broker.nodeId]));
 }

@@ -155,9 +155,9 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
     const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(header.walId), world);
     followMembers({ metadata, peers, nodeId, logger: world.logger });
-    const watch = isShared
-      ? new PeerWatch({ ...world, neighbours: passOnSlots(world.neighbours, { metadata, peers, nodeId }), metadata, peers, nodeId })
-      : undefined;
+    const neighbours = passOnSlots(world.neighbours, { metadata, peers, nodeId });
+    const hasStandby = config.getBoolean("takeover.standby.enable");
+    const watch = isShared ? new PeerWatch({ ...world, neighbours, metadata, peers, nodeId, hasStandby }) : undefined;
     undo.push(async () => watch?.close());
     followConfigs(config, metadata, server);
     const credentials = new CredentialStore({ metadata, random: world.random });

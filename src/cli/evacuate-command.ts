@@ -1,24 +1,39 @@
 /**
  * `weir wal evacuate --node N`: gives the partitions of a dead broker of this machine to the living ones. Brokers start it by themselves; it can be repeated.
  * Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
+ *
+ * With `--standby` the parent names the broker later (`broker/evacuator-process.ts`). Nothing is logged until then: the parent tells of the same object store.
  */
 import { SystemClock } from "../base/system-clock.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
 import { evacuate } from "../broker/evacuation.ts";
-import { type EvacuationNews, WAL_IN_USE_EXIT_CODE } from "../broker/neighbours.ts";
+import type { EvacuationNews } from "../broker/evacuator-process.ts";
+import { refused } from "../broker/existing-cluster.ts";
+import { WAL_IN_USE_EXIT_CODE } from "../broker/neighbours.ts";
+import { Standby, type StandbyOrder } from "../broker/standby.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
 import { readConfig, type StartOptions } from "./start-command.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
-export async function runEvacuation(nodeId: number, options: StartOptions): Promise<number> {
+export interface EvacuationFlags {
+  readonly node: string | undefined;
+  readonly isStandby: boolean;
+}
+
+export async function runEvacuation({ node, isStandby }: EvacuationFlags, options: StartOptions): Promise<number> {
+  if (isStandby ? process.send === undefined : !/^\d+$/.test(node ?? ""))
+    throw refused("usage", "no broker is named", "give its node.id with --node; only brokers use --standby");
+  const commonFields: { broker?: number } = {};
   const { config } = readConfig(options);
   const logger = new StructuredLogger({
     clock: new SystemClock(),
     level: LOG_LEVELS.find((level) => level === config.get("logger.level")) ?? "info",
     format: config.get("logger.format") === "json" ? "json" : "text",
-    commonFields: { broker: nodeId },
-    write: (line) => writeLine(1, line),
+    commonFields,
+    write: (line) => {
+      if (commonFields.broker !== undefined) writeLine(1, line);
+    },
   });
   const world = makeSystemWorld(config, logger, (error) => {
     logger.flush();
@@ -26,12 +41,18 @@ export async function runEvacuation(nodeId: number, options: StartOptions): Prom
     writeLine(2, renderEnd(error).line);
     process.exit(1);
   });
+  const standby = new Standby(world);
+  const nodeId = isStandby ? await awaitOrder(standby, world.onBug) : Number(node);
+  if (nodeId === undefined) return 0;
+  commonFields.broker = nodeId;
   // The monotonic clock counts from the start of the process.
-  const startMs = world.clock.monotonicMs();
+  const startMs = isStandby ? 0 : world.clock.monotonicMs();
   try {
-    const { movedCount, tookMs, steps } = await evacuate(config, world, nodeId, (slot) =>
-      process.send?.({ slot } satisfies EvacuationNews),
-    );
+    const onSlot = (slot: number): void => {
+      // The evacuation outlives its parent.
+      if (process.connected) process.send?.({ slot } satisfies EvacuationNews);
+    };
+    const { movedCount, tookMs, steps } = await evacuate(config, world, nodeId, { onSlot, standby });
     logger.info("takeover.done", `the partitions of broker ${nodeId} were handed over`, {
       peer: nodeId,
       partitions: movedCount,
@@ -47,4 +68,15 @@ export async function runEvacuation(nodeId: number, options: StartOptions): Prom
   } finally {
     logger.flush();
   }
+}
+
+/** The node id of the broker that has ended. undefined: the parent has. */
+function awaitOrder(standby: Standby, onBug: (error: unknown) => void): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    process.on("disconnect", () => resolve(undefined));
+    process.on("message", (order: StandbyOrder) => {
+      if (order.kind === "evacuate") resolve(order.nodeId);
+      else standby.follow(order.slot).catch(onBug);
+    });
+  });
 }

@@ -15,7 +15,7 @@ Examples:
   weir start                                        one broker on 127.0.0.1:9092, everything under ./weir-data
   weir start --memory                               keep nothing on disk
   weir start --config /etc/weir/server.properties
-  weir start --override brokers=3                   three brokers, from 127.0.0.1:9092 on (preview)
+  weir start --override brokers=3                   three brokers, from 127.0.0.1:9092 on
   weir start --override listeners=PLAINTEXT://:9092 --override advertised.listeners=PLAINTEXT://broker1:9092
   WEIR_WAL=block:/dev/nvme1n1 WEIR_OBJECT_STORE='s3://bucket/prefix?region=eu-west-1' weir start
 
@@ -203,12 +203,13 @@ export function buildProgram(finish: (exitCode: number) => void): Command {
   wal
     .command("evacuate", { hidden: true })
     .description("give the partitions of a dead broker to the living ones")
-    .requiredOption("--node <id>", "its node.id")
+    .option("--node <id>", "its node.id")
+    .option("--standby", "wait until the broker that has started this process names one", false)
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .action(async ({ node, ...flags }: Omit<StartFlags, "memory"> & { node: string }) => {
+    .action(async ({ node, standby, ...flags }: Omit<StartFlags, "memory"> & { node?: string; standby: boolean }) => {
       const { runEvacuation } = await import("./evacuate-command.ts");
-      finish(await runEvacuation(Number(node), { configFile: flags.config, overrides: flags.override, inMemory: false }));
+      finish(await runEvacuation({ node, isStandby: standby }, { configFile: flags.config, overrides: flags.override, inMemory: false }));
     });
   wal
     .command("bench <device>")

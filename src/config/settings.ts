@@ -309,13 +309,13 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     "brokers",
     "string",
     "1",
-    "Number of brokers that `weir start` runs on this machine, each as a process of its own (preview, see docs/cluster.md). `auto`: one for every 4 CPU cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`.",
+    "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/cluster.md). `auto`: one for every 4 CPU cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`.",
   ),
   ours(
     "cluster.brokers",
     "string",
     "one",
-    "`many`: brokers with other node ids may join the cluster (preview, see docs/cluster.md). `one`: a second node id is refused.",
+    "`many`: brokers with other node ids may join the cluster (see docs/cluster.md). `one`: a second node id is refused.",
     { values: ["one", "many"] },
   ),
   ours(
@@ -357,7 +357,7 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     "upload.size.bytes",
     "size",
     null,
-    "A segment object is cut at this payload. Default: a thirty-second of the memory limit, 8 MiB to 64 MiB.",
+    "A segment object is cut at this payload. Default: a thirty-second of the memory limit, 8 MiB to 64 MiB. With `cluster.brokers=many` and no value here, objects are also cut from 16 MiB on, at most once a second, which shortens a takeover.",
     {
       min: 64 * 1024,
       max: 1024 * MEBIBYTE,
@@ -462,6 +462,12 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     "string",
     "",
     "File for refusals by ACLs and for administrative actions (the events `acl.refused`, `acl.would-refuse` and `admin.action`). Empty: they are in the ordinary log.",
+  ),
+  ours(
+    "takeover.standby.enable",
+    "boolean",
+    "true",
+    "Whether two brokers of a machine each keep a process ready that takes over from a dead broker. Each needs the memory of an idle broker. Without them a takeover reads the metadata log first.",
   ),
   ours("drain.timeout.ms", "int", "25000", "Longest time between SIGTERM and exit.", { min: 0, max: 3_600_000 }),
   ours("logger.level", "string", "info", "Least severe level that is logged.", { values: ["debug", "info", "warn", "error"] }),

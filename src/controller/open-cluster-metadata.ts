@@ -108,6 +108,17 @@ export class OpenedCluster {
     return this.#log.image;
   }
 
+  /** Before the registration, as in `MetadataLog`. */
+  reach(slot: number): Promise<void> {
+    return this.#log.reach(slot);
+  }
+
+  /** As if it were opened now for another node id, without reading again what is known. This one must not be used any more. */
+  async reopenAs(nodeId: number): Promise<OpenedCluster> {
+    await this.#log.readToEnd();
+    return new OpenedCluster(this.#log, this.clusterStore, nodeId, { ...this.#options, nodeId });
+  }
+
   /** The last registration under our node id: its listeners tell where to look for a process that is still alive. */
   get previous(): BrokerState | undefined {
     return this.#log.image.getBroker(this.nodeId);

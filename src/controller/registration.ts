@@ -91,7 +91,7 @@ function raiseFormat(evaluation: Evaluation, level: number): void {
 }
 
 /** It said at its end that it stops, or another broker has recovered what it left. */
-export function hasSignedOff({ listeners, isFenced }: BrokerState): boolean {
+export function hasSignedOff({ listeners, isFenced }: Pick<BrokerState, "listeners" | "isFenced">): boolean {
   return listeners.length === 0 || isFenced;
 }
 

@@ -57,7 +57,7 @@ export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: nu
   return new Trouble({
     ...common,
     message: `node.id=${nodeId} cannot use object.store ${description}: node.id=${by.nodeId} (${places}) uses it, registered ${await describeTime(clusterStore, by.brokerEpoch)}, and cluster.brokers=one allows one broker per cluster`,
-    remedy: `stop the other one and start this one with node.id=${by.nodeId}, or give this broker a bucket or prefix of its own; if node.id=${by.nodeId} is no longer used, start it once with a WAL of its own and stop it cleanly; as a preview, brokers with cluster.brokers=many share a cluster`,
+    remedy: `stop the other one and start this one with node.id=${by.nodeId}, or give this broker a bucket or prefix of its own; if node.id=${by.nodeId} is no longer used, start it once with a WAL of its own and stop it cleanly; brokers with cluster.brokers=many share a cluster`,
   });
 }
 

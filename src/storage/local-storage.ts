@@ -59,6 +59,8 @@ export interface LocalStorageOptions {
   readonly blockCacheBytes: number;
   readonly catchUpMemoryBytes: number;
   readonly uploadSizeBytes: number;
+  /** Objects are cut before they have that size, where that costs little: a takeover waits for what is not uploaded. Default false. */
+  readonly keepsTailShort?: boolean;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;
   /** For tests: memory of uploads that is used again is filled with poison first. */

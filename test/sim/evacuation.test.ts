@@ -14,7 +14,14 @@ import { SimNetwork } from "./sim-network.ts";
 import { type SimNode, SimNodes } from "./sim-nodes.ts";
 import { makeSimConfig } from "./sim-world.ts";
 
-const BLIND: Neighbours = { isNear: () => true, look: () => "unknown", countSwitches: () => 0, kill: () => {}, evacuate: async () => 1 };
+const BLIND: Neighbours = {
+  isNear: () => true,
+  look: () => "unknown",
+  countSwitches: () => 0,
+  kill: () => {},
+  standBy: () => {},
+  evacuate: async () => 1,
+};
 
 /** Brokers of one machine, where nothing breaks by itself. */
 class Machine {

@@ -75,6 +75,8 @@ export interface Scenario {
     readonly untouched?: number;
     /** Whoever starts a dead broker does not start it again when it says that its volume is in use: it has to wait for that by itself. */
     readonly startsOnce?: boolean;
+    /** Brokers keep a process ready for takeovers (`broker/standby.ts`). */
+    readonly hasStandby?: boolean;
     /** Of a round of `soak.ts --several`, so many seeds run this. */
     readonly soakShare: number;
   };
@@ -473,7 +475,16 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "cluster-long",
     clients: 1,
     pauseMs: 49,
-    nodes: { ...cluster.nodes, soakShare: 17 },
+    nodes: { ...cluster.nodes, soakShare: 9 },
+    soakShare: 0,
+  },
+  {
+    // The same, and takeovers are made by processes that stood by.
+    ...cluster,
+    name: "cluster-standby",
+    clients: 1,
+    pauseMs: 49,
+    nodes: { ...cluster.nodes, hasStandby: true, soakShare: 8 },
     soakShare: 0,
   },
   clusterTransactions,

@@ -5,6 +5,8 @@
 import { Trouble } from "../../src/base/trouble.ts";
 import { evacuate } from "../../src/broker/evacuation.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../src/broker/neighbours.ts";
+import { Standby } from "../../src/broker/standby.ts";
+import type { World } from "../../src/broker/world.ts";
 import type { MemberInfo } from "../../src/metadata/record-parts.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
@@ -22,6 +24,8 @@ const CRASHING_EVACUATION_PERCENT = 20;
 const MAX_EFFECTS_OF_EVACUATION = 150;
 /** Of 100 runs, so many have a broker that is alone on its machine: nobody takes over from it, and it from nobody. */
 const APART_PERCENT = 25;
+/** Seldom, so that a takeover begins with an old image. */
+const STANDBY_FOLLOWS_MS = 30_000;
 const RETURN_EVERY_MS = 2_000;
 
 export interface SimNode {
@@ -40,6 +44,19 @@ export interface SimNode {
   isGivenUp: boolean;
 }
 
+interface NodesOptions {
+  readonly count: number;
+  readonly startsOnce?: boolean;
+  readonly hasStandby?: boolean;
+}
+
+/** A process of `weir wal evacuate`. */
+interface Evacuator {
+  readonly process: SimProcess;
+  /** Within the process. */
+  readonly getParts: () => { readonly world: World; readonly standby: Standby };
+}
+
 export class SimNodes implements SimBrokers {
   readonly bucket: WatchedBucket;
   readonly nodes: readonly SimNode[];
@@ -50,6 +67,7 @@ export class SimNodes implements SimBrokers {
   private readonly processes = new Map<number, SimProcess>();
   /** See `Scenario.nodes`. */
   private readonly startsOnce: boolean;
+  private readonly hasStandby: boolean;
   private starts = 0;
   /** How often a partition got another owner, and how often somebody handed over what a dead broker had. */
   moves = 0;
@@ -57,7 +75,8 @@ export class SimNodes implements SimBrokers {
   /** Faults are over. */
   private isHealed = false;
 
-  constructor(options: LauncherOptions, { count, startsOnce = false }: { readonly count: number; readonly startsOnce?: boolean }) {
+  constructor(options: LauncherOptions, { count, startsOnce = false, hasStandby = false }: NodesOptions) {
+    this.hasStandby = hasStandby;
     this.startsOnce = startsOnce;
     const sizes = { ...options.sizes, settings: [...(options.sizes.settings ?? []), "cluster.brokers=many"] };
     this.options = { ...options, sizes };
@@ -200,6 +219,14 @@ export class SimNodes implements SimBrokers {
 
   private neighboursOf(own: SimProcess, machineId: string): Neighbours {
     const find = ({ processId }: MemberInfo): SimProcess | undefined => this.processes.get(processId);
+    const { scheduler } = this.options;
+    let waiting: Evacuator | undefined;
+    let followsMs = 0;
+    const dismiss = (): void => {
+      waiting?.process.kill("the standby is not needed");
+      waiting = undefined;
+    };
+    own.deathListeners.add(dismiss);
     return {
       isNear: (member) => member.machineId === machineId,
       look: (member) => {
@@ -210,15 +237,40 @@ export class SimNodes implements SimBrokers {
       // Pauses lie seconds apart, so a look finds the process running between them.
       countSwitches: () => 0,
       kill: (member) => find(member)?.kill("stopped and silent"),
-      evacuate: (nodeId) => this.evacuate(own, machineId, nodeId),
+      standBy: (slot) => {
+        if (slot === undefined) return dismiss();
+        if (!this.hasStandby || scheduler.nowMs < followsMs) return;
+        followsMs = scheduler.nowMs + STANDBY_FOLLOWS_MS;
+        waiting ??= this.makeEvacuator("standby", own, machineId);
+        const { process, getParts } = waiting;
+        const follow = () => getParts().standby.follow(slot);
+        process.post(0, "standby.follow", () => void follow().catch((error: unknown) => process.bug(error)));
+      },
+      evacuate: (nodeId) => {
+        const evacuator = waiting?.process.state === "running" ? waiting : this.makeEvacuator(`evacuation-of-${nodeId}`, own, machineId);
+        waiting = undefined;
+        return this.evacuate(own, evacuator, nodeId);
+      },
     };
   }
 
-  /** `weir wal evacuate`, as a child of `parent`. Resolves with its exit code. */
-  private evacuate(parent: SimProcess, machineId: string, nodeId: number): Promise<number> {
-    const { scheduler, faults, sizes } = this.options;
-    const process = this.makeProcess(`evacuation-of-${nodeId}`, parent.host);
+  private makeEvacuator(name: string, parent: SimProcess, machineId: string): Evacuator {
+    const process = this.makeProcess(name, parent.host);
     this.processes.set(process.number, process);
+    const machine = { machineId, walPlace: "memory:", findDisk: this.findDisk, neighbours: this.neighboursOf(process, machineId) };
+    let world: World | undefined;
+    let standby: Standby | undefined;
+    const getParts = () => {
+      world ??= this.launcher.makeWorld({ process, bucket: this.bucket, disk: new SimDisk(0), machine });
+      standby ??= new Standby(world);
+      return { world, standby };
+    };
+    return { process, getParts };
+  }
+
+  /** `weir wal evacuate`, as a child of `parent`. Resolves with its exit code. */
+  private evacuate(parent: SimProcess, { process, getParts }: Evacuator, nodeId: number): Promise<number> {
+    const { scheduler, faults, sizes } = this.options;
     faults.strikes.hit("process.evacuation");
     if (!this.isHealed && this.random.chance(CRASHING_EVACUATION_PERCENT))
       process.armCrash(1 + this.random.nextInt(MAX_EFFECTS_OF_EVACUATION), this.random.chance(50));
@@ -230,12 +282,9 @@ export class SimNodes implements SimBrokers {
       exitCode = code;
       process.post(0, "process.exit", () => process.kill(`evacuation: exit code ${code}`));
     };
-    const { bucket } = this;
-    const machine = { machineId, walPlace: "memory:", findDisk: this.findDisk, neighbours: this.neighboursOf(process, machineId) };
-    const disk = new SimDisk(0);
     process.post(0, "process.start", () => {
-      const world = this.launcher.makeWorld({ process, bucket, disk, machine });
-      evacuate(makeSimConfig(process.host, KAFKA_PORT, nodeId, sizes), world, nodeId).then(
+      const { world, standby } = getParts();
+      evacuate(makeSimConfig(process.host, KAFKA_PORT, nodeId, sizes), world, nodeId, { standby }).then(
         ({ movedCount }) => {
           if (movedCount > 0) this.takeovers++;
           exit(0, `${movedCount} partitions handed over`);

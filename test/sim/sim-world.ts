@@ -64,7 +64,14 @@ export interface SimMachine {
   readonly neighbours: Neighbours;
 }
 
-const ALONE: Neighbours = { isNear: () => false, look: () => "unknown", countSwitches: () => 0, kill: () => {}, evacuate: async () => 1 };
+const ALONE: Neighbours = {
+  isNear: () => false,
+  look: () => "unknown",
+  countSwitches: () => 0,
+  kill: () => {},
+  standBy: () => {},
+  evacuate: async () => 1,
+};
 
 export interface SimWorld extends World {
   readonly poisonReused: true;

@@ -43,6 +43,8 @@ export interface UploaderOptions {
   readonly budget: MemoryBudget;
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
+  /** As in `LocalStorageOptions`. */
+  readonly keepsTailShort?: boolean;
   readonly maxParallelUploads: number;
   /** What the metadata log holds for this WAL. */
   readonly committedPosition: WalPosition;
@@ -84,6 +86,9 @@ interface FlushWaiter {
   readonly reject: (error: unknown) => void;
 }
 
+/** A cut that keeps the tail short has at least so much in all and for each stream, and is not made more often: each costs two requests, and a range for each stream. */
+const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 128 * 1024, everyMs: 1_000 };
+
 export class Uploader {
   private readonly options: UploaderOptions;
   private readonly wal: Wal;
@@ -101,6 +106,7 @@ export class Uploader {
   private cutCount = 0;
   private committedCuts = 0;
   private lastCutLsn: number;
+  private lastCutMs: number;
   private readonly queue: Part[] = [];
   /** Parts whose upload has begun, in commit order. */
   private readonly started: Part[] = [];
@@ -115,6 +121,7 @@ export class Uploader {
     this.wal = options.wal;
     this.committedPosition = options.committedPosition;
     this.lastCutLsn = options.wal.headLsn;
+    this.lastCutMs = options.clock.monotonicMs();
     const { metrics } = options;
     this.uploadedObjects = metrics.counter("weir_upload_objects_total", "Segment objects committed to the metadata log.");
     this.uploadedBytes = metrics.counter("weir_upload_object_bytes_total", "Bytes of segment objects committed.");
@@ -146,7 +153,14 @@ export class Uploader {
       this.dirty.push(log);
       if (this.timer === undefined) this.timer = this.options.clock.schedule(this.options.uploadIntervalMs, this.onTimer);
     }
-    if (this.dirtyBytes >= this.options.uploadSizeBytes && !this.isCutDeferred) this.requestCut();
+    if (this.dirtyBytes >= this.options.uploadSizeBytes || this.isEarlyCutDue()) this.requestCut();
+  }
+
+  private isEarlyCutDue(): boolean {
+    const { keepsTailShort, clock } = this.options;
+    if (keepsTailShort !== true || this.partCount > 0) return false;
+    if (this.dirtyBytes < Math.max(EARLY_CUT.bytes, this.dirty.length * EARLY_CUT.streamBytes)) return false;
+    return clock.monotonicMs() - this.lastCutMs >= EARLY_CUT.everyMs;
   }
 
   private readonly onTimer = (): void => {
@@ -198,6 +212,7 @@ export class Uploader {
     const walCut = this.wal.cut();
     walCut.durable.catch(() => undefined);
     if (partial === undefined) this.lastCutLsn = walCut.lsn;
+    this.lastCutMs = options.clock.monotonicMs();
     this.cutCount += 1;
     const plans = planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();

@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
+import { EvacuatorProcesses } from "../../../src/broker/evacuator-process.ts";
 import { type ProcessCondition, SystemNeighbours } from "../../../src/broker/neighbours.ts";
 import { describeThisProcess, PROCESS_SPACE, readProcess } from "../../../src/broker/process-place.ts";
 import { MEMBER } from "../controller/cluster-harness.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 
-const neighbours = new SystemNeighbours([]);
+const neighbours = new SystemNeighbours(new EvacuatorProcesses([], new ManualClock()));
 const wal = { kind: "file", path: "/wal", sizeBytes: 1 } as const;
 
 function memberOf(processId: number) {

@@ -19,6 +19,7 @@ class Watching {
   condition: ProcessCondition = "running";
   switchCount = 0;
   exitCode = 0;
+  standbySlot: number | undefined;
   readonly killed: number[] = [];
   readonly evacuated: { readonly nodeId: number; readonly atMs: number }[] = [];
   private readonly watch: PeerWatch;
@@ -28,7 +29,7 @@ class Watching {
   private tellLost: (nodeId: number) => void = () => {};
   private takeTold: PeerHandler = async () => {};
 
-  constructor(nodeId: number, nodeIds: readonly number[]) {
+  constructor(nodeId: number, nodeIds: readonly number[], hasStandby = true) {
     for (const id of nodeIds) {
       const facts = { incarnation: `${id}`, walId: `wal-${id}`, rack: undefined, listeners: LISTENERS, lastOutcomes: new Uint8Array() };
       this.brokers.set(id, { ...facts, nodeId: id, brokerEpoch: id, isFenced: false, lastSequence: 1 });
@@ -45,7 +46,11 @@ class Watching {
       look: () => this.condition,
       countSwitches: () => this.switchCount,
       kill: ({ processId }) => void this.killed.push(processId),
+      standBy: (slot) => {
+        this.standbySlot = slot;
+      },
       evacuate: async (id) => {
+        this.standbySlot = undefined;
         this.evacuated.push({ nodeId: id, atMs: this.clock.monotonicMs() });
         await this.evacuating;
         if (this.exitCode === 0) this.brokers.set(id, { ...this.brokers.get(id)!, isFenced: true });
@@ -65,6 +70,7 @@ class Watching {
         },
       },
       neighbours,
+      hasStandby,
       nodeId,
       clock: this.clock,
       logger: this.logger,
@@ -92,6 +98,7 @@ class Watching {
   [Symbol.dispose](): void {
     this.watch.close();
     expect(this.clock.timerCount).toBe(0);
+    expect(this.standbySlot).toBeUndefined();
   }
 }
 
@@ -210,4 +217,32 @@ test("a broker that is alone, or whose peers have left, runs no timer", async ()
   left.brokers.set(2, { ...left.brokers.get(2)!, isFenced: true });
   await left.pass(500);
   expect(left.clock.timerCount).toBe(0);
+});
+
+test.each([
+  [1, [1, 2, 3], true, 9],
+  [2, [1, 2, 3], true, 9],
+  [3, [1, 2, 3], true, undefined],
+  [1, [1], true, undefined],
+  [1, [1, 2, 3], false, undefined],
+])("the first two brokers of a machine keep a standby: broker %d of %j, enabled %p", async (nodeId, nodeIds, isEnabled, slot) => {
+  using watching = new Watching(nodeId, nodeIds, isEnabled);
+  await watching.pass(3_000);
+  expect(watching.standbySlot).toBe(slot);
+});
+
+test("the next standby starts after a takeover, not during it, and ends with the last other broker", async () => {
+  using watching = new Watching(1, [1, 2, 3]);
+  const evacuation = Promise.withResolvers<void>();
+  watching.evacuating = evacuation.promise;
+  watching.condition = "gone";
+  watching.lose(2);
+  await watching.pass(5_000);
+  expect(watching.standbySlot).toBeUndefined();
+  evacuation.resolve();
+  await watching.pass(3_000);
+  expect(watching.standbySlot).toBe(9);
+  watching.brokers.set(3, { ...watching.brokers.get(3)!, isFenced: true });
+  await watching.pass(500);
+  expect(watching.standbySlot).toBeUndefined();
 });
