@@ -334,3 +334,27 @@ test("an upload whose device reads fail waits, says so, and goes on when they wo
     "wal.readable",
   ]);
 });
+
+test.each([
+  ["enough bytes after a second", true, 1, 17, 1_000, 1],
+  ["a broker that is alone", false, 1, 17, 1_000, 0],
+  ["too few bytes", true, 1, 15, 1_000, 0],
+  ["too few bytes for each stream", true, 200, 17, 1_000, 0],
+  ["within a second", true, 1, 17, 0, 0],
+])("an early cut keeps the tail short: %s", async (_name, keepsTailShort, streamCount, mebibytes, waitMs, commits) => {
+  const ids = Array.from({ length: streamCount }, (_, partition) => ({ ...STREAM_A, partition }));
+  const world = await openWorld({
+    streams: ids,
+    deviceBlocks: 16_384,
+    ringBlocks: 1_024,
+    wal: { maxCommitBytes: 256 * 1024 },
+    storage: { keepsTailShort, uploadSizeBytes: 64 << 20, uploadIntervalMs: 60_000, segmentZstdLevel: 0 },
+  });
+  const streams = ids.map((id) => openStream(world, id));
+  await world.clock.advance(waitMs);
+  for (let batch = 0; batch < mebibytes * 16; batch++) {
+    append(world, streams[batch % streamCount]!, 64 * 1024);
+    await settleTurns(world.clock);
+  }
+  expect(world.metadata.commits).toHaveLength(commits);
+});
