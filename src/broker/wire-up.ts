@@ -422,6 +422,7 @@ function assemble(step: AssembleStep): BrokerParts {
     config,
     metadata,
     ranges: metadata.committedRanges,
+    movingRanges: watch && metadata.committedRanges,
     decompress: ((codec, bytes, start, end, maxBytes) =>
       decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs)) satisfies Decompress,
   };

@@ -15,6 +15,7 @@ import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { CheckedBatch } from "../partition/batch-validation.ts";
+import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { ShardLog } from "./shard-log.ts";
 
@@ -42,10 +43,14 @@ export interface LogRewritesOptions {
   readonly metrics: Metrics;
   /** Default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
+  /** Where logs lie in objects. Given where other brokers may have to load them: then a short log that lies in many objects is rewritten too. */
+  readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
 }
 
 /** A log below this is loaded in a fraction of a second. */
 export const REWRITE_ABOVE_BYTES = 16 * 1024 * 1024;
+/** A load needs two requests for each object, however little of the log it holds. */
+const REWRITE_FROM_OBJECTS = 32;
 /** A log may be so many times as large as its state: it is written once for each twofold growth, and read at most threefold. */
 const MOST_TIMES_STATE = 3;
 /** Written at one stretch: about a millisecond, and a small part of the least log. */
@@ -108,6 +113,8 @@ export class LogRewrite<Item extends StateRecord> {
   #isLoaded = false;
   /** The size at which it is worth looking again. */
   #nextLookBytes: number;
+  /** The committed end when the log's objects were last counted. */
+  #countedEnd = 0;
   /** What the last rewrite wrote, over what had been estimated. */
   #correction = 1;
 
@@ -127,15 +134,29 @@ export class LogRewrite<Item extends StateRecord> {
 
   #look(): void {
     const log = this.#log;
-    if (log.sizes.bytes < this.#nextLookBytes || this.#isRunning || !this.#isLoaded || log.isClosed) return;
+    if (this.#isRunning || !this.#isLoaded || log.isClosed) return;
+    const scatteredBytes = this.#findScatteredBytes();
+    if (log.sizes.bytes < this.#nextLookBytes && scatteredBytes === 0) return;
     const { aboveBytes } = this.#shared;
     this.#nextLookBytes = log.sizes.bytes + aboveBytes / LOOKS_PER_GROWTH;
-    const freeableBytes = log.sizes.bytesBelow(log.log.lastStableOffset);
-    if (freeableBytes < aboveBytes) return;
+    const freeableBytes = scatteredBytes > 0 ? scatteredBytes : log.sizes.bytesBelow(log.log.lastStableOffset);
+    if (freeableBytes < aboveBytes && scatteredBytes === 0) return;
     const estimatedBytes = this.#state.estimateBytes();
     if (freeableBytes < MOST_TIMES_STATE * this.#correction * estimatedBytes) return;
     this.#isRunning = true;
     void this.#run(estimatedBytes);
+  }
+
+  /** Once after each upload: what a rewrite would free, if that lies in many objects. Otherwise 0. */
+  #findScatteredBytes(): number {
+    const { movingRanges } = this.#shared.options;
+    const { log } = this.#log;
+    if (movingRanges === undefined || log.stream.committedEndOffset <= this.#countedEnd) return 0;
+    this.#countedEnd = log.stream.committedEndOffset;
+    const freeable = movingRanges
+      .getRanges(log)
+      .filter(({ endOffset }) => endOffset > log.logStartOffset && endOffset <= log.lastStableOffset);
+    return freeable.length < REWRITE_FROM_OBJECTS ? 0 : freeable.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
   async #run(estimatedBytes: number): Promise<void> {
@@ -163,6 +184,8 @@ export class LogRewrite<Item extends StateRecord> {
     const written = await this.#write();
     if (written === "too-large") {
       this.#nextLookBytes = log.sizes.bytes * 2;
+      // Not again after each upload.
+      this.#countedEnd = Number.POSITIVE_INFINITY;
       logger.warn("coordinator.rewrite-failed", "a record is larger than the topic's max.message.bytes", { topic, partition });
       return;
     }

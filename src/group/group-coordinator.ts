@@ -8,7 +8,7 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import type { Config } from "../config/config.ts";
-import { LogRewrites } from "../coordinator/log-rewrite.ts";
+import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";
 import { readMaxBatchBytes } from "../coordinator/max-batch-bytes.ts";
 import type { ShardLog } from "../coordinator/shard-log.ts";
@@ -72,6 +72,7 @@ export interface GroupCoordinatorOptions {
   readonly gate: TransactionGate;
   /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
+  readonly movingRanges?: LogRewritesOptions["movingRanges"];
 }
 
 const MINUTE_MS = 60_000;

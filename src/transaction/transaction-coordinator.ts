@@ -10,7 +10,7 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { compilePattern } from "../base/linear-pattern.ts";
 import type { Config } from "../config/config.ts";
-import { LogRewrites } from "../coordinator/log-rewrite.ts";
+import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import { readMaxBatchBytes } from "../coordinator/max-batch-bytes.ts";
 import type { ShardLog } from "../coordinator/shard-log.ts";
@@ -58,6 +58,7 @@ export interface TransactionCoordinatorOptions {
   readonly decompress: Decompress;
   /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
+  readonly movingRanges?: LogRewritesOptions["movingRanges"];
 }
 
 export class TransactionCoordinator implements TransactionGate {

@@ -77,3 +77,22 @@ test("a metadata log that cannot be reached is asked again", async () => {
   expect(refusals).toBeLessThan(0);
   expect(h.log.starts.length).toBeGreaterThan(0);
 });
+
+test.each([
+  [31, 100, 0],
+  [32, 100, 1],
+  [32, 1, 0],
+])("a short log that lies in %d objects with %d bytes each is rewritten %d times", async (count, sizeBytes, rewrites) => {
+  const around = newSurroundings(1 << 20);
+  around.metadata.addTopic("t", 100);
+  const h = new ShardHarness(around);
+  const ranges = Array.from({ length: count }, (_, at) => ({ baseOffset: at, endOffset: at + 1, sizeBytes }));
+  Object.assign(h.log.rewrites.options, { movingRanges: { getRanges: () => ranges } });
+  await h.shard.load();
+  for (let round = 0; round < 40; round++) await commit(h, "g", BigInt(round));
+  h.log.upload();
+  await commit(h, "g", 40n);
+  for (let round = 0; round < 3; round++) await h.log.quiet();
+  expect(h.log.starts).toHaveLength(rewrites);
+  expect((await h.crash()).shard.groupCount).toBe(1);
+});
