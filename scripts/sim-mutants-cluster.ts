@@ -2,6 +2,7 @@
 import type { SimMutant } from "./sim-mutants-list.ts";
 
 const STORAGE = "src/storage/local-storage.ts";
+const REGISTRATION = "src/controller/registration.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
 
 export const CLUSTER_MUTANTS: readonly SimMutant[] = [
@@ -229,5 +230,47 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     file: "src/broker/wire-up.ts",
     find: "isShared ? awaitEvacuation(openOnce, config, world) : openOnce()",
     replace: "isShared && config.nodeId < 0 ? awaitEvacuation(openOnce, config, world) : openOnce()",
+  },
+  {
+    name: "format-rises-too-early",
+    scenario: "cluster-releases",
+    harm: "the cluster's format rises while a broker runs that cannot read it, and that broker ends",
+    file: REGISTRATION,
+    find: "state.member.formatLevel >= level",
+    replace: "state.member.formatLevel > 0",
+  },
+  {
+    name: "first-release-joins",
+    scenario: "cluster-releases",
+    harm: "nothing in the log keeps a release that knows only one broker from joining several",
+    file: REGISTRATION,
+    find: "    if (old === undefined && others.length > 0) raiseFormat(evaluation, MEMBERS_FORMAT);\n",
+    replace: "",
+  },
+  {
+    name: "controllers-fight",
+    scenario: "cluster-moves",
+    minutes: 0.5,
+    harm: "each broker elects itself for each change",
+    file: "src/controller/controller-link.ts",
+    find: 'request.kind === "changes" ? await askReigning(request) : undefined',
+    replace: 'request.kind === "register" ? await askReigning(request) : undefined',
+  },
+  {
+    name: "new-owner-reads-batches",
+    scenario: "cluster-far-moves",
+    harm: "checkpoints are rare, and the new owner of a partition reads a thousand batches from the bucket before it serves",
+    file: "src/partition/partition-log.ts",
+    find: "      sizeBytes <= this.#bytesSinceCheckpoint * CHECKPOINT_SHARE ||\n",
+    replace: "",
+    also: [{ find: "const isWanted = force ||", replace: "const isWanted = (force && sizeBytes < 0) ||" }],
+  },
+  {
+    name: "outsider-is-a-broker",
+    scenario: "cluster-outsider",
+    harm: "whoever can read the bucket can speak as a broker",
+    file: "src/peer/network-peers.ts",
+    find: "if (place.fingerprint === fingerprint) return nodeId;\n    return undefined;",
+    replace: "if (place.fingerprint === fingerprint) return nodeId;\n    return [...this.links.keys()][0];",
   },
 ];

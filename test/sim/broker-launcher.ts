@@ -10,6 +10,7 @@ import { SimProcess } from "./process.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import type { SimNetwork } from "./sim-network.ts";
+import { asRelease } from "./sim-releases.ts";
 import { makeSimConfig, makeSimWorld, type SimMachine, type SimWorld, type Sizes } from "./sim-world.ts";
 
 export const KAFKA_PORT = 9092;
@@ -62,6 +63,8 @@ export interface LaunchStep {
   readonly bucket: MemoryStore;
   readonly disk: SimDisk;
   readonly machine?: SimMachine;
+  /** The newest format that the broker's release reads (`sim-releases.ts`). Default: it is of this release. */
+  readonly readsFormat?: number | undefined;
   readonly onTrouble: (trouble: Trouble) => void;
 }
 
@@ -106,8 +109,8 @@ export class BrokerLauncher {
   /** The process begins with the next event. When its start fails it ends, after `onTrouble`. */
   launch(step: LaunchStep): Incarnation {
     const { scheduler, history, sizes } = this.options;
-    const { process, nodeId, onTrouble } = step;
-    const world = this.makeWorld(step);
+    const { process, nodeId, readsFormat, onTrouble } = step;
+    const world = readsFormat === undefined ? this.makeWorld(step) : asRelease(this.makeWorld(step), readsFormat);
     const incarnation: Incarnation = { process, world, broker: undefined, isDraining: false };
     scheduler.remember(`${process.name} starts on ${process.host}`);
     process.post(0, "process.start", () => {

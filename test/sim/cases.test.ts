@@ -19,6 +19,12 @@ test("every way in which several brokers could fail has a planted bug that somet
   expect(new Set(bugs).size).toBe(bugs.length);
 });
 
+test("clients of the simulator notice a planted bug for each of the twenty ways in which several brokers could fail", () => {
+  const noticed = readNoticed();
+  expect(CLUSTER_FAILURES.length).toBe(20);
+  expect(CLUSTER_FAILURES.filter(({ bugs }) => bugs.every((name) => noticed[name] === undefined))).toEqual([]);
+});
+
 test("clients of the simulator notice planted bugs for at least ten ways in which merging, log compaction and forks could fail", () => {
   const noticed = readNoticed();
   for (const { failure, bugs, unseen } of STORAGE_FAILURES) expect([failure, bugs.length > 0]).toEqual([failure, unseen === undefined]);

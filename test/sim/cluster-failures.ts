@@ -46,14 +46,12 @@ export const CLUSTER_FAILURES: readonly Failure[] = [
   {
     failure: "A broker reads records of a newer release, and ends.",
     closedBy: "The cluster's format rises only when all registered brokers can read it.",
-    bugs: ["earlier-release-not-asked"],
-    unseen: "all its brokers are of one release",
+    bugs: ["format-rises-too-early", "earlier-release-not-asked"],
   },
   {
     failure: "Every broker elects itself for each change, and most of the slots are lost.",
     closedBy: "Changes go to the broker that reigns.",
-    bugs: ["everybody-reigns"],
-    unseen: "it costs requests to the object store, and every change is still made",
+    bugs: ["controllers-fight", "everybody-reigns"],
   },
   {
     failure: "A killed broker is started again while its partitions are given away, finds its WAL locked, and gives up.",
@@ -93,14 +91,12 @@ export const CLUSTER_FAILURES: readonly Failure[] = [
   {
     failure: "A release that knows only one broker joins, and deletes metadata of the others.",
     closedBy: "The second broker's registration writes a record that earlier releases refuse.",
-    bugs: ["earlier-release-joins"],
-    unseen: "all its brokers are of one release",
+    bugs: ["first-release-joins", "earlier-release-joins"],
   },
   {
     failure: "The new owner of a partition reads megabytes of batches before it serves.",
     closedBy: "A hand-over stores a checkpoint of the producers' state.",
-    bugs: ["moved-without-checkpoint"],
-    unseen: "uploads bring checkpoints of their own, so there is little to read after minutes",
+    bugs: ["new-owner-reads-batches", "moved-without-checkpoint"],
   },
   {
     failure: "The cluster is ready, and clients still wait at the old owner.",
@@ -110,7 +106,6 @@ export const CLUSTER_FAILURES: readonly Failure[] = [
   {
     failure: "Whoever can read the bucket can speak as a broker.",
     closedBy: "Brokers compare each other's certificates with those of the current registrations.",
-    bugs: ["any-certificate-will-do"],
-    unseen: "nobody in it speaks as a broker but the brokers",
+    bugs: ["outsider-is-a-broker", "any-certificate-will-do"],
   },
 ];

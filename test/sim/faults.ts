@@ -173,6 +173,8 @@ export class Strikes {
 
 export class Faults {
   rates: FaultRates;
+  /** The usual time of a request to the store, one way. */
+  storeLatencyMs = 6;
   readonly strikes = new Strikes();
   readonly crashPoints = new Strikes();
   /** No request to the store is answered with anything but 503. */

@@ -51,13 +51,15 @@ export class WatchedBucket extends MemoryStore {
 }
 
 export class OwnershipWatch {
+  /** Of the newest slot. */
+  image: Image | undefined;
+  onImage: (image: Image) => void = () => {};
   private readonly bucket: WatchedBucket;
   private readonly observer: SimProcess;
   private readonly find: Find;
   /** A partition has changed hands. */
   private readonly onMove: () => void;
   private log: Promise<MetadataLog> | undefined;
-  private image: Image | undefined;
   /** Owner of each partition under its newest term. */
   private readonly owners = new Map<string, { readonly term: number; readonly nodeId: number }>();
 
@@ -153,6 +155,7 @@ export class OwnershipWatch {
     if (log.image === this.image) return;
     this.image = log.image;
     this.checkTerms(log.image);
+    this.onImage(log.image);
   }
 
   private checkTerms({ parts }: Image): void {

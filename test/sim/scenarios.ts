@@ -1,4 +1,5 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
+import { ACL_FORMAT, FIRST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
 import { CALM, type FaultRates } from "./faults.ts";
 import type { NodeActions } from "./node-nemesis.ts";
@@ -64,6 +65,8 @@ export interface Scenario {
   /** How many clients the producers, consumers and members of all partitions are together, where they are paired. Default: one for each partition. */
   readonly clients?: number;
   readonly rates: Partial<FaultRates>;
+  /** As in `Faults`. */
+  readonly storeLatencyMs?: number;
   readonly actions: Actions;
   /** Several brokers with a volume each, and what happens to them instead of `actions`. Each client then writes or reads one partition. */
   readonly nodes?: {
@@ -77,6 +80,13 @@ export interface Scenario {
     readonly startsOnce?: boolean;
     /** Brokers keep a process ready for takeovers (`broker/standby.ts`). */
     readonly hasStandby?: boolean;
+    /**
+     * The first broker runs a release that reads formats up to this one, until the faults have healed (`sim-releases.ts`). The operator asks for the newest format all the
+     * time, and somebody starts the first release on the same bucket.
+     */
+    readonly earlierFormat?: number;
+    /** Somebody who can read the bucket speaks as a broker (`sim-outsider.ts`). */
+    readonly hasOutsider?: boolean;
     /** Of a round of `soak.ts --several`, so many seeds run this. */
     readonly soakShare: number;
   };
@@ -271,6 +281,29 @@ const BYSTANDERS: NodeActions = {
   storeOutage: 0,
   blankVolume: 0,
 };
+
+/** Nothing but moves: who waits for a partition is told at once where it is. */
+const clusterMoves = {
+  ...cluster,
+  name: "cluster-moves",
+  members: 0,
+  churnsTopics: false,
+  nodes: { ...cluster.nodes, commandEveryMs: 700, soakShare: 0 },
+  everyMs: NEVER_MS,
+  rates: CALM,
+  soakShare: 0,
+} satisfies Scenario;
+
+/** One broker dies or stops again and again, and brokers do not reach each other for seconds: nobody else may end for that. */
+const clusterBystanders = {
+  ...cluster,
+  name: "cluster-bystanders",
+  churnsTopics: false,
+  nodes: { ...cluster.nodes, untouched: 2, startsOnce: true, actions: BYSTANDERS, commandEveryMs: 1_000, soakShare: 0 },
+  everyMs: 3_000,
+  rates: { ...CALM },
+  soakShare: 0,
+} satisfies Scenario;
 
 const clusterTransactions: Scenario = {
   ...cluster,
@@ -488,27 +521,8 @@ export const SCENARIOS: readonly Scenario[] = [
     soakShare: 0,
   },
   clusterTransactions,
-  {
-    // Nothing but moves: who waits for a partition is told at once where it is.
-    ...cluster,
-    name: "cluster-moves",
-    members: 0,
-    churnsTopics: false,
-    nodes: { ...cluster.nodes, commandEveryMs: 700, soakShare: 0 },
-    everyMs: NEVER_MS,
-    rates: CALM,
-    soakShare: 0,
-  },
-  {
-    // One broker dies or stops again and again, and brokers do not reach each other for seconds: nobody else may end for that.
-    ...cluster,
-    name: "cluster-bystanders",
-    churnsTopics: false,
-    nodes: { ...cluster.nodes, untouched: 2, startsOnce: true, actions: BYSTANDERS, commandEveryMs: 1_000, soakShare: 0 },
-    everyMs: 3_000,
-    rates: { ...CALM },
-    soakShare: 0,
-  },
+  clusterMoves,
+  clusterBystanders,
   {
     // Brokers lose the bucket all the time.
     ...clusterTransactions,
@@ -565,6 +579,22 @@ export const SCENARIOS: readonly Scenario[] = [
     soakShare: 2,
     pickSizes: pickForkSizes,
   },
+  {
+    // Seldom moves, a bucket as slow as S3, and a partition in many small objects: its new owner has no time to read them.
+    ...clusterMoves,
+    name: "cluster-far-moves",
+    nodes: { ...clusterMoves.nodes, commandEveryMs: 10_000 },
+    storeLatencyMs: 25,
+    pickSizes: (random) => ({ ...pickSizes(random), uploadIntervalMs: 200, checkpointBatches: 1_000, settings: ["merge.interval.ms=3600000"] }),
+  },
+  {
+    // A cluster from the first release, in the middle of an upgrade.
+    ...clusterBystanders,
+    name: "cluster-releases",
+    nodes: { ...clusterBystanders.nodes, earlierFormat: ACL_FORMAT },
+    pickSizes: (random) => ({ ...pickSizes(random), firstFormat: FIRST_FORMAT }),
+  },
+  { ...clusterBystanders, name: "cluster-outsider", nodes: { ...clusterBystanders.nodes, hasOutsider: true } },
 ];
 
 export function getScenario(name: string | undefined): Scenario {

@@ -7,6 +7,8 @@ import { evacuate } from "../../src/broker/evacuation.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../src/broker/neighbours.ts";
 import { Standby } from "../../src/broker/standby.ts";
 import type { World } from "../../src/broker/world.ts";
+import { FIRST_FORMAT } from "../../src/metadata/cluster-format.ts";
+import type { ClusterImage } from "../../src/metadata/image.ts";
 import type { MemberInfo } from "../../src/metadata/record-parts.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
@@ -14,6 +16,7 @@ import { OwnershipWatch, WatchedBucket } from "./ownership-watch.ts";
 import type { SimProcess } from "./process.ts";
 import type { SimBrokers } from "./sim-cluster.ts";
 import { SimDisk } from "./sim-disk.ts";
+import { EarlierReleases } from "./sim-releases.ts";
 import type { HostAndPort, Target } from "./sim-routes.ts";
 import { makeSimConfig } from "./sim-world.ts";
 
@@ -42,12 +45,15 @@ export interface SimNode {
   awayUntilMs: number;
   /** Nobody starts it any more. */
   isGivenUp: boolean;
+  /** As in `LaunchStep`. */
+  readsFormat: number | undefined;
 }
 
 interface NodesOptions {
   readonly count: number;
   readonly startsOnce?: boolean;
   readonly hasStandby?: boolean;
+  readonly earlierFormat?: number;
 }
 
 /** A process of `weir wal evacuate`. */
@@ -64,6 +70,7 @@ export class SimNodes implements SimBrokers {
   private readonly options: LauncherOptions;
   private readonly random: SeededRandom;
   private readonly ownership: OwnershipWatch;
+  private readonly releases = new EarlierReleases();
   private readonly processes = new Map<number, SimProcess>();
   /** See `Scenario.nodes`. */
   private readonly startsOnce: boolean;
@@ -75,7 +82,7 @@ export class SimNodes implements SimBrokers {
   /** Faults are over. */
   private isHealed = false;
 
-  constructor(options: LauncherOptions, { count, startsOnce = false, hasStandby = false }: NodesOptions) {
+  constructor(options: LauncherOptions, { count, startsOnce = false, hasStandby = false, earlierFormat }: NodesOptions) {
     this.hasStandby = hasStandby;
     this.startsOnce = startsOnce;
     const sizes = { ...options.sizes, settings: [...(options.sizes.settings ?? []), "cluster.brokers=many"] };
@@ -91,6 +98,7 @@ export class SimNodes implements SimBrokers {
       history.disturbedMs = history.nowMs;
       this.moves++;
     });
+    this.ownership.onImage = (image) => this.releases.follow(image.formatLevel);
     const isOneApart = this.random.chance(APART_PERCENT);
     this.nodes = Array.from({ length: count }, (_, index) => {
       const nodeId = index + 1;
@@ -103,6 +111,7 @@ export class SimNodes implements SimBrokers {
         current: undefined,
         awayUntilMs: 0,
         isGivenUp: false,
+        readsFormat: nodeId === 1 ? earlierFormat : undefined,
       };
     });
   }
@@ -126,8 +135,31 @@ export class SimNodes implements SimBrokers {
     return this.nodes.every(({ current }) => current?.broker !== undefined);
   }
 
+  /** What the bucket says now. */
+  get image(): ClusterImage | undefined {
+    return this.ownership.image;
+  }
+
   start(): void {
     for (const node of this.nodes) this.startNode(node);
+  }
+
+  /** Somebody starts the first release on the same bucket, with a node id and a volume of its own. */
+  startFirstRelease(): void {
+    const nodeId = this.nodes.length + 1;
+    const process = this.makeProcess(`first-release.${++this.starts}`, `node-${nodeId}`);
+    const disk = new SimDisk(this.options.sizes.diskBytes, true);
+    this.options.faults.strikes.hit("process.first-release");
+    this.launcher.launch({ process, nodeId, bucket: this.bucket, disk, readsFormat: FIRST_FORMAT, onTrouble: () => {} });
+    this.releases.add(process, FIRST_FORMAT);
+  }
+
+  /** Brokers of an earlier release are restarted with this one. */
+  upgrade(): void {
+    for (const node of this.nodes.filter(({ readsFormat }) => readsFormat !== undefined)) {
+      node.readsFormat = undefined;
+      this.drain(node);
+    }
   }
 
   wake(): void {
@@ -183,12 +215,13 @@ export class SimNodes implements SimBrokers {
     const process = this.makeProcess(`broker-${node.nodeId}.${++this.starts}`, node.host);
     this.processes.set(process.number, process);
     const { bucket } = this;
-    const { nodeId, disk, walPath } = node;
+    const { nodeId, disk, walPath, readsFormat } = node;
     const { machineId } = node;
     const machine = { machineId, walPlace: `file:${walPath}`, findDisk: this.findDisk, neighbours: this.neighboursOf(process, machineId) };
-    const incarnation = this.launcher.launch({ process, nodeId, bucket, disk, machine, onTrouble: () => {} });
+    const incarnation = this.launcher.launch({ process, nodeId, bucket, disk, machine, readsFormat, onTrouble: () => {} });
     node.current = incarnation;
     process.deathListeners.add(() => this.died(node, process));
+    if (readsFormat !== undefined) this.releases.add(process, readsFormat);
   }
 
   private readonly findDisk = (walPath: string): SimDisk => {

@@ -1,8 +1,12 @@
 /**
  * Administers a cluster of several brokers while it works: moves partitions, drains a broker and takes moves back, as `weir cluster` and Kafka's tools do. When the faults
  * have healed every move must have ended, and a drain must take place.
+ *
+ *   needless-election  Metadata names another controller, although nothing breaks
+ *   uninvited-broker   Metadata lists a broker that the cluster had to refuse
  */
 import { type LedTopic, planDrain } from "../../src/cli/move-command.ts";
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
@@ -14,6 +18,8 @@ import {
   newListPartitionReassignmentsRequest,
 } from "../../src/protocol/messages/list-partition-reassignments.ts";
 import { metadataApi, newMetadataRequest } from "../../src/protocol/messages/metadata.ts";
+import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from "../../src/protocol/messages/update-features.ts";
+import type { Scenario } from "./scenarios.ts";
 import { ConnectionLost, type SimConnection } from "./sim-client.ts";
 import { type ClientPlace, insist, RETRIABLE } from "./sim-clients.ts";
 
@@ -22,8 +28,11 @@ const TIMEOUT_MS = 4_000;
 /** The target has just died, or was not told to this broker yet. */
 const INVALID_REPLICA_ASSIGNMENT = 39;
 const NO_REASSIGNMENT_IN_PROGRESS = 85;
+const INVALID_UPDATE_VERSION = 95;
+const UPGRADE = 1;
 const DRAIN_PERCENT = 20;
 const CANCEL_PERCENT = 15;
+const RAISE_PERCENT = 15;
 const MAX_MOVES = 4;
 /** After the faults. Brokers that have just started take their shares meanwhile. */
 const SETTLE_BOUND_MS = 60_000;
@@ -44,12 +53,15 @@ export class SimOperator {
   private readonly place: ClientPlace;
   private readonly everyMs: number;
   private readonly brokerCount: number;
+  private readonly raisesFormat: boolean;
+  private controllerId: number | undefined;
   private isStopping = false;
 
-  constructor(place: ClientPlace, everyMs: number, brokerCount: number) {
-    this.brokerCount = brokerCount;
+  constructor(place: ClientPlace, { count, commandEveryMs, earlierFormat }: NonNullable<Scenario["nodes"]>) {
+    this.brokerCount = count;
     this.place = place;
-    this.everyMs = everyMs;
+    this.everyMs = commandEveryMs;
+    this.raisesFormat = earlierFormat !== undefined;
   }
 
   /** Gives no more commands; `run` ends when the last one was answered. */
@@ -63,12 +75,14 @@ export class SimOperator {
       await clock.sleep(random.nextFloat() * 2 * this.everyMs);
       if (this.isStopping) return;
       await insist(this.place, async (connection) => this.command(connection, this.plan(await this.look(connection))));
+      if (this.raisesFormat && random.chance(RAISE_PERCENT)) await insist(this.place, (connection) => this.tryRaiseFormat(connection));
     }
   }
 
   /** Nobody else gives commands any more, and whoever was stopped has been started again. */
   async settle(): Promise<void> {
     await this.within("a broker is missing", async (connection) => (await this.look(connection)).nodeIds.length === this.brokerCount);
+    if (this.raisesFormat) await this.within("the newest format is refused", (connection) => this.tryRaiseFormat(connection));
     await this.within("moves are listed still", async (connection) => {
       const request = newListPartitionReassignmentsRequest({ topics: null, timeoutMs: TIMEOUT_MS });
       return (await connection.request(listPartitionReassignmentsApi, 0, request)).topics.length === 0;
@@ -104,7 +118,12 @@ export class SimOperator {
   }
 
   private async look(connection: SimConnection): Promise<Cluster> {
-    const { brokers, topics } = await connection.request(metadataApi, METADATA_VERSION, newMetadataRequest({ topics: null }));
+    const { history } = this.place;
+    const { brokers, topics, controllerId } = await connection.request(metadataApi, METADATA_VERSION, newMetadataRequest({ topics: null }));
+    for (const { nodeId } of brokers) if (nodeId > this.brokerCount) history.find("uninvited-broker", `Metadata lists broker ${nodeId}`);
+    this.controllerId ??= controllerId;
+    if (history.isCalm && controllerId !== this.controllerId)
+      history.find("needless-election", `broker ${controllerId} is the controller, and nothing has happened to ${this.controllerId}`);
     return {
       nodeIds: brokers.map(({ nodeId }) => nodeId),
       topics: topics.map(({ name, partitions }) => ({
@@ -112,6 +131,15 @@ export class SimOperator {
         partitions: partitions.map(({ partitionIndex, leaderId }) => ({ partition: partitionIndex, leaderId })),
       })),
     };
+  }
+
+  private async tryRaiseFormat(connection: SimConnection): Promise<boolean> {
+    const featureUpdates = [newFeatureUpdateKey({ feature: FORMAT_FEATURE, maxVersionLevel: NEWEST_FORMAT, upgradeType: UPGRADE })];
+    const { errorCode } = await connection.request(updateFeaturesApi, 2, newUpdateFeaturesRequest({ featureUpdates, timeoutMs: TIMEOUT_MS }));
+    this.place.done("raise-format");
+    if (errorCode !== 0 && errorCode !== INVALID_UPDATE_VERSION && !RETRIABLE.has(errorCode))
+      this.place.history.find("unexpected-error", `UpdateFeatures is answered with error ${errorCode}`);
+    return errorCode === 0;
   }
 
   private async command(connection: SimConnection, moves: readonly Move[]): Promise<void> {

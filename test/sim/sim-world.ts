@@ -39,6 +39,8 @@ export interface Sizes {
   readonly checkpointBatches: number;
   /** Logs of coordinators above it are written anew. Default: the server's, which no run comes near. */
   readonly rewriteAboveBytes?: number;
+  /** The format in which the cluster begins. Default: the newest. */
+  readonly firstFormat?: number;
   /** More of the broker's configuration, `key=value`. */
   readonly settings?: readonly string[];
 }
@@ -79,6 +81,7 @@ export interface SimWorld extends World {
   readonly garbageGraceMs: number;
   readonly checkpointBatches: number;
   readonly rewriteAboveBytes: number | undefined;
+  readonly firstFormat: number | undefined;
   /** What of the WAL is neither committed nor free, as the broker's metrics say; undefined before it has opened one. */
   getUsedWalBlocks(): number | undefined;
   /** The device that the broker opened. */
@@ -164,6 +167,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     garbageGraceMs: sizes.garbageGraceMs,
     checkpointBatches: sizes.checkpointBatches,
     rewriteAboveBytes: sizes.rewriteAboveBytes,
+    firstFormat: sizes.firstFormat,
   };
 }
 

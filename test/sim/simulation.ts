@@ -23,6 +23,7 @@ import { fetchCommitted, GroupModel, SimGroupMember } from "./sim-group.ts";
 import { SimNetwork } from "./sim-network.ts";
 import { SimNodes } from "./sim-nodes.ts";
 import { SimOperator } from "./sim-operator.ts";
+import { runOutsider } from "./sim-outsider.ts";
 import { type HostAndPort, SimRoutes } from "./sim-routes.ts";
 import { SimTables } from "./sim-tables.ts";
 import { SimTransactions } from "./sim-transactions.ts";
@@ -129,6 +130,7 @@ class Simulation {
     this.scheduler = new Scheduler(options.seed, options.wantsTrace);
     this.random = new SeededRandom(options.seed ^ 0x5eed);
     this.faults = new Faults({ ...CALM });
+    this.faults.storeLatencyMs = this.scenario.storeLatencyMs ?? this.faults.storeLatencyMs;
     this.network = new SimNetwork(this.faults);
     this.history = new History(this.scheduler);
     this.history.isCalm = this.scenario.rates === CALM;
@@ -281,9 +283,20 @@ class Simulation {
     this.consumerGroups.start();
     if (this.scenario.nodes !== undefined) {
       if (this.consumers.length > 0) this.startRoamer(logs);
-      this.operator = new SimOperator(this.place("operator"), this.scenario.nodes.commandEveryMs, this.scenario.nodes.count);
+      this.operator = new SimOperator(this.place("operator"), this.scenario.nodes);
       this.begin("operator", this.operator.run());
+      if (this.nodes !== undefined) this.startUninvited(this.nodes);
     }
+  }
+
+  /** Processes that must not become part of the cluster. */
+  private startUninvited(nodes: SimNodes): void {
+    const { network, faults, scenario } = this;
+    if (scenario.nodes?.earlierFormat !== undefined) nodes.startFirstRelease();
+    if (scenario.nodes?.hasOutsider !== true) return;
+    const process = nodes.makeProcess("outsider", "outsider");
+    const isOver = (): boolean => this.nemesis.isOver;
+    this.begin("outsider", runOutsider({ process, network, faults, topic: TOPICS[0]!, readImage: () => nodes.image, isOver }));
   }
 
   /** Reads from all brokers, as most consumers do. */
@@ -364,6 +377,7 @@ class Simulation {
     this.network.heal(this.scheduler.nowMs);
     this.healedMs = this.scheduler.nowMs;
     this.brokers.wake();
+    this.nodes?.upgrade();
     await driver.clock.sleep(1);
   }
 
