@@ -3,7 +3,8 @@
  * or hands its slices to an answer, exactly once.
  *
  * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
- * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left.
+ * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow
+ * as long as these were small and cached.
  */
 
 import { messageOf } from "../base/trouble.ts";
@@ -20,6 +21,8 @@ import { codeForEpoch, codeOfUnavailable, findServedLog } from "./served-log.ts"
 import type { ApiServices } from "./services.ts";
 
 const MAX_COLD_READS = 16;
+/** Further cold reads begin only below both: less time than a request to an object store takes, and a small part of the memory for such reads. */
+const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
 
 export interface TargetRead {
   readonly target: FetchTarget;
@@ -253,12 +256,18 @@ function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: Record
 }
 
 async function readCold(services: ApiServices, read: FetchRead, cold: readonly TargetRead[], options: FetchReadOptions): Promise<void> {
-  const now = cold.slice(0, MAX_COLD_READS);
-  const left = options.maxBytes - read.bytes;
-  const hasNothing = read.bytes === 0;
-  if (left <= 0 && !hasNothing) return;
-  const share = Math.max(0, Math.floor(left / now.length));
-  await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
+  const { clock } = services;
+  const endMs = clock.monotonicMs() + MORE_COLD_READS.withinMs;
+  const endBytes = read.bytes + MORE_COLD_READS.belowBytes;
+  for (let first = 0; first < cold.length; first += MAX_COLD_READS) {
+    const now = cold.slice(first, first + MAX_COLD_READS);
+    const left = options.maxBytes - read.bytes;
+    const hasNothing = read.bytes === 0;
+    if (left <= 0 && !hasNothing) return;
+    const share = Math.max(0, Math.floor(left / now.length));
+    await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
+    if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
+  }
 }
 
 async function readColdOne(

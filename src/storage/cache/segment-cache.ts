@@ -18,7 +18,8 @@ import { type StreamId, streamKey } from "../types.ts";
 import { BlockCache } from "./block-cache.ts";
 import { HeldBlock } from "./held-block.ts";
 import { LruCache } from "./lru-cache.ts";
-import type { MemoryBudget, MemoryLease } from "./memory-budget.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
+import { SmallObjects } from "./small-objects.ts";
 
 /** Stored bytes that one ranged GET asks for at most, unless one block alone is larger. */
 export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
@@ -29,6 +30,7 @@ const MEMORY_IDLE_MS = 2_000;
 /** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
+const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
 
 export interface SegmentCacheOptions {
   readonly store: ObjectStore;
@@ -53,8 +55,7 @@ interface FetchedRange {
   /** Where it begins in the object. */
   readonly position: number;
   readonly bytes: Uint8Array;
-  readonly memory: Uint8Array;
-  readonly lease: MemoryLease;
+  readonly release: () => void;
 }
 
 export class SegmentCache {
@@ -66,6 +67,7 @@ export class SegmentCache {
   private readonly blockBuffers: BufferPool;
   private readonly blocks: BlockCache;
   private readonly indexes: LruCache<SegmentIndex>;
+  private readonly smallObjects: SmallObjects;
   private readonly blockFlights = new Map<string, BlockFlight>();
   /** All checkpoints of an object, by its key. */
   private readonly checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
@@ -79,14 +81,16 @@ export class SegmentCache {
     this.fetchBudget = options.fetchBudget;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
     this.indexes = new LruCache(indexCapacity);
-    this.blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity, 0));
+    const smallCapacity = Math.min(Math.floor(options.capacityBytes / 4), SMALL_OBJECTS_MAX_BYTES);
+    this.smallObjects = new SmallObjects(options.store, options.fetchBudget, smallCapacity);
+    this.blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity, 0));
     const pool = { clock: options.clock, idleMs: MEMORY_IDLE_MS, poisonReleased: options.poisonReleased ?? false };
     this.rangeBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_RANGE_BYTES });
     this.blockBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_BLOCK_BYTES });
   }
 
   get usedBytes(): number {
-    return this.blocks.usedBytes + this.indexes.usedBytes + this.checkpoints.usedBytes;
+    return this.blocks.usedBytes + this.indexes.usedBytes + this.checkpoints.usedBytes + this.smallObjects.usedBytes;
   }
   /** Requests under way: 0 when idle. */
   get flightCount(): number {
@@ -189,11 +193,12 @@ export class SegmentCache {
       storedBytes += entry.storedBytes;
       entries.push(entry);
     }
-    const range = this.fetchRange(index.objectKey, entries);
+    const whole = this.smallObjects.tryRead(index, stream);
+    const range = whole === undefined ? this.fetchRange(index.objectKey, entries) : this.shareRange(whole, entries);
     const opened = entries.map((entry) => this.startFlight(index, stream, entry, range));
     void Promise.allSettled(opened).then(() =>
       range.then(
-        (fetched) => this.releaseRange(fetched),
+        (fetched) => fetched?.release(),
         () => undefined,
       ),
     );
@@ -208,23 +213,26 @@ export class SegmentCache {
     for (const entry of entries) cost += entry.rawBytes;
     const lease = await this.fetchBudget.acquire(cost);
     const memory = this.rangeBuffers.take(end - start);
-    try {
-      const bytes = await this.store.get(objectKey, { start, end }, { into: memory.subarray(0, end - start) });
-      if (bytes !== undefined) return { position: start, bytes, memory, lease };
-    } catch (error) {
+    const release = (): void => {
       this.rangeBuffers.give(memory);
       lease.release();
+    };
+    try {
+      const bytes = await this.store.get(objectKey, { start, end }, { into: memory.subarray(0, end - start) });
+      if (bytes !== undefined) return { position: start, bytes, release };
+    } catch (error) {
+      release();
       throw error;
     }
-    this.rangeBuffers.give(memory);
-    lease.release();
+    release();
     return undefined;
   }
 
-  private releaseRange(range: FetchedRange | undefined): void {
-    if (range === undefined) return;
-    this.rangeBuffers.give(range.memory);
-    range.lease.release();
+  private async shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
+    const bytes = await whole;
+    if (bytes === undefined) return undefined;
+    const lease = await this.fetchBudget.acquire(entries.reduce((sum, { rawBytes }) => sum + rawBytes, 0));
+    return { position: 0, bytes, release: () => lease.release() };
   }
 
   /** Settles once the block is in the cache, and held for each of those who wait for it. */
@@ -263,6 +271,7 @@ export class SegmentCache {
       return new HeldBlock(block, memory, this.blockBuffers, 1);
     } catch (error) {
       this.blockBuffers.give(memory);
+      this.smallObjects.forget(index.objectKey);
       throw error;
     }
   }
@@ -302,6 +311,7 @@ export class SegmentCache {
   /** After a 404: nothing about the object is to be believed. */
   forget(objectKey: string): void {
     this.indexes.delete(objectKey);
+    this.smallObjects.forget(objectKey);
     this.checkpoints.delete(objectKey);
   }
 

@@ -272,6 +272,24 @@ describe("Fetch", () => {
     expect(rows(await fetch(api, ask([{ partition: 1 }]), 5))).toEqual([[1, ErrorCodes.NOT_LEADER_OR_FOLLOWER, []]]);
   });
 
+  test.each([
+    ["all, while they are small and cached", 10, 0, 40],
+    ["16, when the object store had to be asked", 10, 11, 16],
+    ["16, when they are large", 140_000, 0, 16],
+  ])("of 40 cold partitions an answer has %s", async (_name, size, readMs, count) => {
+    const api = await harness(40);
+    const { topicId } = api.metadata.topics.get("t") ?? { topicId: "" };
+    const asks = Array.from({ length: 40 }, (_, partition) => ({ partition }));
+    for (const { partition } of asks) {
+      await produce(api, partition, 1, size);
+      api.storage.stream(topicId, partition).coldBelow = 10;
+    }
+    const slow = api.storage.stream(topicId, 0);
+    const read = slow.read.bind(slow);
+    slow.read = (...given) => api.clock.advance(readMs).then(() => read(...given));
+    expect(rows(await fetch(api, ask(asks))).filter(([, , offsets]) => offsets.length > 0)).toHaveLength(count);
+  });
+
   test("U2: every version of Fetch gets zstd batches, also behind batches of other codecs", async () => {
     const api = await harness();
     for (const codec of [4, 1, 4]) await produce(api, 0, 1, 10, codec);
