@@ -44,6 +44,7 @@ export const implementations: Readonly<Record<string, readonly string[]>> = {
   "src/base/system-clock.ts": ["time", "timers"],
   "src/base/system-random.ts": ["randomness"],
   "src/base/system-web.ts": ["sockets"],
+  "src/objectstore/file-writer.ts": ["time"],
   "src/objectstore/s3-http.ts": ["sockets"],
   "src/server/bun-transport.ts": ["sockets"],
   "src/peer/tls-transport.ts": ["sockets"],

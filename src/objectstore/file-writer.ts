@@ -16,6 +16,8 @@ const DIRECT_BLOCK_BYTES = 4096;
 const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
 const WRITES_OF_OBJECT = 32;
+/** Each piece waits for a turn of the event loop. Where that takes so long, pieces grow further: else uploads fall behind producers, and the WAL fills up. */
+const BUSY_WRITE_MS = 8;
 const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL;
 const MODE = 0o644;
 
@@ -73,10 +75,12 @@ export function chooseWriteBytes(totalBytes: number): number {
 }
 
 async function writeFully(file: FileHandle, bytes: Uint8Array, start: number, end: number, position: number): Promise<void> {
-  const writeBytes = chooseWriteBytes(end - start);
+  let writeBytes = chooseWriteBytes(end - start);
   for (let done = start; done < end; ) {
+    const startedMs = performance.now();
     const { bytesWritten } = await file.write(bytes, done, Math.min(end - done, writeBytes), position + done - start);
     done += bytesWritten;
+    if (performance.now() - startedMs > BUSY_WRITE_MS) writeBytes *= 4;
   }
 }
 

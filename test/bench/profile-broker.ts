@@ -13,7 +13,7 @@
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { loadAddon } from "../../src/native/load-addon.ts";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../src/protocol/messages/create-topics.ts";
@@ -335,7 +335,7 @@ async function measure(executable: string, load: Load): Promise<number> {
   };
   const weir = await WeirProcess.start({
     folder,
-    executable,
+    executable: resolve(executable),
     settings: {
       wal: `file:${join(folder, "wal")}?size=${walMiB}MiB`,
       "upload.interval.ms": "2000",

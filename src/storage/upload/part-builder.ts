@@ -104,6 +104,8 @@ export class PartBuilder {
         turnBytes += block.rawBytes;
         release();
       }
+      // Waiting for the compression has ended the turn. One more for each group would halve the speed of uploads on a busy broker.
+      if (built.some(({ block }) => block.codec === CODEC_ZSTD)) turnBytes = 0;
       if (turnBytes < (isUrgent() ? URGENT_TURN_BYTES : TURN_BYTES)) continue;
       turnBytes = 0;
       await new Promise<void>((resolve) => this.options.clock.defer(resolve));
