@@ -15,6 +15,7 @@ import type { Ownership } from "../partition/ownership.ts";
 import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { BATCH_PARTITIONS } from "./departure.ts";
+import type { MoveTurns } from "./move-turns.ts";
 
 export interface PartitionMove {
   readonly topicId: string;
@@ -25,6 +26,7 @@ export interface PartitionMove {
 export interface MoveQueueOptions {
   readonly ownership: Pick<Ownership, "termOf">;
   readonly handOver: Pick<HandOver, "handOver">;
+  readonly turns: Pick<MoveTurns, "take">;
   readonly metadata: { readonly image: Pick<BrokerMetadata["image"], "getBroker"> };
   readonly nodeId: number;
   readonly clock: Clock;
@@ -101,20 +103,26 @@ export class MoveQueue {
     this.#isRunning = true;
     // So that moves asked for in one turn pause once.
     await Promise.resolve();
-    for (let failures = 0; !this.#isClosed; ) {
-      const batch = this.#takeBatch();
-      if (batch.length === 0) break;
-      const end = Promise.withResolvers<void>();
-      this.#batch = batch;
-      this.#batchEnd = end.promise;
-      const isDone = await this.#move(batch);
-      if (!isDone) this.#putLast(batch);
-      this.#batch = [];
-      end.resolve();
+    for (let failures = 0; this.#waiting.size > 0 && !this.#isClosed; ) {
+      const isDone = await this.#options.turns.take(() => this.#moveNextBatch());
       failures = isDone ? 0 : failures + 1;
       if (failures > 0) await this.#options.clock.sleep(longestPauseMs(RETRY, failures));
     }
     this.#isRunning = false;
+  }
+
+  /** False: it has to be tried again. */
+  async #moveNextBatch(): Promise<boolean> {
+    const batch = this.#takeBatch();
+    if (batch.length === 0 || this.#isClosed) return true;
+    const end = Promise.withResolvers<void>();
+    this.#batch = batch;
+    this.#batchEnd = end.promise;
+    const isDone = await this.#move(batch);
+    if (!isDone) this.#putLast(batch);
+    this.#batch = [];
+    end.resolve();
+    return isDone;
   }
 
   /** The oldest move, and others to the same broker. */

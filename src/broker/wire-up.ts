@@ -64,6 +64,7 @@ import { PeerClusterAdmin } from "./cluster-admin.ts";
 import { letVisitorsIn, makeVisitors, startHttp } from "./http-side.ts";
 import { followMembers, passOnSlots } from "./membership.ts";
 import { MoveQueue } from "./move-queue.ts";
+import { MoveTurns } from "./move-turns.ts";
 import { hashText, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import { refuseLivingPeer } from "./peer-check.ts";
 import { PeerWatch } from "./peer-watch.ts";
@@ -458,7 +459,7 @@ function assemble(step: AssembleStep): BrokerParts {
     isMergedSoon: (objectKey) => merging.isMergedSoon(objectKey),
     noteCleaned: (stream, endOffset) => storage.noteCleaned(stream, endOffset),
   });
-  const moves = new MoveQueue({ ...shared, nodeId: config.nodeId });
+  const moves = new MoveQueue({ ...shared, turns: new MoveTurns({ ...shared, peers, nodeId: config.nodeId }), nodeId: config.nodeId });
   const admin = new PeerClusterAdmin({ ...shared, peers, moves, nodeId: config.nodeId, stance: readStance(config) });
   const access = watch && new AccessWatch({ ...world, askStances: (deadlineMs) => admin.listStances(deadlineMs) });
   const takesShare = watch !== undefined && config.getBoolean("auto.leader.rebalance.enable");

@@ -2,7 +2,7 @@
  * Gives partitions of this broker to other brokers. The tail goes to the object store first, then one slot of the metadata log names the new owners, so a
  * partition changes hands only when nothing of it lies in a WAL alone.
  *
- * 1. Upload what there is while producers go on, until little is left, or as much as producers write during an upload.
+ * 1. Upload what there is while producers go on, until little is left, or uploads do not halve the rest any more.
  * 2. Freeze: appends wait, readers go on.
  * 3. Upload the rest, with checkpoints. The change `hand-over` goes with the last commit, in the same slot. From then on readers wait too: this broker may be the
  *    last to hear that it is not the owner any more.
@@ -40,10 +40,9 @@ export interface HandOverResult {
 }
 
 /** With less than this left, the rest is uploaded while appends wait. */
-const SMALL_REST_BYTES = 256 * 1024;
-/** The same when another upload would leave about as much, because producers write meanwhile. */
-const FAIR_REST_BYTES = 2 * 1024 * 1024;
-const AS_MUCH = 0.75;
+const SMALL_REST_BYTES = 1024 * 1024;
+/** The same when an upload has not halved it, because producers write meanwhile. */
+const FAIR_REST_BYTES = 8 * 1024 * 1024;
 /** Producers may write faster than uploads catch up. */
 const MAX_ROUNDS = 12;
 /** Of one round before the freeze. */
@@ -127,7 +126,7 @@ export class HandOver {
       const beforeBytes = leftBytes;
       await this.#withLimit((signal) => storage.flushToObjects(signal), UPLOAD_LIMIT_MS);
       leftBytes = storage.getWaitingBytes(open);
-      if (leftBytes <= FAIR_REST_BYTES && leftBytes > beforeBytes * AS_MUCH) return;
+      if (leftBytes <= FAIR_REST_BYTES && leftBytes > beforeBytes / 2) return;
     }
   }
 

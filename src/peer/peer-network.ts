@@ -15,7 +15,18 @@ export interface PeerPlace {
 }
 
 /** "ping" is answered by the network itself. */
-export const PEER_REQUEST_KINDS = ["ping", "nudge", "controller", "markers", "verify", "moved", "reassign", "status", "takeover"] as const;
+export const PEER_REQUEST_KINDS = [
+  "ping",
+  "nudge",
+  "controller",
+  "markers",
+  "verify",
+  "moved",
+  "reassign",
+  "status",
+  "takeover",
+  "turn",
+] as const;
 export type PeerRequestKind = (typeof PEER_REQUEST_KINDS)[number];
 
 export type PeerHandler = (fromNodeId: number, body: unknown) => Promise<unknown>;

@@ -36,6 +36,7 @@ export function segmentBytes(streamCount: number, blockCount: number, storedByte
 
 /** Streams in the order in which an object holds them. */
 export function compareStreams(a: StreamId, b: StreamId): number {
+  if (a.topicId === b.topicId) return a.partition - b.partition;
   return Buffer.compare(format.topicIdBytes(a.topicId), format.topicIdBytes(b.topicId)) || a.partition - b.partition;
 }
 

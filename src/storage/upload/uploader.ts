@@ -87,7 +87,7 @@ interface FlushWaiter {
 }
 
 /** A cut that keeps the tail short has at least so much in all and for each stream, and is not made more often: each costs two requests, and a range for each stream. */
-const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 128 * 1024, everyMs: 1_000 };
+const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 
 export class Uploader {
   private readonly options: UploaderOptions;

@@ -26,6 +26,7 @@ class Stage {
         return this.#pending.promise;
       },
     },
+    turns: { take: (work) => work() },
     metadata: {
       image: {
         getBroker: (nodeId: number) =>

@@ -79,7 +79,7 @@ describe("a hand-over", () => {
     for (const { partition } of ids) expect(await write(cluster, b, topicId, partition, 1)).toBe(1);
   });
 
-  test("uploads before the pause until little is left, or until another upload would leave as much", async () => {
+  test("uploads before the pause until little is left, or until an upload does not halve a fair rest", async () => {
     const { cluster, a, topicId, ids } = await startTwo();
     await write(cluster, a, topicId, 0, 0);
     const { storage, partitions } = a;
@@ -97,9 +97,9 @@ describe("a hand-over", () => {
       expect((await cluster.drive(a.handOver.handOver(ids.slice(partition, partition + 1), 2))).moved).toHaveLength(1);
       return uploads;
     };
-    expect(await countUploads(0, [0.2, 0.1])).toBe(0);
-    expect(await countUploads(1, [60, 0.2, 0.1])).toBe(1);
-    expect(await countUploads(2, [60, 50, 20, 6, 1.5, 1.4, 1.3])).toBe(5);
+    expect(await countUploads(0, [0.9, 0.1])).toBe(0);
+    expect(await countUploads(1, [60, 0.9, 0.1])).toBe(1);
+    expect(await countUploads(2, [60, 50, 20, 6, 4, 3, 2])).toBe(4);
     expect(await countUploads(3, Array(100).fill(60))).toBe(12);
   });
 

@@ -339,7 +339,8 @@ test.each([
   ["enough bytes after a second", true, 1, 17, 1_000, 1],
   ["a broker that is alone", false, 1, 17, 1_000, 0],
   ["too few bytes", true, 1, 15, 1_000, 0],
-  ["too few bytes for each stream", true, 200, 17, 1_000, 0],
+  ["enough bytes for each stream", true, 330, 21, 1_000, 1],
+  ["too few bytes for each stream", true, 800, 17, 1_000, 0],
   ["within a second", true, 1, 17, 0, 0],
 ])("an early cut keeps the tail short: %s", async (_name, keepsTailShort, streamCount, mebibytes, waitMs, commits) => {
   const ids = Array.from({ length: streamCount }, (_, partition) => ({ ...STREAM_A, partition }));
@@ -352,8 +353,8 @@ test.each([
   });
   const streams = ids.map((id) => openStream(world, id));
   await world.clock.advance(waitMs);
-  for (let batch = 0; batch < mebibytes * 16; batch++) {
-    append(world, streams[batch % streamCount]!, 64 * 1024);
+  for (let batch = 0; batch < mebibytes * 32; batch++) {
+    append(world, streams[batch % streamCount]!, 32 * 1024);
     await settleTurns(world.clock);
   }
   expect(world.metadata.commits).toHaveLength(commits);
