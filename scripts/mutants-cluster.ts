@@ -1,4 +1,4 @@
-/** Planted bugs of several brokers that no client of the simulator can see: what they break is a wait, a process of its own, a certificate, or an earlier release. */
+/** Planted bugs of several brokers that unit tests must notice. Those for the simulator's clients are in `sim-mutants-cluster.ts`. */
 import type { Mutant } from "./mutants-list.ts";
 
 const CONTROLLER_TESTS = ["test/unit/controller/membership.test.ts"];

@@ -180,7 +180,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
       { find: "const WORTHWHILE_MS = 6 * 3_600_000;", replace: "const WORTHWHILE_MS = 100;" },
       { find: 'Math.max(config.getNumber("log.cleaner.backoff.ms"), 10)', replace: "100" },
       {
-        file: "test/sim/scenarios.ts",
+        file: "test/sim/scenario-sizes.ts",
         find: "    checkpointBatches: random.pick([5, 50, 500]),\n",
         replace: "    checkpointBatches: 1,\n    uploadIntervalMs: 200,\n",
       },

@@ -9,7 +9,7 @@ import type { ConsumerGroupModel } from "./consumer-model.ts";
 import { haunt, type Reading } from "./consumer-remains.ts";
 import { CoordinatorLink, ignoreLoss } from "./consumer-requests.ts";
 import type { TopicDirectory } from "./consumer-topics.ts";
-import { CONSUMER_SESSION_MS } from "./scenarios.ts";
+import { CONSUMER_SESSION_MS } from "./scenario-sizes.ts";
 import type { ClientPlace } from "./sim-clients.ts";
 
 export const HEARTBEAT_MS = 1_000;

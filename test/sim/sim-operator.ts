@@ -32,7 +32,8 @@ const INVALID_UPDATE_VERSION = 95;
 const UPGRADE = 1;
 const DRAIN_PERCENT = 20;
 const CANCEL_PERCENT = 15;
-const RAISE_PERCENT = 15;
+/** The first release has had its chance to join by then. */
+const RAISE_FROM_MS = 10_000;
 const MAX_MOVES = 4;
 /** After the faults. Brokers that have just started take their shares meanwhile. */
 const SETTLE_BOUND_MS = 60_000;
@@ -75,7 +76,8 @@ export class SimOperator {
       await clock.sleep(random.nextFloat() * 2 * this.everyMs);
       if (this.isStopping) return;
       await insist(this.place, async (connection) => this.command(connection, this.plan(await this.look(connection))));
-      if (this.raisesFormat && random.chance(RAISE_PERCENT)) await insist(this.place, (connection) => this.tryRaiseFormat(connection));
+      if (this.raisesFormat && this.place.history.nowMs > RAISE_FROM_MS)
+        await insist(this.place, (connection) => this.tryRaiseFormat(connection));
     }
   }
 
@@ -135,7 +137,11 @@ export class SimOperator {
 
   private async tryRaiseFormat(connection: SimConnection): Promise<boolean> {
     const featureUpdates = [newFeatureUpdateKey({ feature: FORMAT_FEATURE, maxVersionLevel: NEWEST_FORMAT, upgradeType: UPGRADE })];
-    const { errorCode } = await connection.request(updateFeaturesApi, 2, newUpdateFeaturesRequest({ featureUpdates, timeoutMs: TIMEOUT_MS }));
+    const { errorCode } = await connection.request(
+      updateFeaturesApi,
+      2,
+      newUpdateFeaturesRequest({ featureUpdates, timeoutMs: TIMEOUT_MS }),
+    );
     this.place.done("raise-format");
     if (errorCode !== 0 && errorCode !== INVALID_UPDATE_VERSION && !RETRIABLE.has(errorCode))
       this.place.history.find("unexpected-error", `UpdateFeatures is answered with error ${errorCode}`);

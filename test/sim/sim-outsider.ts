@@ -41,7 +41,13 @@ export async function runOutsider({ process, network, faults, topic, readImage, 
     if (image === undefined || topicId === undefined) continue;
     peers.setPeers(listPeers(image, NODE_ID));
     const { nodeId, brokerEpoch, lastSequence } = random.pick([...image.parts.brokersById.values()]);
-    const request: Request = { kind: "changes", nodeId, brokerEpoch, sequence: lastSequence + 1, changes: [{ kind: "delete-topic", topicId }] };
+    const request: Request = {
+      kind: "changes",
+      nodeId,
+      brokerEpoch,
+      sequence: lastSequence + 1,
+      changes: [{ kind: "delete-topic", topicId }],
+    };
     faults.strikes.hit("peer.outsider");
     await peers.request(image.controllerNodeId, "controller", request, EVERY_MS).catch((error: unknown) => {
       if (!(error instanceof Trouble)) throw error;
