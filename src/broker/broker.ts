@@ -18,6 +18,7 @@ import type { TransactionCoordinator } from "../transaction/transaction-coordina
 import type { AccessWatch } from "./access-watch.ts";
 import { depart } from "./departure.ts";
 import type { MoveQueue } from "./move-queue.ts";
+import type { MoveTurns } from "./move-turns.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
 import type { PeerWatch } from "./peer-watch.ts";
 import type { ShareTaker } from "./share-taker.ts";
@@ -32,6 +33,7 @@ export interface BrokerParts {
   readonly watch: PeerWatch | undefined;
   readonly owned: OwnedPartitions;
   readonly moves: MoveQueue;
+  readonly turns: MoveTurns;
   /** Undefined: partitions are moved by command only. */
   readonly shares: ShareTaker | undefined;
   readonly access: AccessWatch | undefined;
@@ -185,7 +187,7 @@ export class Broker {
       deadline.resolve("late");
     });
     const work = async (): Promise<"done"> => {
-      const hasLeft = await depart({ metadata, peers, owned, nodeId: config.nodeId, logger: world.logger });
+      const hasLeft = await this.parts.turns.takeNow(depart({ metadata, peers, owned, nodeId: config.nodeId, logger: world.logger }));
       // The others are about to refuse us.
       if (hasLeft) await peers.close();
       // Members that wait for a rebalance would hold up the drain: they are told to look for another coordinator.

@@ -25,21 +25,24 @@ const CATCH_UP_MS = 300;
 
 export class MoveTurns {
   readonly #options: MoveTurnsOptions;
-  /** Of this broker's turn, from the moment that it waits for one. */
+  /** Of this broker's turns, from the moment that it waits for one. */
   #end: Promise<unknown> = Promise.resolve();
 
   constructor(options: MoveTurnsOptions) {
     this.#options = options;
-    options.peers.handle("turn", async () => void (await this.#end));
+    options.peers.handle("turn", async () => {
+      for (let end: Promise<unknown> | undefined; end !== this.#end; await end) end = this.#end;
+    });
   }
 
-  /** One call at a time. */
   take<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#waitForOthers().then(work);
-    this.#end = result.then(
-      () => this.#options.clock.sleep(CATCH_UP_MS),
-      () => undefined,
-    );
+    return this.takeNow(this.#waitForOthers().then(work));
+  }
+
+  /** For a drain, which has a deadline and waits for nobody. Others wait for it. */
+  takeNow<Result>(result: Promise<Result>): Promise<Result> {
+    const caughtUp = result.then(() => this.#options.clock.sleep(CATCH_UP_MS));
+    this.#end = Promise.allSettled([this.#end, caughtUp]).then(() => undefined);
     return result;
   }
 

@@ -459,7 +459,8 @@ function assemble(step: AssembleStep): BrokerParts {
     isMergedSoon: (objectKey) => merging.isMergedSoon(objectKey),
     noteCleaned: (stream, endOffset) => storage.noteCleaned(stream, endOffset),
   });
-  const moves = new MoveQueue({ ...shared, turns: new MoveTurns({ ...shared, peers, nodeId: config.nodeId }), nodeId: config.nodeId });
+  const turns = new MoveTurns({ ...shared, peers, nodeId: config.nodeId });
+  const moves = new MoveQueue({ ...shared, turns, nodeId: config.nodeId });
   const admin = new PeerClusterAdmin({ ...shared, peers, moves, nodeId: config.nodeId, stance: readStance(config) });
   const access = watch && new AccessWatch({ ...world, askStances: (deadlineMs) => admin.listStances(deadlineMs) });
   const takesShare = watch !== undefined && config.getBoolean("auto.leader.rebalance.enable");
@@ -496,6 +497,7 @@ function assemble(step: AssembleStep): BrokerParts {
     watch,
     owned,
     moves,
+    turns,
     shares,
     access,
     recovered: recoveredOpening,

@@ -41,7 +41,7 @@ function makeStage(machines = ["a", "a", "a"]) {
     working.delete(nodeId);
     await clock.endTurn();
   };
-  return { clock, start, end, working: () => [...working.keys()].sort() };
+  return { clock, turns, start, end, working: () => [...working.keys()].sort() };
 }
 
 test("brokers of one machine move one after the other, with time for producers to catch up", async () => {
@@ -56,6 +56,20 @@ test("brokers of one machine move one after the other, with time for producers t
   await end(2);
   await clock.advance(300);
   expect(working()).toEqual([3]);
+});
+
+test("a drain that begins right after a move belongs to the same turn", async () => {
+  const { clock, turns, start, end, working } = makeStage();
+  await start(1, 2);
+  await end(1);
+  const drain = Promise.withResolvers<void>();
+  void turns[0]!.takeNow(drain.promise);
+  await clock.advance(1_000);
+  expect(working()).toEqual([]);
+  drain.resolve();
+  await clock.endTurn();
+  await clock.advance(300);
+  expect(working()).toEqual([2]);
 });
 
 test("nobody waits for a broker that moves nothing, has a higher id, or runs on another machine", async () => {
