@@ -42,6 +42,11 @@ const CATCH_UP_LIMIT_MS = 2_000;
  */
 const MIN_LOG_BYTES = 1_048_576;
 const MAX_LOG_BYTES = 33_554_432;
+/**
+ * Among several brokers, processes start beside brokers that serve, and each slot costs them a request. So a snapshot is due after fewer slots, if they have a fair
+ * part of its bytes.
+ */
+const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 /** Fewer slots than this are cheaper to read at the next start than a snapshot is to write at close. */
 const MIN_SLOTS_FOR_LAST_SNAPSHOT = 100;
 
@@ -174,6 +179,8 @@ export class LogKeeper {
   #isSnapshotDue(): boolean {
     const { log, snapshotEverySlots } = this.#deps;
     const dueBytes = Math.min(MAX_LOG_BYTES, Math.max(MIN_LOG_BYTES, log.snapshots.newestBytes));
+    const { slots, share } = SHARED_SNAPSHOT;
+    if (this.#isShared && this.#slotsSinceSnapshot >= slots && log.bytesSinceSnapshot >= log.snapshots.newestBytes * share) return true;
     return this.#slotsSinceSnapshot >= snapshotEverySlots || log.bytesSinceSnapshot >= dueBytes;
   }
 

@@ -50,7 +50,7 @@ export interface LogRewritesOptions {
 /** A log below this is loaded in a fraction of a second. */
 export const REWRITE_ABOVE_BYTES = 16 * 1024 * 1024;
 /** A load needs two requests for each object, however little of the log it holds. */
-const REWRITE_FROM_OBJECTS = 32;
+const REWRITE_FROM_OBJECTS = 12;
 /** A log may be so many times as large as its state: it is written once for each twofold growth, and read at most threefold. */
 const MOST_TIMES_STATE = 3;
 /** Written at one stretch: about a millisecond, and a small part of the least log. */

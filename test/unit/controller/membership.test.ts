@@ -284,6 +284,18 @@ describe("brokers that write one slot each, in turn", () => {
     expect(log.image.slot).toBeGreaterThan(60);
     expect(log.image.slot - log.snapshots.newestSlot).toBeLessThan(12);
   });
+
+  test.each([
+    [1, false],
+    [2, true],
+  ])("of %d brokers, a snapshot is due within 60 slots: %p", async (count, isDue) => {
+    const bucket = new Bucket();
+    let writer = await bucket.start(1);
+    if (count > 1) writer = await bucket.start(2);
+    for (let round = 0; round < 60; round++) await bucket.drive(createTopic(writer, `t${round}`));
+    const { log } = await bucket.openLog(writer.image.clusterId);
+    expect(log.snapshots.newestSlot > 0).toBe(isDue);
+  });
 });
 
 describe("a cluster of three", () => {

@@ -79,9 +79,9 @@ test("a metadata log that cannot be reached is asked again", async () => {
 });
 
 test.each([
-  [31, 100, 0],
-  [32, 100, 1],
-  [32, 1, 0],
+  [11, 300, 0],
+  [12, 300, 1],
+  [12, 1, 0],
 ])("a short log that lies in %d objects with %d bytes each is rewritten %d times", async (count, sizeBytes, rewrites) => {
   const around = newSurroundings(1 << 20);
   around.metadata.addTopic("t", 100);
