@@ -14,6 +14,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     file: "src/api/00-produce.ts",
     find: "? undefined : metadata.readOn();",
     replace: "? undefined : (undefined as Promise<void> | undefined);",
+    also: [{ find: "if (answer.errorCode !== ErrorCodes.NONE) this.#early.note(", replace: "if (index < 0) this.#early.note(" }],
   },
   {
     name: "dead-tail-dropped",
@@ -120,6 +121,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     file: REGISTRY,
     find: "      hold?.end();\n",
     replace: "",
+    also: [{ find: "      for (const id of lost) this.#frozen.get(streamKey(id))?.end();\n", replace: "" }],
   },
   {
     name: "long-polls-left-behind",
