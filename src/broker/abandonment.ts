@@ -176,7 +176,9 @@ async function skipOffsets(
   const view = metadata.image.getPartition(topicId, partition);
   // Deleted meanwhile.
   if (view === undefined) return;
-  const { term, committedEndOffset, logStartOffset } = view;
+  const { term, committedEndOffset } = view;
+  // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
+  const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
   // The next owner reads these batches like all others.
   const stream = storage.openStream(id, {
     term,

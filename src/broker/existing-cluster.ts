@@ -12,7 +12,9 @@ export async function findCluster(world: World, undo: Undo): Promise<(nodeId: nu
   undo.push(() => store.close());
   const found = await findClusterId({ ...world, store });
   if (!found.exists) throw refused("cluster-missing", `${store.description} holds no cluster`, "check object.store");
-  return (nodeId) => openClusterMetadata({ ...world, store, found, nodeId, allowSeveralBrokers: true });
+  // This process may not have the brokers' replaced.object.retention.ms, so it leaves all replaced objects to them.
+  const replacedRetentionMs = Number.POSITIVE_INFINITY;
+  return (nodeId) => openClusterMetadata({ ...world, store, found, nodeId, allowSeveralBrokers: true, replacedRetentionMs });
 }
 
 /** Rejects when the broker itself has started meanwhile, which may be before anybody waits for it. */

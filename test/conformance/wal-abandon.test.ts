@@ -6,7 +6,7 @@ import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { KafkaConnection } from "../support/kafka-connection.ts";
-import { createTopicRaw, produceValues } from "../support/raw-client.ts";
+import { createTopicRaw, deleteRecordsRaw, produceValues } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool, runTool, testIf } from "../support/tools.ts";
 import { hasWeir, type WeirOptions, WeirProcess, weirExecutable, weirMissing } from "../support/weir-process.ts";
@@ -60,6 +60,8 @@ testIf(hasWeir, weirMissing)(
       using connection = await KafkaConnection.open(first.kafkaPort);
       await createTopicRaw(connection, "orders");
       await produceValues(connection, "orders", 0, ["one", "two"]);
+      await createTopicRaw(connection, "purged");
+      await produceValues(connection, "purged", 0, ["uploaded"]);
       await commitOffset(first.kafkaPort, "readers", "orders", 1n);
       expect(await first.stop()).toBe(0);
     }
@@ -67,6 +69,9 @@ testIf(hasWeir, weirMissing)(
     {
       using connection = await KafkaConnection.open(again.kafkaPort);
       expect(await produceValues(connection, "orders", 0, ["lost"])).toMatchObject({ errorCode: 0, baseOffset: 2 });
+      // The log start lies in the tail that will be lost.
+      await produceValues(connection, "purged", 0, ["lost", "lost too"]);
+      expect(await deleteRecordsRaw(connection, "purged", -1)).toMatchObject({ errorCode: 0, lowWatermark: 3n });
     }
     expect(await stage.abandon(walId, "--accept-data-loss")).toMatchObject({ exitCode: 2, stdout: "" });
     await again.kill();
@@ -93,6 +98,8 @@ testIf(hasWeir, weirMissing)(
       [1, "two"],
       [SKIPPED + 2, "three"],
     ]);
+    expect(await produceValues(connection, "purged", 0, ["next"])).toMatchObject({ errorCode: 0, baseOffset: SKIPPED + 1 });
+    expect(await consume("purged", last.bootstrap)).toEqual([[SKIPPED + 1, "next"]]);
     const groups = await runTool([
       weirExecutable,
       "group",
