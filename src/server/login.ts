@@ -12,8 +12,8 @@ import type { MemoryGate } from "./memory-gate.ts";
 
 /** For the whole login, from the moment the connection is served. */
 export const LOGIN_MS = 10_000;
-/** Between two logins of a connection, as in Kafka. */
-const LEAST_SESSION_MS = 1000;
+/** Between the beginnings of two re-authentications, as in Kafka. The first one may follow the login at once. */
+const REAUTHENTICATION_PAUSE_MS = 1000;
 const ANSWERED_TO_STRANGERS: ReadonlySet<number> = new Set([17, 18, 36]);
 
 /** What the logins of a server have in common. */
@@ -49,7 +49,6 @@ interface Session {
   readonly isValid: () => boolean;
   readonly isByToken: boolean;
   /** By the monotonic clock. */
-  readonly beganMs: number;
   readonly endsMs: number;
 }
 
@@ -60,6 +59,8 @@ export class Login implements LoginPort {
   readonly #events: LoginEvents;
   #exchange: SaslExchange | undefined;
   #session: Session | undefined;
+  /** When the last re-authentication began, by the monotonic clock. */
+  #reauthenticatedMs = Number.NEGATIVE_INFINITY;
   #hasFailed = false;
   #isTold = false;
   #takesBareTokens = false;
@@ -116,11 +117,8 @@ export class Login implements LoginPort {
   }
 
   choose(mechanism: string, takesBareTokens = false): "chosen" | "unsupported" | "illegal" {
-    if (this.#isFinal) return "illegal";
-    const session = this.#session;
-    const isEarly = session !== undefined && this.#rules.clock.monotonicMs() - session.beganMs < LEAST_SESSION_MS;
-    const isOther = session !== undefined && session.mechanism !== mechanism;
-    if (this.#exchange !== undefined || isEarly || isOther) return this.#endIllegally();
+    if (this.#exchange !== undefined) return this.#endIllegally();
+    if (this.#session !== undefined && !this.#tryBeginReauthentication(this.#session)) return "illegal";
     const factory = this.mechanisms.includes(mechanism) ? this.#rules.mechanisms.get(mechanism) : undefined;
     if (factory === undefined) {
       this.#end("the client asks for a SASL mechanism that this listener does not have");
@@ -132,27 +130,37 @@ export class Login implements LoginPort {
   }
 
   async answer(message: Uint8Array): Promise<LoginAnswer> {
-    if (this.#exchange === undefined) return { kind: this.#isFinal ? "illegal" : this.#endIllegally() };
+    // After a login, a message without a handshake is refused and the session goes on.
+    if (this.#exchange === undefined) return { kind: this.isDone ? "illegal" : this.#endIllegally() };
+    const former = this.#session;
+    const { mechanism } = this.#exchange;
+    if (former !== undefined && former.mechanism !== mechanism) {
+      this.#exchange = undefined;
+      const answer = `SASL mechanism '${mechanism}' requested by client is not supported for re-authentication of mechanism '${former.mechanism}'`;
+      return this.#fail({ kind: "failed", reason: "the client logs in again with another SASL mechanism", answer });
+    }
     const step = await this.#exchange.step(message);
     if (step.kind === "continue") return step;
     if (step.kind === "refused") {
       this.#tell(step.reason, step.user);
       return { kind: "continue", message: step.message };
     }
-    const { mechanism } = this.#exchange;
     this.#exchange = undefined;
     if (step.kind === "failed") return this.#fail(step);
-    const former = this.#session;
     if (former !== undefined && former.principal !== step.principal) {
-      const answer = `Cannot change principals during re-authentication from ${former.principal}: ${step.principal}`;
+      const [from, to] = [former, step].map(({ principal }) => principal.replace(":", "."));
+      const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
       return this.#fail({ kind: "failed", reason: "the client logs in again as another user", answer });
     }
     return this.#begin(mechanism, step);
   }
 
-  /** Logged in for as long as the connection lasts: another login is refused, and the connection goes on. */
-  get #isFinal(): boolean {
-    return this.#session?.endsMs === Number.POSITIVE_INFINITY;
+  /** False: the session has no end, or was renewed a moment ago. The handshake is refused then, and the session goes on. */
+  #tryBeginReauthentication({ endsMs }: Session): boolean {
+    const nowMs = this.#rules.clock.monotonicMs();
+    if (endsMs === Number.POSITIVE_INFINITY || nowMs - this.#reauthenticatedMs < REAUTHENTICATION_PAUSE_MS) return false;
+    this.#reauthenticatedMs = nowMs;
+    return true;
   }
 
   #begin(mechanism: string, step: SaslStep & { readonly kind: "done" }): LoginAnswer {
@@ -161,9 +169,8 @@ export class Login implements LoginPort {
     const maxSessionMs = this.#listener.maxSessionMs[mechanism] ?? 0;
     const longestMs = maxSessionMs > 0 ? maxSessionMs : Number.POSITIVE_INFINITY;
     const sessionMs = Math.min(longestMs, expiresAtMs === undefined ? longestMs : expiresAtMs - clock.wallMs());
-    const beganMs = clock.monotonicMs();
     const isFirst = this.#session === undefined;
-    this.#session = { mechanism, principal, isValid, isByToken, beganMs, endsMs: beganMs + sessionMs };
+    this.#session = { mechanism, principal, isValid, isByToken, endsMs: clock.monotonicMs() + sessionMs };
     failures.countSuccess(this.#place.host);
     if (isFirst) this.#events.done(principal);
     return { kind: "done", message, sessionMs: sessionMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.floor(sessionMs)) };

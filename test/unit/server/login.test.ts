@@ -187,6 +187,38 @@ describe("a listener with a login", () => {
   });
 });
 
+describe("re-authentication, with the answers of Apache Kafka 4.4", () => {
+  test("the first one may follow the login at once, and a second one within a second is refused without an end of the session", async () => {
+    const server = makeSecured(5000);
+    const { ask, socket } = server.connect();
+    const logIn = () => ask([17, "NAME"], [36, "alice"], [SERIAL_KEY, ""]);
+    expect(await logIn()).toEqual(["chosen", "done 5000", "User:alice"]);
+    expect(await logIn()).toEqual(["chosen", "done 5000", "User:alice"]);
+    await server.clock.advance(999);
+    expect(await logIn()).toEqual(["illegal", "illegal", "User:alice"]);
+    await server.clock.advance(1);
+    expect(await logIn()).toEqual(["chosen", "done 5000", "User:alice"]);
+    expect(socket.state).toBe("open");
+    expect(server.logger.events).toEqual([]);
+  });
+
+  test("a message without a handshake is refused, and does not end the session", async () => {
+    const { ask } = makeSecured(5000).connect();
+    await ask([17, "NAME"], [36, "alice"]);
+    expect(await ask([36, "bob"], [SERIAL_KEY, ""])).toEqual(["illegal", "User:alice"]);
+  });
+
+  test("another mechanism passes the handshake, and ends the connection with its first message", async () => {
+    const server = makeSecured(5000);
+    const { ask, socket } = server.connect();
+    await ask([17, "NAME"], [36, "alice"]);
+    expect(await ask([17, "TOKEN"], [36, "60000"])).toEqual(["chosen"]);
+    await server.clock.advance(100);
+    await server.clock.settle();
+    expect(socket.state).toBe("closed");
+  });
+});
+
 describe("a login with a token", () => {
   test("lasts as long as the token, or as the listener allows", async () => {
     const { connect, clock } = makeSecured();
