@@ -2,6 +2,7 @@
  * CreateAcls (key 30), versions 1-3. Answered when the metadata log holds them. One that is there already is no error. The first ACL raises the format of the cluster, so
  * that no release without ACLs can serve it; it is refused while a broker of such a release is registered.
  */
+
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
   type AclCreation,
@@ -12,6 +13,7 @@ import {
   newCreateAclsResponse,
 } from "../protocol/messages/create-acls.ts";
 import { type Acl, PatternType, Permission } from "../security/acl.ts";
+import { findAclHostError } from "../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../security/authorizer.ts";
 import { changeAcls, NO_AUTHORIZER } from "./acl-answers.ts";
 import { invalidRequest } from "./config-alteration.ts";
@@ -67,5 +69,6 @@ function findAclError(acl: Acl): ApiError | undefined {
     return invalidRequest(`Invalid permissionType ${nameOf(Permission, permission)}`);
   // Kafka takes these, and fails when it has to compare them.
   if (!/^[^:]+:./s.test(principal)) return invalidRequest(`Invalid principal ${principal}: it must be TYPE:NAME, as in User:alice`);
-  return host === "" ? invalidRequest("Invalid empty host") : undefined;
+  const hostError = findAclHostError(host);
+  return hostError === undefined ? undefined : invalidRequest(hostError);
 }

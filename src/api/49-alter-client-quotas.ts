@@ -4,7 +4,7 @@
  *
  * An address must be one: a host's name is not resolved.
  */
-import { canonicalAddress } from "../config/accept-limits.ts";
+import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
@@ -110,7 +110,7 @@ function checkEntity(named: ReadonlyMap<string, string | null>): Map<QuotaEntity
   const address = entity.get("ip");
   if (address === undefined) return entity;
   if (entity.size > 1) return invalidRequest("Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId");
-  if (address !== null && canonicalAddress(address) === undefined) {
+  if (address !== null && canonicalAddressOrLocalhost(address) === undefined) {
     return invalidRequest(`${address} is not a valid IP or resolvable host.`);
   }
   return entity;

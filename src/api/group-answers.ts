@@ -1,4 +1,5 @@
 /** Kafka's codes for what the group room answers, and small pieces that its handlers share. */
+import { toJavaAddress } from "../base/ip-address.ts";
 import type { GroupError } from "../group/group-types.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
@@ -46,9 +47,7 @@ export function isConsumerProtocolServed({ config, metadata }: ApiServices): boo
 
 /** As Java writes an InetAddress: "/127.0.0.1". */
 export function clientHostOf(context: RequestContext): string {
-  const { remoteAddress } = context.connection;
-  const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":"));
-  return `/${host.replace(/^\[|\]$/g, "")}`;
+  return `/${toJavaAddress(context.connection.host)}`;
 }
 
 export interface NamedTopic {

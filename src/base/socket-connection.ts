@@ -1,6 +1,8 @@
 /** `TransportConnection` on a socket of the runtime, with or without TLS. */
+
 import type { Socket } from "bun";
 import { freeNow } from "./buffer-pool.ts";
+import { formatRemote } from "./ip-address.ts";
 import type { TransportConnection } from "./transport.ts";
 
 /** Smaller chunks are left to the garbage collector, which frees many at once. */
@@ -17,7 +19,7 @@ export class SocketConnection implements TransportConnection {
     this.socket = socket;
     // A client that has reset the connection before it was accepted has no address any more, whatever the declared type says.
     const host = (socket.remoteAddress as string | undefined) ?? "gone";
-    this.remoteAddress = host.includes(":") ? `[${host}]:${socket.remotePort}` : `${host}:${socket.remotePort}`;
+    this.remoteAddress = formatRemote(host, socket.remotePort);
   }
 
   write(bytes: Uint8Array): number {

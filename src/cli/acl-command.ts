@@ -1,5 +1,7 @@
 /** `weir acl`: what users may do, in the words of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
+
 import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../security/acl.ts";
+import { parseAclHost } from "../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../security/authorizer.ts";
 import { ROLES } from "../security/roles.ts";
 import { createAcls, deleteAcls, describe, findAcls, rowOf } from "./acl-requests.ts";
@@ -33,30 +35,44 @@ interface Resource {
 const { IDEMPOTENT_WRITE, ALL } = Operation;
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
 
-export async function addAcls({ client, print }: BrokerSession, words: AclWords): Promise<number> {
+export async function addAcls({ client, print, warn }: BrokerSession, words: AclWords): Promise<number> {
   const acls = listAcls(words);
   await createAcls(client, acls);
+  warnOfHosts(acls, warn);
   await print(acls.map((acl) => `added: ${describe(acl)}\n`).join(""));
   return 0;
 }
 
-export async function showAcls({ client, output, print }: BrokerSession, words: AclWords, principals: readonly string[]): Promise<number> {
+export async function showAcls(
+  { client, output, print, warn }: BrokerSession,
+  words: AclWords,
+  principals: readonly string[],
+): Promise<number> {
   const filters = listFilters(words, principals.length === 0 ? [null] : principals);
   const found = await findAcls(client, filters);
+  warnOfHosts(found, warn);
   await print(render(found, output));
   return 0;
 }
 
 export async function removeAcls({ client, output, print }: BrokerSession, words: AclWords): Promise<number> {
   if (listResources(words).length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
-  const filters = hasPrincipals(words) || hasRole(words) ? listAcls(words) : listFilters(words, [null]);
+  const filters = hasPrincipals(words) || hasRole(words) || hasHosts(words) ? listAcls(words) : listFilters(words, [null]);
   const removed = await deleteAcls(client, filters);
   await print(removed.length === 0 && output === "table" ? "no ACL matches\n" : render(removed, output));
   return 0;
 }
 
+function warnOfHosts(acls: readonly Acl[], warn: BrokerSession["warn"]): void {
+  for (const host of new Set(acls.map((acl) => acl.host))) {
+    if (parseAclHost(host) !== "none") continue;
+    warn(`ACLs for host ${JSON.stringify(host)} apply to no client; use an IP address or a network such as 10.0.0.0/8`);
+  }
+}
+
 const NAME_A_RESOURCE = "add --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal";
 const hasPrincipals = ({ allowPrincipal, denyPrincipal }: AclWords): boolean => allowPrincipal.length + denyPrincipal.length > 0;
+const hasHosts = ({ allowHost, denyHost }: AclWords): boolean => allowHost.length + denyHost.length > 0;
 const hasRole = ({ producer, consumer }: AclWords): boolean => producer || consumer;
 
 function listResources(words: AclWords): readonly Resource[] {
@@ -91,6 +107,13 @@ function listRights(words: AclWords): readonly (Resource & { readonly operation:
 
 function listAcls(words: AclWords): readonly Acl[] {
   if (!hasPrincipals(words)) throw usage("no user is named", "add --allow-principal User:NAME or --deny-principal User:NAME");
+  // Without this check the hosts would be dropped, and the ACL would be for every host.
+  for (const [kind, hosts, principals] of [
+    ["allow", words.allowHost, words.allowPrincipal],
+    ["deny", words.denyHost, words.denyPrincipal],
+  ] as const) {
+    if (hosts.length > 0 && principals.length === 0) throw usage(`--${kind}-host has no user`, `add --${kind}-principal User:NAME`);
+  }
   const patternType = parsePatternType(words.resourcePatternType, [PatternType.LITERAL, PatternType.PREFIXED]);
   const rulesFor = (permission: number, principals: readonly string[], hosts: readonly string[]) =>
     principals.flatMap((principal) => (hosts.length === 0 ? [WILDCARD] : hosts).map((host) => ({ permission, principal, host })));

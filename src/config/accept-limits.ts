@@ -2,6 +2,7 @@
  * How many connections a broker takes, from whom and how fast: `max.connections`, `max.connections.per.ip` with its overrides, `max.connection.creation.rate`, and the first
  * and the last of them for one listener (`listener.name.NAME.`). Read anew whenever one of them changes.
  */
+import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";
 import type { Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
@@ -58,20 +59,11 @@ export function parseAddressOverrides(text: string): { readonly overrides: Reado
     const count = item.slice(colon + 1).trim();
     if (!/^[+-]?\d{1,10}$/.test(count)) return { error: `For input string: "${count}"` };
     const host = item.slice(0, colon).trim();
-    const address = canonicalAddress(host === "localhost" ? "127.0.0.1" : host);
+    const address = canonicalAddressOrLocalhost(host);
     if (address === undefined) invalid.push(host);
     else overrides.set(address, Number(count));
   }
   return invalid.length === 0 ? { overrides } : { error: `${name} contains invalid addresses : ${invalid.join(",")}` };
-}
-
-/** One text for each address, whatever way it is written in; IPv4 within IPv6 is IPv4. Undefined: this is no address. */
-export function canonicalAddress(text: string): string | undefined {
-  const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(text)?.[1] ?? text;
-  const isIpv4 = /^(\d{1,3})(\.\d{1,3}){3}$/.test(mapped);
-  if (isIpv4) return mapped.split(".").every((part) => Number(part) < 256) ? mapped.split(".").map(Number).join(".") : undefined;
-  if (!/^[0-9a-f:.]*:[0-9a-f:.]*$/i.test(mapped) || !URL.canParse(`http://[${mapped}]/`)) return undefined;
-  return new URL(`http://[${mapped}]/`).hostname.slice(1, -1);
 }
 
 /** KEY of `listener.name.NAME.KEY`, a setting of one listener alone; undefined for any other name. */

@@ -7,6 +7,7 @@
  *
  * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `visitors.ts` says who may read them.
  */
+import { formatRemote } from "../base/ip-address.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import { type HttpWorld, serveHttps } from "./https-server.ts";
@@ -110,5 +111,5 @@ export function startHttpServer(place: HttpPlace, sources: HttpSources, world: H
 
 function describeVisitor({ headers }: Request, address: { readonly address: string; readonly port: number } | null): Visitor {
   const authorization = headers.get("authorization") ?? undefined;
-  return { remote: `${address?.address ?? "gone"}:${address?.port ?? 0}`, authorization, isNamed: authorization !== undefined };
+  return { remote: formatRemote(address?.address ?? "gone", address?.port ?? 0), authorization, isNamed: authorization !== undefined };
 }

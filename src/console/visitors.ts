@@ -5,8 +5,10 @@
  * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a while, as a keyed hash. Passwords
  * are hashed off the event loop (`security/sasl/password-hasher.ts`).
  */
+
 import { createHmac } from "node:crypto";
 import type { Clock } from "../base/clock.ts";
+import { hostOf } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
@@ -90,7 +92,7 @@ export class Visitors {
     const principal = await this.#identify(visitor, rules);
     if (typeof principal !== "string") return principal;
     const isAnonymous = principal === ANONYMOUS;
-    const host = visitor.remote.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
+    const host = hostOf(visitor.remote);
     const isAllowed = (): boolean => rules.authorizer.isAllowed({ principal, host }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
     if ((!isAnonymous || rules.takesAnonymous) && isAllowed()) return { kind: "allowed" };
     if (isAnonymous)

@@ -6,7 +6,8 @@
  */
 import type { AuthorizerSettings } from "../config/authorizer-settings.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
+import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import type { AclSource } from "./acl-store.ts";
 import { AclResource, type Authorizer, nameOf, Operation, type Who } from "./authorizer.ts";
@@ -28,7 +29,9 @@ export class AclAuthorizer implements Authorizer {
   readonly isEnabled = true;
   readonly #deps: AclAuthorizerDependencies;
   readonly #refusals: Counter;
+  readonly #hostless: Gauge;
   readonly #logged = new Set<string>();
+  readonly #reported = new WeakSet<Acl>();
   readonly #index = new AclIndex();
   readonly #verdicts = new VerdictCache();
   #token: object | undefined;
@@ -38,6 +41,10 @@ export class AclAuthorizer implements Authorizer {
     this.#refusals = deps.metrics.counter(
       "weir_authorization_refusals_total",
       "Operations that ACLs refused to clients, or would have refused without authorizer.log.only.",
+    );
+    this.#hostless = deps.metrics.gauge(
+      "weir_acls_invalid_host",
+      "Stored ACLs that apply to no client, because their host is neither an IP address nor a valid network.",
     );
     // Many ACLs take a moment: now, and not when the first client asks.
     this.#current();
@@ -54,9 +61,9 @@ export class AclAuthorizer implements Authorizer {
 
   #decide(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     const { superUsers, isAllowedWithoutAcl } = this.#deps.settings;
-    if (superUsers.has(who.principal)) return true;
     const index = this.#current();
-    // Few clusters have ACLs for single hosts. Without any, all connections of a user share its verdicts.
+    if (superUsers.has(who.principal)) return true;
+    // Few clusters have ACLs for certain hosts. Without any, all connections of a user share its verdicts.
     const asker = index.hasHosts ? who : { principal: who.principal, host: "" };
     const known = this.#verdicts.get(asker, operation, type, name);
     if (known !== undefined) return known;
@@ -73,8 +80,29 @@ export class AclAuthorizer implements Authorizer {
       this.#index.follow(image);
       this.#verdicts.clear();
       this.#token = token;
+      this.#reportHostless();
     }
     return this.#index;
+  }
+
+  /** Logs each such ACL once. A DENY among them keeps nobody out. */
+  #reportHostless(): void {
+    this.#hostless.set(this.#index.hostless.size);
+    for (const acl of this.#index.hostless) {
+      if (this.#reported.has(acl)) continue;
+      this.#reported.add(acl);
+      const message =
+        `the ACL for host ${JSON.stringify(acl.host)} has no effect, because that is neither an IP address nor a valid network; ` +
+        "remove it with `weir acl remove`, and add it with an address or a network such as 10.0.0.0/8";
+      this.#deps.logger.warn("acl.invalid-host", message, {
+        principal: acl.principal,
+        host: acl.host,
+        permission: nameOf(Permission, acl.permission),
+        operation: nameOf(Operation, acl.operation),
+        resourceType: nameOf(AclResource, acl.resourceType),
+        resourceName: acl.resourceName,
+      });
+    }
   }
 
   /** Answers whether it is allowed all the same. `name` undefined: any resource of the type. */

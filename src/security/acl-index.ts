@@ -8,9 +8,10 @@
  * - ALLOW of READ, WRITE, DELETE or ALTER implies DESCRIBE, and ALTER_CONFIGS implies DESCRIBE_CONFIGS. DENY implies nothing.
  */
 import { assert } from "../base/assert.ts";
-import { canonicalAddress } from "../config/accept-limits.ts";
+import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "./acl.ts";
+import { type AclHost, parseAclHost } from "./acl-host.ts";
 import { type AclSource, parseEntry, parsePattern } from "./acl-store.ts";
 import { type AclResource, Operation, type Who } from "./authorizer.ts";
 
@@ -25,8 +26,18 @@ const IMPLIES_DESCRIBE: ReadonlySet<number> = new Set([
 /** "none": the resource has no ACL at all. */
 export type AclVerdict = "allowed" | "denied" | "none";
 
+interface IndexedAcl extends Acl {
+  readonly hosts: AclHost;
+}
+
+/** Who asks. `address` is undefined where no ACL needs it, and for a connection that was reset before its address was known. */
+interface Asker {
+  readonly principal: string;
+  readonly address: Uint8Array | undefined;
+}
+
 /** ACLs of one pattern, by principal. */
-type ByPrincipal = Map<string, Acl[]>;
+type ByPrincipal = Map<string, IndexedAcl[]>;
 
 interface TypeIndex {
   readonly literal: Map<string, ByPrincipal>;
@@ -34,13 +45,13 @@ interface TypeIndex {
   /** How many names in `prefixed` have a length. */
   readonly prefixLengths: Map<number, number>;
   /** All of the type. */
-  readonly byPrincipal: Map<string, Set<Acl>>;
+  readonly byPrincipal: Map<string, Set<IndexedAcl>>;
 }
 
 /** A stored resource as it was read last. */
 interface ReadResource {
   readonly configs: ReadonlyMap<string, string>;
-  readonly acls: ReadonlyMap<string, Acl>;
+  readonly acls: ReadonlyMap<string, IndexedAcl>;
 }
 
 const NOTHING_READ: ReadResource = { configs: new Map(), acls: new Map() };
@@ -48,13 +59,19 @@ const NOTHING_READ: ReadResource = { configs: new Map(), acls: new Map() };
 export class AclIndex {
   readonly #byType = new Map<number, TypeIndex>();
   readonly #read = new Map<string, ReadResource>();
+  readonly #hostless = new Set<Acl>();
   #hostCount = 0;
 
   constructor(acls: Iterable<Acl> = []) {
     for (const acl of acls) this.#add(acl);
   }
 
-  /** Whether an ACL is for one host alone. */
+  /** ACLs that apply to no client, because their host is neither an address nor a network. Each stays the same object while it is stored. */
+  get hostless(): ReadonlySet<Acl> {
+    return this.#hostless;
+  }
+
+  /** Whether an ACL is for some hosts only. */
   get hasHosts(): boolean {
     return this.#hostCount > 0;
   }
@@ -81,7 +98,7 @@ export class AclIndex {
       this.#read.delete(resource);
       return;
     }
-    const acls = new Map<string, Acl>();
+    const acls = new Map<string, IndexedAcl>();
     const pattern = parsePattern(resource);
     for (const entry of configs.keys()) {
       const known = before.acls.get(entry);
@@ -90,9 +107,9 @@ export class AclIndex {
     this.#read.set(resource, { configs, acls });
   }
 
-  #add(given: Acl): Acl {
-    // IPv6 addresses have many spellings: Java writes 0:0:0:0:0:0:0:1.
-    const acl = given.host === WILDCARD ? given : { ...given, host: canonicalAddress(given.host) ?? given.host };
+  #add(given: Acl): IndexedAcl {
+    const acl = { ...given, hosts: parseAclHost(given.host) };
+    if (acl.hosts === "none") this.#hostless.add(acl);
     if (acl.host !== WILDCARD) this.#hostCount++;
     const { resourceType, resourceName, principal } = acl;
     const index = getOrAdd(this.#byType, resourceType, makeTypeIndex);
@@ -106,7 +123,7 @@ export class AclIndex {
   }
 
   /** `acl`: what `#add` has answered. A pattern without ACLs must go: the default applies to it again. */
-  #remove(acl: Acl): void {
+  #remove(acl: IndexedAcl): void {
     const { resourceType, resourceName, principal } = acl;
     const index = this.#byType.get(resourceType);
     const patterns = index && patternsOf(index, acl);
@@ -114,6 +131,7 @@ export class AclIndex {
     const ofPrincipal = ofPattern?.get(principal);
     assert(index !== undefined && patterns !== undefined && ofPattern !== undefined && ofPrincipal !== undefined, "an ACL is indexed");
     if (acl.host !== WILDCARD) this.#hostCount--;
+    this.#hostless.delete(acl);
     index.byPrincipal.get(principal)?.delete(acl);
     ofPrincipal.splice(ofPrincipal.indexOf(acl), 1);
     if (ofPrincipal.length === 0) ofPattern.delete(principal);
@@ -128,11 +146,12 @@ export class AclIndex {
   judge(who: Who, operation: Operation, type: AclResource, name: string): AclVerdict {
     const index = this.#byType.get(type);
     if (index === undefined) return "none";
-    let verdict = judgePattern(index.literal.get(name), who, operation);
-    if (verdict !== "denied" && name !== WILDCARD) verdict = join(verdict, judgePattern(index.literal.get(WILDCARD), who, operation));
+    const asker = this.#identify(who);
+    let verdict = judgePattern(index.literal.get(name), asker, operation);
+    if (verdict !== "denied" && name !== WILDCARD) verdict = join(verdict, judgePattern(index.literal.get(WILDCARD), asker, operation));
     for (const length of index.prefixLengths.keys()) {
       if (verdict === "denied") return "denied";
-      if (length <= name.length) verdict = join(verdict, judgePattern(index.prefixed.get(name.slice(0, length)), who, operation));
+      if (length <= name.length) verdict = join(verdict, judgePattern(index.prefixed.get(name.slice(0, length)), asker, operation));
     }
     return verdict === "unmatched" ? "denied" : verdict;
   }
@@ -144,9 +163,10 @@ export class AclIndex {
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource): boolean {
     const index = this.#byType.get(type);
     if (index === undefined) return false;
+    const asker = this.#identify(who);
     const applying = [who.principal, EVERY_USER]
       .flatMap((principal) => [...(index.byPrincipal.get(principal) ?? [])])
-      .filter((acl) => isForHost(acl, who) && (acl.operation === operation || acl.operation === Operation.ALL));
+      .filter((acl) => isForHost(acl, asker) && (acl.operation === operation || acl.operation === Operation.ALL));
     const denied = applying.filter(({ permission }) => permission === Permission.DENY);
     const namesOf = (patternType: number) =>
       new Set(denied.filter((acl) => acl.patternType === patternType).map(({ resourceName }) => resourceName));
@@ -161,18 +181,22 @@ export class AclIndex {
       return true;
     });
   }
+
+  #identify({ principal, host }: Who): Asker {
+    return { principal, address: this.hasHosts ? tryParseAddress(host) : undefined };
+  }
 }
 
 /** "unmatched": there are ACLs, and none of them speaks of this principal, host and operation. */
 type PatternVerdict = AclVerdict | "unmatched";
 
-function judgePattern(acls: ByPrincipal | undefined, who: Who, operation: Operation): PatternVerdict {
+function judgePattern(acls: ByPrincipal | undefined, who: Asker, operation: Operation): PatternVerdict {
   if (acls === undefined) return "none";
   const own = judgeList(acls.get(who.principal), who, operation);
   return own === "denied" ? own : join(own, judgeList(acls.get(EVERY_USER), who, operation));
 }
 
-function judgeList(acls: readonly Acl[] | undefined, who: Who, operation: Operation): PatternVerdict {
+function judgeList(acls: readonly IndexedAcl[] | undefined, who: Asker, operation: Operation): PatternVerdict {
   let verdict: PatternVerdict = "unmatched";
   if (acls === undefined) return verdict;
   for (const acl of acls) {
@@ -190,7 +214,9 @@ function join(left: PatternVerdict, right: PatternVerdict): PatternVerdict {
   return left === "unmatched" || right === "unmatched" ? "unmatched" : "none";
 }
 
-const isForHost = (acl: Acl, who: Who): boolean => acl.host === WILDCARD || acl.host === who.host;
+function isForHost({ hosts }: IndexedAcl, { address }: Asker): boolean {
+  return hosts === "every" || (hosts !== "none" && address !== undefined && isInNetwork(address, hosts));
+}
 
 function isForOperation(acl: Acl, operation: Operation): boolean {
   if (acl.operation === Operation.ALL || acl.operation === operation) return true;
@@ -199,9 +225,9 @@ function isForOperation(acl: Acl, operation: Operation): boolean {
   return operation === Operation.DESCRIBE_CONFIGS && acl.operation === Operation.ALTER_CONFIGS;
 }
 
-const makeList = (): Acl[] => [];
+const makeList = (): IndexedAcl[] => [];
 const makeByPrincipal = (): ByPrincipal => new Map();
-const makeSet = (): Set<Acl> => new Set();
+const makeSet = (): Set<IndexedAcl> => new Set();
 const patternsOf = ({ literal, prefixed }: TypeIndex, { patternType }: Acl): Map<string, ByPrincipal> =>
   patternType === PatternType.PREFIXED ? prefixed : literal;
 const makeTypeIndex = (): TypeIndex => ({

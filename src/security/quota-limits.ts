@@ -1,5 +1,5 @@
 /** Which quota is in force for a client: an index of the stored ones, with Kafka's precedence (DefaultQuotaCallback). */
-import { canonicalAddress } from "../config/accept-limits.ts";
+import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import { type QuotaImage, QuotaKey, readQuotas } from "./quota-entity.ts";
 
 /** A name; null: the default; undefined: quotas of this level do not look at it. */
@@ -58,7 +58,9 @@ export class QuotaLimits {
       const address = entity.get("ip");
       const connections = values.get(QuotaKey.CONNECTION_CREATION_RATE);
       if (address !== undefined && connections !== undefined) {
-        this.#connections.set(address === null ? null : (canonicalAddress(address) ?? address), connections);
+        const key = address === null ? null : (canonicalAddressOrLocalhost(address) ?? address);
+        // One address can have a quota under each of its spellings. The lowest counts, on every broker.
+        this.#connections.set(key, Math.min(connections, this.#connections.get(key) ?? connections));
       }
       for (const [limits, key] of ofClients) {
         const rate = values.get(key);

@@ -6,8 +6,9 @@
  */
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
+import { hostOf } from "../base/ip-address.ts";
 import { RateMeter } from "../base/rate-meter.ts";
-import { type AcceptLimits, canonicalAddress, type ListenerAcceptLimits } from "../config/accept-limits.ts";
+import type { AcceptLimits, ListenerAcceptLimits } from "../config/accept-limits.ts";
 
 interface ListenerState {
   connections: number;
@@ -131,10 +132,4 @@ export class AcceptControl {
     if (connections < own.maxConnections) return undefined;
     return `${connections} connections are open, listener.name.${name.toLowerCase()}.max.connections=${own.maxConnections}`;
   }
-}
-
-/** "127.0.0.1:50000", "[::1]:50000", "[::ffff:127.0.0.1]:50000": the address alone. */
-export function hostOf(remoteAddress: string): string {
-  const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":")).replace(/^\[|\]$/g, "");
-  return canonicalAddress(host) ?? host;
 }

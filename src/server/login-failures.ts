@@ -9,8 +9,8 @@
  * Bans never grow. Behind one address (NAT, a proxy) may be many clients with one that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
  */
 import type { Clock } from "../base/clock.ts";
+import { hostOf } from "../base/ip-address.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
-import { hostOf } from "./accept-control.ts";
 
 const BAN_MS = 1000;
 const MAX_FAILURES = 20;

@@ -9,6 +9,7 @@
  * | 2 + 2 an address  | IPv4: load the source, compare it with each                               |
  * | 1 + 9 an address  | IPv6: the same by words of four bytes                                     |
  */
+import { canonicalAddress, tryParseAddress } from "../base/ip-address.ts";
 
 /** Load 4 bytes, load 1 byte, and, jump, jump if equal, return: linux/bpf_common.h. */
 const [LD_W, LD_B, AND, JA, JEQ, RET] = [0x20, 0x30, 0x54, 0x05, 0x15, 0x06] as const;
@@ -28,9 +29,9 @@ const INSTRUCTION_BYTES = 8;
 const keep: Instruction = [RET, 0, 0, KEEP];
 const drop: Instruction = [RET, 0, 0, DROP];
 
-/** `hosts` as `canonicalAddress` writes them. What is no address is left out. */
+/** `hosts` as `canonicalAddress` writes them. Any other text is left out. */
 export function buildSourceFilter(hosts: readonly string[]): Uint8Array {
-  const sources = hosts.map(wordsOf);
+  const sources = hosts.filter((host) => canonicalAddress(host) === host).map(wordsOf);
   const ipv4 = sources.filter((words) => words.length === 1).flatMap(([word = 0]): Instruction[] => [[JEQ, 0, 1, word], drop]);
   const ipv6 = sources.filter((words) => words.length === 4).flatMap((words) => [...words.flatMap(compareWord), drop]);
   const ofIpv4: readonly Instruction[] = [[LD_W, 0, 0, IPV4_SOURCE_AT], ...ipv4, keep];
@@ -55,21 +56,10 @@ const compareWord = (word: number, index: number): readonly Instruction[] => [
   [JEQ, 0, 2 * (3 - index) + 1, word],
 ];
 
-/** One word of an IPv4 address, four of an IPv6 address, none of anything else. */
+/** One word of an IPv4 address, four of an IPv6 address. */
 function wordsOf(host: string): readonly number[] {
-  if (/^\d+\.\d+\.\d+\.\d+$/.test(host)) return [Buffer.from(host.split(".").map(Number)).readUInt32BE()];
-  const [head = [], tail] = host.split("::").map((part) => part.split(":").filter((group) => group !== ""));
-  const groups = tail === undefined ? head : [...head, ...Array<string>(Math.max(0, 8 - head.length - tail.length)).fill("0"), ...tail];
-  if (groups.length !== 8 || !groups.every((group) => /^[0-9a-f]{1,4}$/i.test(group))) return [];
-  return [0, 2, 4, 6].map((at) =>
-    Number.parseInt(
-      groups
-        .slice(at, at + 2)
-        .map((group) => group.padStart(4, "0"))
-        .join(""),
-      16,
-    ),
-  );
+  const bytes = Buffer.from(tryParseAddress(host) ?? []);
+  return Array.from({ length: bytes.length / 4 }, (_, word) => bytes.readUInt32BE(4 * word));
 }
 
 function encode(instructions: readonly Instruction[]): Uint8Array {

@@ -37,6 +37,7 @@ export const EVENTS = {
   "admin.action":
     "A client has changed topics, groups, settings, users, rights or the cluster, or tried to. The line says who, from where, what and with which result. Logged where there is an authorizer, or with `audit.log`, to which it belongs.",
   "audit.log-failed": "The file of `audit.log` cannot be written. Its lines are in the ordinary log until it can.",
+  "acl.invalid-host": "A stored ACL applies to no client, because its host is neither an IP address nor a valid network.",
   "acl.created": "A client created ACLs.",
   "acl.deleted": "A client deleted ACLs.",
   "acl.change-failed": "ACLs could not be changed, because the metadata log could not be written in time.",

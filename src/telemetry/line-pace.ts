@@ -2,6 +2,7 @@
  * How many lines of a kind are written before they are counted. Most events have one pace. Those listed here happen as often as clients like, so they are
  * counted by subject: the client, topic or group that a line is about. A line without subject, or of an event that is not listed, is counted by its message.
  */
+import { hostOf } from "../base/ip-address.ts";
 import type { EVENTS } from "./events.ts";
 import type { LogFields } from "./telemetry.ts";
 
@@ -128,6 +129,6 @@ export function subjectOf(fields: LogFields): LogFields {
     if (value !== undefined && value !== null) subject[name] = String(value).slice(0, SUBJECT_VALUE_MAX);
   }
   const { remote } = fields;
-  if (subject.client === undefined && typeof remote === "string") subject.host = remote.slice(0, remote.lastIndexOf(":"));
+  if (subject.client === undefined && typeof remote === "string") subject.host = hostOf(remote);
   return subject;
 }

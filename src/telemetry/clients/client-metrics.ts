@@ -3,8 +3,10 @@
  *
  * Any broker takes the pushes of any client: what it does not know of a client, it finds out from the subscriptions.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { toJavaAddress } from "../../base/ip-address.ts";
 import {
   type ClientAttribute,
   type ClientMetricsSubscription,
@@ -197,7 +199,11 @@ export class ClientMetrics {
       client_source_address: connection.host,
       client_source_port: connection.remoteAddress.slice(connection.remoteAddress.lastIndexOf(":") + 1),
     };
-    const matching = this.#subscriptions.filter(({ match }) => match.every(([name, pattern]) => pattern.matches(attributes[name])));
+    // A pattern that was written for Kafka spells an IPv6 address with all eight groups.
+    const spellings = [attributes, { ...attributes, client_source_address: toJavaAddress(connection.host) }];
+    const matching = this.#subscriptions.filter(({ match }) =>
+      spellings.some((spelling) => match.every(([name, pattern]) => pattern.matches(spelling[name]))),
+    );
     const named = new Set(matching.flatMap(({ metrics }) => metrics));
     const metrics = named.has("*") ? ["*"] : [...named].sort();
     const intervalMs = Math.min(DEFAULT_INTERVAL_MS, ...matching.map((subscription) => subscription.intervalMs));

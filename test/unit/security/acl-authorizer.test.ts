@@ -252,3 +252,44 @@ test("names with colons, blanks and line breaks, and IPv6 hosts, come back from 
   ];
   expect([...readAcls(imageOf(acls))]).toEqual(acls);
 });
+
+describe("hosts", () => {
+  const from = (host: string) => ({ ...ALICE, host });
+  const CLIENTS = ["127.0.0.1", "127.0.0.0", "10.0.0.255", "::1", "2001:db8::5", "fe80::1"];
+
+  // For networks these are the answers of Apache Kafka 4.4.
+  test.each([
+    ["127.0.0.0/8", "127.0.0.1 127.0.0.0"],
+    ["127.9.9.9/8", "127.0.0.1 127.0.0.0"],
+    ["127.0.0.1/32", "127.0.0.1"],
+    ["127.0.0.0/31", "127.0.0.1 127.0.0.0"],
+    ["010.0.0.0/08", "10.0.0.255"],
+    ["10.0.0.0/25", ""],
+    ["0.0.0.0/0", "127.0.0.1 127.0.0.0 10.0.0.255"],
+    ["::/0", "::1 2001:db8::5 fe80::1"],
+    ["0:0:0:0:0:0:0:1/128", "::1"],
+    ["2001:DB8::/32", "2001:db8::5"],
+    ["fe80::%1/10", "fe80::1"],
+    ["::127.0.0.1/120", ""],
+    ["0:0:0:0:0:ffff:7f00:1", "127.0.0.1"],
+    ["[::1]", "::1"],
+    ["FE80:0:0:0:0:0:0:1%eth0", "fe80::1"],
+  ])("%s applies to: %s", (host, expected) => {
+    const allowing = authorizerOf([acl({ host })]).authorizer;
+    const denying = authorizerOf([acl({}), acl({ host, permission: Permission.DENY })]).authorizer;
+    // One authorizer answers all clients, so that a verdict that is cached for the wrong one would show.
+    expect(CLIENTS.filter((client) => allowing.isAllowed(from(client), Operation.READ, TOPIC, "t")).join(" ")).toBe(expected);
+    expect(CLIENTS.filter((client) => allowing.isAllowedOnAny(from(client), Operation.READ, TOPIC)).join(" ")).toBe(expected);
+    expect(CLIENTS.filter((client) => !denying.isAllowed(from(client), Operation.READ, TOPIC, "t")).join(" ")).toBe(expected);
+  });
+
+  test("a stored ACL with an invalid host applies to nobody, and is reported once", () => {
+    const acls = [acl({}), ...["10.0.0.0/33", "db.example.com"].map((host) => acl({ host, permission: Permission.DENY }))];
+    const { authorizer, logger, metadata } = authorizerOf(acls);
+    const reported = () => logger.events.filter(({ event }) => event === "acl.invalid-host").map(({ fields }) => fields.host);
+    expect(reported()).toEqual(["10.0.0.0/33", "db.example.com"]);
+    metadata.image = imageOf([...acls, acl({ resourceName: "other" })]);
+    expect(authorizer.isAllowed(ALICE, Operation.READ, TOPIC, "t")).toBe(true);
+    expect(reported().length).toBe(2);
+  });
+});

@@ -1,6 +1,7 @@
 /** Bounds of connections: of all, of a listener, of an address, and of how fast they come. */
 import { describe, expect, test } from "bun:test";
-import { canonicalAddress, parseAddressOverrides, readAcceptLimits } from "../../../src/config/accept-limits.ts";
+import { canonicalAddress } from "../../../src/base/ip-address.ts";
+import { parseAddressOverrides, readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { AcceptControl } from "../../../src/server/accept-control.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
