@@ -1,9 +1,10 @@
 /** Kafka's client settings for TLS and SASL, from `--command-config`: how a verb proves who it is, and whom it believes. */
 import type { ClientTls } from "../base/transport.ts";
 import type { ClientLogin } from "../client/client-login.ts";
-import { loadIdentity, loadTrusted, type ReadFile } from "../security/certificates.ts";
+import type { ReadFile } from "../security/certificates.ts";
 import { parseJaas } from "../security/jaas.ts";
 import { SCRAM_MECHANISMS } from "../security/scram.ts";
+import { readClientTls } from "./client-tls.ts";
 import { usage } from "./output.ts";
 import { readTokenSource } from "./token-source.ts";
 
@@ -19,8 +20,6 @@ const LOGIN_MODULES: Readonly<Record<string, readonly string[]>> = {
   OAuthBearerLoginModule: ["OAUTHBEARER"],
 };
 const MECHANISMS = Object.values(LOGIN_MODULES).flat();
-/** What a Java client needs, and this one finds out by itself. */
-const NEEDLESS = ["ssl.truststore.type", "ssl.keystore.type"];
 
 /** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
 export function readClientSecurity(take: (key: string) => string | undefined, readFile?: ReadFile): ClientSecurity {
@@ -28,39 +27,8 @@ export function readClientSecurity(take: (key: string) => string | undefined, re
   const protocol = named.toUpperCase();
   if (!PROTOCOLS.includes(protocol)) throw usage(`invalid client setting security.protocol=${named}`, `use one of ${PROTOCOLS.join(", ")}`);
   return {
-    ...(protocol.endsWith("SSL") ? { tls: readTls(take, readFile) } : {}),
+    ...(protocol.endsWith("SSL") ? { tls: readClientTls(take, readFile) } : {}),
     ...(protocol.startsWith("SASL") ? { login: readLogin(take, readFile) } : {}),
-  };
-}
-
-function readTls(take: (key: string) => string | undefined, readFile?: ReadFile): ClientTls {
-  for (const key of NEEDLESS) take(key);
-  // An empty value is none, except for the algorithm, where it switches the check of the name off.
-  const find = (key: string): string | undefined => take(key) || undefined;
-  const algorithm = take("ssl.endpoint.identification.algorithm") ?? "https";
-  if (!["", "https"].includes(algorithm.toLowerCase())) {
-    throw usage(
-      `invalid client setting ssl.endpoint.identification.algorithm=${algorithm}`,
-      "use https, or leave it empty to accept any host name",
-    );
-  }
-  const keystore = {
-    location: find("ssl.keystore.location"),
-    password: find("ssl.keystore.password"),
-    key: find("ssl.keystore.key"),
-    certificateChain: find("ssl.keystore.certificate.chain"),
-    keyPassword: find("ssl.key.password"),
-  };
-  const truststore = {
-    location: find("ssl.truststore.location"),
-    password: find("ssl.truststore.password"),
-    certificates: find("ssl.truststore.certificates"),
-  };
-  const hasIdentity = (keystore.location ?? keystore.key ?? keystore.certificateChain) !== undefined;
-  return {
-    ca: loadTrusted({ truststore }, readFile),
-    ...(hasIdentity ? { identity: loadIdentity({ keystore }, readFile) } : {}),
-    verify: algorithm === "" ? "chain" : "host",
   };
 }
 

@@ -47,14 +47,20 @@ const NUMBERS = {
   "retry.backoff.ms": 100,
 } as const;
 
+/** The password of a store or a key may really end with a blank. It is tried with and without it. */
+function trimValue(key: string, value: string): string {
+  return /^ssl\..*\.password$/.test(key) && value.trim() !== "" ? value : value.trim();
+}
+
 /** Throws Trouble "usage" (exit code 2) for an invalid value, and "tls-bad-certificate". */
 export function readClientSettings({ bootstrapServer, properties, file, readFile }: ClientSettingsInput): ClientSettings {
   const values = new Map<string, string>();
-  for (const { key, value } of file === undefined ? [] : parseProperties(file.text, file.path)) values.set(key, value.trim());
+  for (const { key, value } of file === undefined ? [] : parseProperties(file.text, file.path)) values.set(key, trimValue(key, value));
   for (const property of properties) {
     const equals = property.indexOf("=");
     if (equals <= 0) throw invalidValue("--command-property", property, "write KEY=VALUE");
-    values.set(property.slice(0, equals).trim(), property.slice(equals + 1).trim());
+    const key = property.slice(0, equals).trim();
+    values.set(key, trimValue(key, property.slice(equals + 1)));
   }
   const take = (key: string): string | undefined => {
     const value = values.get(key);

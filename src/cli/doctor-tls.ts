@@ -30,7 +30,7 @@ export function checkCertificate({ name: listener, host }: ListenerConfig, tls: 
   const name = `certificate ${listener}`;
   let certificate: X509Certificate;
   try {
-    certificate = new X509Certificate(loadTls(tls).cert);
+    certificate = new X509Certificate(loadTls(tls, undefined, nowMs).cert);
   } catch (error) {
     return failedBy(name, error, "replace the files");
   }

@@ -3,6 +3,8 @@ import type { TlsVersion } from "../base/transport.ts";
 import { parseCipherSuites } from "./cipher-suites.ts";
 import type { ListenerConfig } from "./config.ts";
 import { readSasl, type SaslConfig } from "./sasl-settings.ts";
+import { SETTINGS } from "./settings.ts";
+import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig } from "./store-settings.ts";
 import { badValue, splitList } from "./values.ts";
 
 export interface ListenerSecurity {
@@ -15,23 +17,12 @@ export interface ListenerSecurity {
 }
 
 /** Where certificates and keys come from: a file, or PEM texts in the settings themselves. Holds secrets: never to be logged or stored. */
-export interface TlsConfig {
-  readonly keystore: StoreConfig & {
-    readonly key: string | undefined;
-    readonly certificateChain: string | undefined;
-    readonly keyPassword: string | undefined;
-  };
-  readonly truststore: StoreConfig & { readonly certificates: string | undefined };
+export interface TlsConfig extends StoresConfig {
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
   /** In OpenSSL's names; undefined: the runtime's choice. */
   readonly ciphers: string | undefined;
-}
-
-export interface StoreConfig {
-  readonly location: string | undefined;
-  readonly password: string | undefined;
 }
 
 /** Settings in force for one listener. */
@@ -63,21 +54,31 @@ export function readTls(settings: SettingReader, isLogin: boolean): TlsConfig {
   const suites = parseCipherSuites(find("ssl.cipher.suites") ?? "", settings.sourceOf("ssl.cipher.suites"));
   const clientAuth = isLogin || settings.isOwn("ssl.client.auth") ? find("ssl.client.auth") : "none";
   return {
-    keystore: {
-      location: find("ssl.keystore.location"),
-      password: find("ssl.keystore.password"),
-      key: find("ssl.keystore.key"),
-      certificateChain: find("ssl.keystore.certificate.chain"),
-      keyPassword: find("ssl.key.password"),
-    },
-    truststore: {
-      location: find("ssl.truststore.location"),
-      password: find("ssl.truststore.password"),
-      certificates: find("ssl.truststore.certificates"),
-    },
+    keystore: readKeystore(findOfListener(settings, KEYSTORE_SOURCES)),
+    truststore: readTruststore(findOfListener(settings, TRUSTSTORE_SOURCES)),
     clientAuth: clientAuth as TlsConfig["clientAuth"],
     ...boundVersions(settings, suites.versions),
     ciphers: suites.ciphers,
+  };
+}
+
+const KEYSTORE_SOURCES = ["ssl.keystore.location", "ssl.certificate.location", "ssl.keystore.certificate.chain"];
+const TRUSTSTORE_SOURCES = ["ssl.truststore.location", "ssl.ca.location", "ssl.truststore.certificates"];
+
+/**
+ * A listener's own setting wins over the general one under any of its names. Kafka's settings are inherited one by one, as in Kafka. The
+ * others are not inherited by a listener that has one of `sources` for itself, because a general key file does not fit its certificate.
+ */
+function findOfListener(settings: SettingReader, sources: readonly string[]): FindStoreSetting {
+  const hasOwnStore = sources.some((name) => settings.isOwn(name) && settings.find(name) !== "");
+  const isInherited = (name: string): boolean => SETTINGS.has(name) && (!hasOwnStore || SETTINGS.get(name)?.origin !== "weir");
+  return (names) => {
+    const own = names.filter((name) => settings.isOwn(name));
+    const [first, second] = (own.length > 0 ? own : names.filter(isInherited))
+      .map((name) => ({ name, value: settings.find(name) ?? "" }))
+      .filter(({ value }) => value !== "");
+    if (first === undefined || second === undefined || second.value === first.value) return first;
+    throw badValue(second.name, "[hidden]", `removed, because ${first.name} names another file`, settings.sourceOf(second.name));
   };
 }
 

@@ -155,11 +155,11 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Whether clients of SSL listeners need a certificate. Above `none`, the trust store must name who may sign them. SASL_SSL listeners need a setting of their own: `listener.name.NAME.ssl.client.auth`.",
   ),
   "ssl.enabled.protocols": used("TLSv1.2 and TLSv1.3 are served. Older versions in the list are ignored."),
-  "ssl.key.password": used("Password of an encrypted key."),
+  "ssl.key.password": used("Password of an encrypted key. In a JKS or PKCS12 store it defaults to `ssl.keystore.password`."),
   "ssl.keystore.certificate.chain": used("The broker's certificate and the ones that signed it, as PEM text instead of a file."),
   "ssl.keystore.key": used("The key of the certificate, as PEM text instead of a file."),
   "ssl.keystore.location": used(
-    "PEM file with the broker's certificate and its key. Also for one listener: `listener.name.NAME.ssl.keystore.location`.",
+    "JKS, PKCS12 or PEM file with the broker's certificate and its key. Also for one listener: `listener.name.NAME.ssl.keystore.location`.",
   ),
   "ssl.keystore.password": used("Password of a key store that is no PEM file."),
   "ssl.keystore.type": used("Reported. The content of the file decides."),
@@ -168,7 +168,9 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "ssl.protocol": used("TLSv1.2 turns TLSv1.3 off."),
   "ssl.truststore.certificates": used("Who may sign the certificates of clients, as PEM text instead of a file."),
-  "ssl.truststore.location": used("File with the certificates of those who may sign the certificates of clients."),
+  "ssl.truststore.location": used(
+    "JKS, PKCS12 or PEM file with the certificates that clients are trusted by: roots, intermediates or their own.",
+  ),
   "ssl.truststore.password": used("Password of a trust store that is no PEM file."),
   "ssl.truststore.type": used("Reported. The content of the file decides."),
   "max.connections": used(
@@ -293,6 +295,15 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     {},
     "high",
   ),
+  ours(
+    "ssl.keystore.key.location",
+    "string",
+    null,
+    "PEM file with the key, when `ssl.keystore.location` has only certificates. Also for one listener, as all `ssl.*` settings.",
+  ),
+  ours("ssl.certificate.location", "string", null, "librdkafka's name for a PEM file in `ssl.keystore.location`.", {}, "low"),
+  ours("ssl.key.location", "string", null, "librdkafka's name for `ssl.keystore.key.location`.", {}, "low"),
+  ours("ssl.ca.location", "string", null, "librdkafka's name for `ssl.truststore.location`.", {}, "low"),
   ours(
     "client.metrics.enable",
     "boolean",

@@ -1,24 +1,37 @@
 /**
- * Certificates and keys of a listener, from files (PEM, PKCS12) or from the settings themselves, as the PEM texts that TLS needs. The content of a file says what it is, not
- * `ssl.keystore.type`: Java, too, reads PKCS12 under the name of JKS.
+ * What the key store and the trust store of a listener or a client mean, as the PEM texts that TLS needs. They mean what they mean in Java.
+ * `stores/` reads the formats. Everything here throws Trouble "tls-bad-certificate", which names the setting.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { TlsSettings } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/listener-security.ts";
+import type { KeystoreConfig } from "../config/store-settings.ts";
+import { badCertificate, type KeyStore } from "./stores/key-store.ts";
+import { openPrivateKey, toDecrypter } from "./stores/private-key.ts";
+import { openStore, type ReadFile, readStoreFile, readStoreText, type StoreContent } from "./stores/store-file.ts";
 
-export type ReadFile = (path: string) => Uint8Array;
+export type { ReadFile };
+
+type PemContent = Extract<StoreContent, { format: "PEM" }>;
 
 interface Identity {
   readonly cert: string;
   readonly key: string;
 }
 
-/** Throws Trouble "tls-bad-certificate", which names the setting. */
-export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync): TlsSettings {
+interface KeyPair {
+  readonly key: KeyObject;
+  readonly own: X509Certificate;
+  /** The certificates that are sent after the key's own. */
+  readonly issuers: readonly X509Certificate[];
+}
+
+/** `nowMs` decides between several keys of a store. Without it no certificate counts as expired. */
+export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync, nowMs?: number): TlsSettings {
   const { clientAuth, minVersion, maxVersion, ciphers } = config;
-  const identity = loadIdentity(config, readFile);
+  const identity = loadIdentity(config, readFile, nowMs);
   const ca = loadTrusted(config, readFile);
   if (clientAuth !== "none" && ca === undefined) {
     // Kafka would trust every public authority then, and so let in whoever has a certificate of any.
@@ -30,161 +43,150 @@ export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync): T
   return { ...identity, ca, clientAuth, minVersion, maxVersion, ciphers };
 }
 
-export function badCertificate(message: string, remedy: string, cause?: unknown): Trouble {
-  return new Trouble({
-    code: "tls-bad-certificate",
-    message,
-    remedy,
-    retryable: false,
-    exitCode: 2,
-    ...(cause === undefined ? {} : { cause }),
-  });
+/** The key without its password, and its certificate before the others. */
+export function loadIdentity({ keystore }: Pick<TlsConfig, "keystore">, readFile: ReadFile = readFileSync, nowMs?: number): Identity {
+  const { key, own, issuers } = loadKeyPair(keystore, readFile, nowMs);
+  return { cert: joinCertificates([own, ...issuers]), key: key.export({ type: "pkcs8", format: "pem" }) as string };
 }
 
-/** Throws as `loadTls`. */
-export function loadIdentity({ keystore }: Pick<TlsConfig, "keystore">, readFile: ReadFile = readFileSync): Identity {
-  const { location, key, certificateChain } = keystore;
-  if (key === undefined && certificateChain === undefined) {
-    if (location === undefined) {
-      throw badCertificate(
-        "a TLS listener needs a certificate and its key",
-        "set ssl.keystore.location to a PEM file with both, or ssl.keystore.certificate.chain and ssl.keystore.key",
-      );
-    }
-    const text = readStore("ssl.keystore", location, keystore.password, readFile);
-    return checkIdentity({ cert: text, key: text }, `ssl.keystore.location=${location}`, keystore.keyPassword);
-  }
-  if (key === undefined || certificateChain === undefined)
-    throw badCertificate("ssl.keystore.key and ssl.keystore.certificate.chain belong together", "set both");
-  if (location !== undefined)
-    throw badCertificate("ssl.keystore.location and ssl.keystore.key are both set", "set the file, or the texts, and not both");
-  return checkIdentity({ cert: certificateChain, key }, "ssl.keystore.certificate.chain", keystore.keyPassword);
-}
-
-/** Undefined: nothing is set. Throws as `loadTls`. */
+/** The trust anchors. Each certificate is one, whether it is a root or not. Undefined: no trust store is set. */
 export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readFile: ReadFile = readFileSync): string | undefined {
-  const { location, password, certificates } = truststore;
-  if (location === undefined && certificates === undefined) return undefined;
-  if (location !== undefined && certificates !== undefined) {
-    throw badCertificate(
-      "ssl.truststore.location and ssl.truststore.certificates are both set",
-      "set the file, or the texts, and not both",
-    );
+  const { location, password, certificates, names = {} } = truststore;
+  const settings = { ofFile: names.location ?? "ssl.truststore.location", ofText: names.certificates ?? "ssl.truststore.certificates" };
+  const content = readEither(location, certificates, settings, readFile);
+  if (content === undefined) return undefined;
+  if (content.format === "PEM") {
+    if (location !== undefined && password !== undefined) throw needlessPassword("ssl.truststore.password", location, "remove it");
+    const texts = findCertificates(content);
+    parseCertificates(texts, content.name);
+    return texts.join("\n");
   }
-  const name = location === undefined ? "ssl.truststore.certificates" : `ssl.truststore.location=${location}`;
-  const text = location === undefined ? (certificates ?? "") : readStore("ssl.truststore", location, password, readFile);
-  return readCertificates(text, name).join("\n");
+  const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
+  // The authorities that signed a key's certificate are not trusted for that.
+  const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
+  if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
+  return joinCertificates(parseCertificates(anchors, content.name));
 }
 
-/** The content of a key store or a trust store as text with PEM blocks. `setting`: "ssl.keystore" or "ssl.truststore". */
-function readStore(setting: string, location: string, password: string | undefined, readFile: ReadFile): string {
-  const name = `${setting}.location=${location}`;
-  let bytes: Uint8Array;
-  try {
-    bytes = readFile(location);
-  } catch (error) {
-    throw badCertificate(`${name} cannot be read: ${messageOf(error)}`, "check the path and whether this user may read the file", error);
-  }
-  if (bytes[0] === DER_SEQUENCE) return convertPkcs12(setting, name, bytes, password);
-  const javaKind = JAVA_STORES.get(Buffer.from(bytes.subarray(0, 4)).toString("hex"));
-  if (javaKind !== undefined) {
-    throw badCertificate(
-      `${name} is a Java keystore (${javaKind}), which cannot be read`,
-      `convert it: keytool -importkeystore -srckeystore ${location} -srcstoretype ${javaKind} -destkeystore ${location}.p12 -deststoretype PKCS12`,
-    );
-  }
-  const text = new TextDecoder().decode(bytes);
-  if (!text.includes("-----BEGIN ")) throw badCertificate(`${name} is neither PEM nor PKCS12`, "name a file of one of these kinds");
-  if (password !== undefined) {
-    const remedy = setting === "ssl.keystore" ? "remove it; the password of an encrypted key is ssl.key.password" : "remove it";
-    throw badCertificate(`${setting}.password is set, and ${location} is a PEM file, which has no password as a whole`, remedy);
-  }
-  return text;
+function readEither(
+  path: string | undefined,
+  text: string | undefined,
+  settings: Parameters<typeof readStoreText>[1],
+  readFile: ReadFile,
+): StoreContent | undefined {
+  if (path === undefined) return text === undefined ? undefined : readStoreText(text, settings);
+  if (text === undefined) return readStoreFile(path, settings, readFile);
+  throw badCertificate(`${settings.ofFile} and ${settings.ofText} are both set`, "set the file or the text, and not both");
 }
 
-/** The first byte of every PKCS12 file. */
-const DER_SEQUENCE = 0x30;
-const JAVA_STORES: ReadonlyMap<string, string> = new Map([
-  ["feedfeed", "JKS"],
-  ["cececece", "JCEKS"],
-]);
-
-function convertPkcs12(setting: string, name: string, bytes: Uint8Array, password: string | undefined): string {
-  // Loaded when it is needed: most brokers have no such file.
-  const { readPkcs12 }: typeof import("./pkcs12.ts") = require("./pkcs12.ts");
-  try {
-    return readPkcs12(bytes, password ?? "");
-  } catch (error) {
-    const isPassword = /password|MAC/i.test(messageOf(error));
+function loadKeyPair(keystore: KeystoreConfig, readFile: ReadFile, nowMs: number | undefined): KeyPair {
+  const { location, password, keyPassword, names = {} } = keystore;
+  const ofChain = { ofFile: names.location ?? "ssl.keystore.location", ofText: names.certificateChain ?? "ssl.keystore.certificate.chain" };
+  const ofKey = { ofFile: names.keyLocation ?? "ssl.keystore.key.location", ofText: names.key ?? "ssl.keystore.key" };
+  const chain = readEither(location, keystore.certificateChain, ofChain, readFile);
+  const separateKey = readEither(keystore.keyLocation, keystore.key, ofKey, readFile);
+  if (chain === undefined) {
     throw badCertificate(
-      `${name} cannot be read${isPassword ? `: ${setting}.password is wrong or missing` : ` as PKCS12: ${messageOf(error)}`}`,
-      isPassword ? `set ${setting}.password to the password of the file` : "make the file again with openssl pkcs12 -export or keytool",
-      error,
+      separateKey === undefined
+        ? "a TLS listener needs a certificate and its key"
+        : `${separateKey.name} is set without a certificate, and the two belong together`,
+      "set ssl.keystore.location to a JKS, PKCS12 or PEM file. A key in a PEM file of its own goes into ssl.keystore.key.location",
     );
   }
+  if (chain.format !== "PEM") {
+    if (separateKey !== undefined)
+      throw badCertificate(`${chain.name} is a ${chain.format} store, and ${separateKey.name} is set too`, "remove one of the two");
+    return chooseKeyPair(openStore(chain, password, "ssl.keystore.password"), [keyPassword, password], chain.name, nowMs);
+  }
+  if (location !== undefined && password !== undefined)
+    throw needlessPassword("ssl.keystore.password", location, "remove it; the password of an encrypted key is ssl.key.password");
+  const certificates = parseCertificates(findCertificates(chain), chain.name);
+  const holder = separateKey ?? chain;
+  if (holder.format !== "PEM")
+    throw badCertificate(`${holder.name} is a ${holder.format} store, not a PEM key`, "name the store in ssl.keystore.location alone");
+  const block = holder.blocks.find(({ label }) => label.endsWith("PRIVATE KEY"));
+  if (block === undefined) {
+    const remedy = `name the key's file in ${ofKey.ofFile}. A key is a block from -----BEGIN PRIVATE KEY----- to its -----END line`;
+    throw badCertificate(`${holder.name} comes without a private key${describeBlocks(holder)}`, remedy);
+  }
+  const name = holder === chain ? chain.name : `${holder.name} and ${chain.name}`;
+  return pairUp(openPrivateKey(toDecrypter(block), [keyPassword], holder.name), certificates, name);
 }
 
-/** Blocks may lie in one line, as a properties file has them, and may have text between them. */
-function findBlocks(text: string, label: RegExp): string[] {
-  const blocks = text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)-----END \1-----/g);
-  return [...blocks].flatMap(([whole, name = "", body = ""]) => {
-    if (!label.test(name)) return [];
-    // The headers of an old encrypted key end with an empty line, which must stay.
-    if (body.includes(":")) return [whole];
-    const lines = body.replace(/\s+/g, "").match(/.{1,64}/g) ?? [];
-    return [`-----BEGIN ${name}-----\n${lines.join("\n")}\n-----END ${name}-----`];
+function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: string): KeyPair {
+  const own = certificates.find((certificate) => certificate.checkPrivateKey(key));
+  if (own === undefined)
+    throw badCertificate(`${name}: the private key belongs to another certificate`, "use the certificate that was issued for this key");
+  return { key, own, issuers: certificates.filter((certificate) => certificate !== own) };
+}
+
+/**
+ * Java chooses among several keys at each handshake, and the runtime takes only one. This is the first usable key whose certificate is
+ * valid now and has not signed that of another key. Some stores hold their authority's key too.
+ */
+function chooseKeyPair({ keys }: KeyStore, passwords: readonly (string | undefined)[], name: string, nowMs: number | undefined): KeyPair {
+  const pairs: KeyPair[] = [];
+  let firstTrouble: Trouble | undefined;
+  for (const { decrypt, certificates } of keys) {
+    try {
+      pairs.push(keepOwnChain(pairUp(openPrivateKey(decrypt, passwords, name), parseCertificates(certificates, name), name)));
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      firstTrouble ??= error;
+    }
+  }
+  const isOutdated = ({ own }: KeyPair): boolean =>
+    nowMs !== undefined && (nowMs < Date.parse(own.validFrom) || nowMs > Date.parse(own.validTo));
+  const isAuthority = ({ own }: KeyPair): boolean => pairs.some((other) => other.own.subject !== own.subject && hasIssued(own, other.own));
+  const chosen = pairs.find((pair) => !isOutdated(pair) && !isAuthority(pair)) ?? pairs.find((pair) => !isAuthority(pair)) ?? pairs[0];
+  if (chosen !== undefined) return chosen;
+  throw firstTrouble ?? badCertificate(`${name} comes without a private key`, "name the key store here, not the trust store");
+}
+
+/** Leaves out the certificates of a store that are no part of this key's chain. */
+function keepOwnChain({ key, own, issuers }: KeyPair): KeyPair {
+  const chain = [own];
+  for (const link of chain) {
+    for (const issuer of issuers) {
+      if (hasIssued(issuer, link) && !chain.some(({ raw }) => raw.equals(issuer.raw))) chain.push(issuer);
+    }
+  }
+  return { key, own, issuers: chain.slice(1) };
+}
+
+function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return Boolean(certificate.checkIssued(issuer));
+}
+
+function findCertificates(content: PemContent): readonly string[] {
+  const texts = content.blocks.filter(({ label }) => /^(X509 |TRUSTED )?CERTIFICATE$/.test(label)).map(({ text }) => text);
+  if (texts.length > 0) return texts;
+  const remedy = content.blocks.some(({ label }) => label === "PKCS7")
+    ? "convert the bundle: openssl pkcs7 -print_certs -in OLD -out NEW"
+    : "it needs a block from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----";
+  throw badCertificate(`${content.name} holds no certificate${describeBlocks(content)}`, remedy);
+}
+
+function describeBlocks({ blocks }: PemContent): string {
+  const labels = new Set(blocks.map(({ label }) => label));
+  return labels.size === 0 ? " (its PEM block has no -----END line)" : ` (it has only: ${[...labels].join(", ")})`;
+}
+
+function parseCertificates(texts: readonly string[], name: string): readonly X509Certificate[] {
+  return texts.map((text, index) => {
+    try {
+      return new X509Certificate(text);
+    } catch (error) {
+      const message = `${name}: certificate ${index + 1} of ${texts.length} cannot be read: ${messageOf(error)}`;
+      throw badCertificate(message, "replace the file", error);
+    }
   });
 }
 
-function readCertificates(text: string, name: string): string[] {
-  const blocks = findBlocks(text, /^(X509 |TRUSTED )?CERTIFICATE$/);
-  if (blocks.length === 0)
-    throw badCertificate(`${name} holds no certificate`, "it needs a block that begins with -----BEGIN CERTIFICATE-----");
-  for (const [index, block] of blocks.entries()) {
-    try {
-      new X509Certificate(block);
-    } catch (error) {
-      throw badCertificate(
-        `${name}: certificate ${index + 1} of ${blocks.length} cannot be read: ${messageOf(error)}`,
-        "replace the file",
-        error,
-      );
-    }
-  }
-  return blocks;
+function joinCertificates(certificates: readonly X509Certificate[]): string {
+  return certificates.map((certificate) => certificate.toString().trim()).join("\n");
 }
 
-/** The own certificate comes first, wherever it lay, and the key without its password. */
-function checkIdentity(texts: Identity, name: string, keyPassword: string | undefined): Identity {
-  const certificates = readCertificates(texts.cert, name);
-  const [encoded] = findBlocks(texts.key, /PRIVATE KEY$/);
-  if (encoded === undefined)
-    throw badCertificate(`${name} comes without a private key`, "the key belongs into the same file, or into ssl.keystore.key");
-  const key = decryptKey(encoded, name, keyPassword);
-  const own = certificates.findIndex((certificate) => new X509Certificate(certificate).checkPrivateKey(key));
-  if (own < 0)
-    throw badCertificate(`${name}: the private key belongs to another certificate`, "put the certificate of this key into the file");
-  const [leaf = ""] = certificates.splice(own, 1);
-  return { cert: [leaf, ...certificates].join("\n"), key: key.export({ type: "pkcs8", format: "pem" }) as string };
-}
-
-function decryptKey(key: string, name: string, passphrase: string | undefined): ReturnType<typeof createPrivateKey> {
-  try {
-    return createPrivateKey({ key, ...(passphrase === undefined ? {} : { passphrase }) });
-  } catch (error) {
-    const code = (error as { readonly code?: string }).code ?? "";
-    const isUnsupported = /UNSUPPORTED/.test(`${code} ${messageOf(error)}`);
-    const isEncrypted = /ENCRYPTED/.test(key);
-    const why = !isEncrypted
-      ? messageOf(error)
-      : isUnsupported
-        ? "its encryption is not supported"
-        : "ssl.key.password is wrong or missing";
-    const remedy = isUnsupported
-      ? "encrypt it again: openssl pkcs8 -topk8 -v2 aes-256-cbc -v2prf hmacWithSHA256 -in OLD -out NEW"
-      : isEncrypted
-        ? "set ssl.key.password to the password of the key"
-        : "replace the key";
-    throw badCertificate(`${name}: the private key cannot be read: ${why}`, remedy, error);
-  }
+function needlessPassword(setting: string, path: string, remedy: string): Trouble {
+  return badCertificate(`${setting} is set, and ${path} is a PEM file, which has no password as a whole`, remedy);
 }

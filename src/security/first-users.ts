@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import type { Random } from "../base/random.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import { decodeProperties } from "../config/properties.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { CredentialStore } from "./credential-store.ts";
 import {
@@ -72,11 +73,11 @@ function readOptions(text: string): ReadonlyMap<string, string> {
   return options;
 }
 
-/** Without the end of the line that editors and `echo` add. */
+/** Without the byte-order mark and the line end that editors and `echo` add. */
 function readPassword(file: string): string {
   let password: string;
   try {
-    password = readFileSync(file, "utf8").replace(/\r?\n$/, "");
+    password = decodeProperties(readFileSync(file)).replace(/\r?\n$/, "");
   } catch (error) {
     throw refuse(`the password cannot be read: ${messageOf(error)}`, "name a file that this user can read");
   }

@@ -9,6 +9,7 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { TlsSettings, TransportListener } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/listener-security.ts";
+import { listStoreFiles } from "../config/store-settings.ts";
 import { loadTls } from "../security/certificates.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
@@ -77,11 +78,12 @@ export class CertificateWatch {
     const known = this.loaded.get(key);
     if (known !== undefined) return known;
     const files = new Map<string, Uint8Array>();
-    const tls = loadTls(config, (path) => {
+    const readAndKeep = (path: string): Uint8Array => {
       const bytes = readFileSync(path);
       files.set(path, bytes);
       return bytes;
-    });
+    };
+    const tls = loadTls(config, readAndKeep, this.options.clock.wallMs());
     const loaded = { config, tls, content: digest(files) };
     this.loaded.set(key, loaded);
     return loaded;
@@ -110,16 +112,17 @@ export class CertificateWatch {
   private async lookAt(one: Watched): Promise<void> {
     const { logger } = this.options;
     const { listenerName: listener, config } = one;
-    const files = await readAll([config.keystore.location, config.truststore.location]);
+    const files = await readAll(listStoreFiles(config));
     const content = digest(files);
     if (content === one.content || !this.watched.includes(one)) return;
     one.content = content;
+    const getFile = (path: string): Uint8Array => {
+      const bytes = files.get(path);
+      if (bytes instanceof Uint8Array) return bytes;
+      throw bytes;
+    };
     try {
-      const tls = loadTls(config, (path) => {
-        const bytes = files.get(path);
-        if (bytes instanceof Uint8Array) return bytes;
-        throw bytes;
-      });
+      const tls = loadTls(config, getFile, this.options.clock.wallMs());
       one.hasFailed = false;
       one.listener.renewTls?.(tls);
       one.expiresMs = findExpiry(tls.cert);
@@ -146,11 +149,9 @@ function digest(files: Files): string {
   return Array.from(files, ([path, bytes]) => `${path}:${Bun.hash(bytes instanceof Error ? messageOf(bytes) : bytes)}`).join("\n");
 }
 
-async function readAll(paths: readonly (string | undefined)[]): Promise<Files> {
+async function readAll(paths: readonly string[]): Promise<Files> {
   const files = new Map<string, Uint8Array | Error>();
-  for (const path of paths) {
-    if (path !== undefined) files.set(path, await readFile(path).catch((error: Error) => error));
-  }
+  for (const path of paths) files.set(path, await readFile(path).catch((error: Error) => error));
   return files;
 }
 

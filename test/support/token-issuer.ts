@@ -51,6 +51,13 @@ export class TokenMint {
     return new SignJWT(this.#claim(claims)).setProtectedHeader({ alg: jwk.alg ?? "", kid }).sign(privateKey);
   }
 
+  /** The header does not name the key. */
+  async issueWithoutKeyId(claims: TokenClaims = {}): Promise<string> {
+    const key = this.#keys.at(-1);
+    if (key === undefined) throw new Error("the mint has no key");
+    return new SignJWT(this.#claim(claims)).setProtectedHeader({ alg: key.jwk.alg ?? "" }).sign(key.privateKey);
+  }
+
   /** What Kafka accepts where nothing is configured. */
   issueUnsigned(claims: TokenClaims = {}): string {
     return `${encode({ alg: "none" })}.${encode(this.#claim(claims))}.`;

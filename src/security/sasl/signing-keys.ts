@@ -66,14 +66,21 @@ export class SigningKeys {
     try {
       return await this.#getKeys()(header, token);
     } catch (error) {
-      const nowMs = this.#options.clock.monotonicMs();
-      if (!(error instanceof errors.JWKSNoMatchingKey) || (nowMs - this.#askedMs < ASKED_FOR_MS && this.#loading === undefined))
-        throw error;
-      if (this.#loading === undefined) this.#askedMs = nowMs;
-      await this.load();
+      if (!(error instanceof errors.JWKSNoMatchingKey) || !(await this.lookForNewKeys())) throw error;
       return this.#getKeys()(header, token);
     }
   };
+
+  /** Reads the keys because none fits a token. False: a token has caused that too recently. */
+  async lookForNewKeys(): Promise<boolean> {
+    if (this.#loading === undefined) {
+      const nowMs = this.#options.clock.monotonicMs();
+      if (nowMs - this.#askedMs < ASKED_FOR_MS) return false;
+      this.#askedMs = nowMs;
+    }
+    await this.load();
+    return true;
+  }
 
   #getKeys(): LocalJWKSet {
     if (this.#keys !== undefined) return this.#keys;

@@ -1,5 +1,5 @@
 /** Whether a token (JWT, RFC 7519) lets somebody in, and whom: signed by the issuer, for this cluster, and in force. Accepts what Kafka's BrokerJwtValidator accepts. */
-import { errors, type JWTPayload, jwtVerify } from "jose";
+import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { OAuthConfig } from "../../config/oauth-settings.ts";
@@ -22,7 +22,7 @@ export type TokenVerdict =
 
 export interface TokenCheckerOptions {
   readonly config: OAuthConfig;
-  readonly keys: Pick<SigningKeys, "find">;
+  readonly keys: Pick<SigningKeys, "find" | "lookForNewKeys">;
   readonly clock: Clock;
 }
 
@@ -34,11 +34,11 @@ export class TokenChecker {
   }
 
   async check(token: string): Promise<TokenVerdict> {
-    const { config, keys, clock } = this.#options;
+    const { config, clock } = this.#options;
     const { issuer, audiences, clockSkewSeconds } = config;
     const nowMs = clock.wallMs();
     try {
-      const { payload } = await jwtVerify(token, keys.find, {
+      const payload = await this.#verify(token, {
         algorithms: ALGORITHMS,
         requiredClaims: ["exp", "iat"],
         clockTolerance: clockSkewSeconds,
@@ -62,6 +62,35 @@ export class TokenChecker {
     }
   }
 
+  /** A token without `kid` cannot name a key that is new, so its wrong signature makes the broker look for one. */
+  async #verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
+    try {
+      return await this.#verifyWithEachKey(token, options);
+    } catch (error) {
+      const mayBeNewKey = error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined;
+      if (!mayBeNewKey || !(await this.#options.keys.lookForNewKeys())) throw error;
+      return this.#verifyWithEachKey(token, options);
+    }
+  }
+
+  /** Several keys fit a token that has no `kid`, or one that they share. The claims are checked only when a signature is right. */
+  async #verifyWithEachKey(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
+    try {
+      return (await jwtVerify(token, this.#options.keys.find, options)).payload;
+    } catch (error) {
+      if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+      for await (const key of error) {
+        try {
+          return (await jwtVerify(token, key, options)).payload;
+        } catch (failure) {
+          // A TypeError is a key that cannot be used, such as a short one. It must not hide the keys after it.
+          if (!(failure instanceof errors.JWSSignatureVerificationFailed || failure instanceof TypeError)) throw failure;
+        }
+      }
+      throw new errors.JWSSignatureVerificationFailed();
+    }
+  }
+
   #readUser(payload: JWTPayload): string | undefined {
     const value = payload[this.#options.config.userClaim];
     return typeof value === "string" && value.trim() !== "" ? value.trim() : undefined;
@@ -78,7 +107,6 @@ const REASONS: Readonly<Record<string, string>> = {
   ERR_JWT_EXPIRED: "the token has expired",
   ERR_JOSE_ALG_NOT_ALLOWED: "the token is unsigned, or signed with a shared secret",
   ERR_JWKS_NO_MATCHING_KEY: "the issuer has no such key as the token names",
-  ERR_JWKS_MULTIPLE_MATCHING_KEYS: "the issuer has several keys, and the token names none",
   ERR_JWS_SIGNATURE_VERIFICATION_FAILED: "the token's signature is wrong",
 };
 

@@ -61,7 +61,7 @@ describe("TLS and SASL", () => {
 
   test.each([
     [["security.protocol=TLS"]],
-    [["security.protocol=SSL", "ssl.endpoint.identification.algorithm=none"]],
+    [["security.protocol=SSL", "ssl.endpoint.identification.algorithm=ldaps"]],
     [["security.protocol=SASL_SSL"]],
     [["security.protocol=SASL_SSL", "sasl.mechanism=GSSAPI", jaas("scram.ScramLoginModule")]],
     [["security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", jaas("scram.ScramLoginModule")]],

@@ -3,6 +3,7 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import { KAFKA_SETTINGS } from "../../../src/config/kafka-settings.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { SECURITY_SETTINGS } from "../../../src/config/security-settings.ts";
+import { WEIR_SETTINGS } from "../../../src/config/settings.ts";
 
 const SECURITY_KEY =
   /^(authorizer|delegation|principal|sasl|security|ssl)\.|^(connections\.max\.reauth\.ms|inter\.broker\.listener\.name)$/;
@@ -23,8 +24,10 @@ function troubleOf(...lines: readonly string[]): Trouble {
   throw new Error(`the start goes on with ${lines.join(" and ")}`);
 }
 
-test("every security setting of Kafka has a treatment", () => {
-  const names = KAFKA_SETTINGS.map(({ name }) => name).filter((name) => SECURITY_KEY.test(name));
+test("every security setting has a treatment", () => {
+  const names = [...KAFKA_SETTINGS, ...WEIR_SETTINGS.filter(({ name }) => name.startsWith("ssl."))]
+    .map(({ name }) => name)
+    .filter((name) => SECURITY_KEY.test(name));
   expect(Object.keys(SECURITY_SETTINGS).sort()).toEqual(names.sort());
 });
 

@@ -24,7 +24,7 @@ const FILES: Readonly<Record<string, Uint8Array>> = {
   "/only.pem": Buffer.from(cert),
   "/ca.pem": Buffer.from(authority.cert),
   "/store.p12": makePkcs12(),
-  "/store.jks": Buffer.from("feedfeed00000002", "hex"),
+  "/store.jceks": Buffer.from("cececece00000002", "hex"),
   "/words": Buffer.from("words"),
 };
 
@@ -77,19 +77,19 @@ describe("what cannot be used says why", () => {
     ["ssl.key.password is wrong or missing", { location: "/encrypted.pem", keyPassword: "no" }],
     ["ssl.keystore.password is set", { location: "/store.pem", password: "pw" }],
     ["ssl.keystore.password is wrong or missing", { location: "/store.p12", password: "no" }],
-    ["Java keystore (JKS)", { location: "/store.jks", password: "pw" }],
+    ["JCEKS", { location: "/store.jceks", password: "pw" }],
     ["belong together", { key }],
   ];
   test.each(cases)("%s", (message, keystore) => {
     expect(() => load(keystore)).toThrow(message);
   });
 
-  test("a Java keystore comes with the command that converts it", () => {
+  test("a JCEKS store comes with the command that converts it", () => {
     try {
-      load({ location: "/store.jks" });
+      load({ location: "/store.jceks" });
       throw new Error("it was read");
     } catch (error) {
-      expect((error as Trouble).remedy).toContain("keytool -importkeystore -srckeystore /store.jks");
+      expect((error as Trouble).remedy).toContain("keytool -importkeystore -srckeystore /store.jceks");
     }
   });
 });

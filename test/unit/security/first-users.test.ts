@@ -28,6 +28,15 @@ test("a password from a file, and Kafka's salted password, give the same credent
   expect((await readFirstUser(text, random)).credential).toEqual(credential);
 });
 
+test.each(["utf8", "utf16le"] as const)("a byte-order mark of %s and CRLF are no part of the password", async (encoding) => {
+  using folder = new TemporaryFolder("first-users");
+  const file = join(folder.path, "password");
+  writeFileSync(file, Buffer.from("\uFEFFGrüße\r\n", encoding));
+  const { credential } = await readFirstUser(`SCRAM-SHA-512=[name=alice,password-file=${file}]`, random);
+  const saltedPassword = await saltPassword("SCRAM-SHA-512", "Grüße", credential.salt, credential.iterations);
+  expect(makeCredential("SCRAM-SHA-512", { ...credential, saltedPassword })).toEqual(credential);
+});
+
 test.each([
   "alice",
   "GSSAPI=[name=alice,password-file=x]",

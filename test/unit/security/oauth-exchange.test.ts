@@ -1,7 +1,7 @@
 /** Logins by OAUTHBEARER: RFC 7628's messages, whose tokens are accepted, and for how long. */
 import { expect, test } from "bun:test";
 import { OAuthExchange } from "../../../src/security/sasl/oauth-exchange.ts";
-import type { TokenClaims } from "../../support/token-issuer.ts";
+import { type TokenClaims, TokenMint } from "../../support/token-issuer.ts";
 import { makeTokenRig } from "./token-rig.ts";
 
 const MINUTE_S = 60;
@@ -48,6 +48,18 @@ test("only a public key proves who has issued a token", async () => {
   const [, claims] = (await mint.issue({ sub: "admin" })).split(".");
   expect(await checker.check([header, claims, signature].join("."))).toEqual({ kind: "refused", reason: "the token's signature is wrong" });
   expect(await checker.check("abc")).toEqual({ kind: "refused", reason: "the token is not a valid JWT" });
+});
+
+test("a token without kid is tried with each key, also with one that is new", async () => {
+  const { mint, checker, clock, web } = await makeExchange();
+  await mint.addKey("ES256");
+  expect(await checker.check(await mint.issueWithoutKeyId())).toMatchObject({ kind: "valid", user: "alice" });
+  const expired = await mint.issueWithoutKeyId({ lifetimeS: -MINUTE_S });
+  expect(await checker.check(expired)).toEqual({ kind: "refused", reason: "the token has expired", user: "alice" });
+  const stranger = new TokenMint(mint.name, () => clock.wallMs());
+  await stranger.addKey("ES256");
+  expect(await checker.check(await stranger.issueWithoutKeyId())).toEqual({ kind: "refused", reason: "the token's signature is wrong" });
+  expect(web.requests).toHaveLength(2);
 });
 
 test("a refusal is a challenge that the client answers before the login fails", async () => {

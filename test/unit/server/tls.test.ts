@@ -224,6 +224,19 @@ test("a connection closes with its last answer, also when the client does not cl
 });
 
 describe("a new certificate in the file", () => {
+  test("and its key in another file count when both have arrived", async () => {
+    const keyFile = write("apart.key", identity.key);
+    const chainFile = write("apart.crt", identity.cert);
+    using server = serve("apart", { "ssl.keystore.location": chainFile, "ssl.keystore.key.location": keyFile });
+    const renewed = stranger.issue("localhost");
+    writeFileSync(chainFile, renewed.cert);
+    await server.waitFor("certificate.renewal-failed");
+    expect(await ask(server.port)).toBe("User:ANONYMOUS");
+    writeFileSync(keyFile, renewed.key);
+    await server.waitFor("certificate.renewed");
+    expect(await ask(server.port, { ca: stranger.cert })).toBe("User:ANONYMOUS");
+  });
+
   test("is what new connections see, without a restart; a bad one changes nothing", async () => {
     using server = serve("renewed");
     const byStranger = { ca: stranger.cert };

@@ -1,0 +1,61 @@
+/**
+ * The settings that say where keys and certificates are, for listeners and for commands: Kafka's, librdkafka's, and
+ * `ssl.keystore.key.location` for a key in a file of its own. The values hold secrets and are never logged or stored.
+ */
+
+/** Each part has one or more names, Kafka's first. Only commands know the names that end with `.pem`. */
+const NAMES = {
+  keystore: {
+    location: ["ssl.keystore.location", "ssl.certificate.location"],
+    certificateChain: ["ssl.keystore.certificate.chain", "ssl.certificate.pem"],
+    keyLocation: ["ssl.keystore.key.location", "ssl.key.location"],
+    key: ["ssl.keystore.key", "ssl.key.pem"],
+    password: ["ssl.keystore.password"],
+    keyPassword: ["ssl.key.password"],
+  },
+  truststore: {
+    location: ["ssl.truststore.location", "ssl.ca.location"],
+    certificates: ["ssl.truststore.certificates", "ssl.ca.pem"],
+    password: ["ssl.truststore.password"],
+  },
+} as const;
+
+type Store<Part extends string> = { readonly [Each in Part]?: string | undefined } & {
+  /** The names under which the parts were set, where they are not the first of the table. Errors use them. */
+  readonly names?: { readonly [Each in Part]?: string };
+};
+
+export type KeystoreConfig = Store<keyof typeof NAMES.keystore>;
+export type TruststoreConfig = Store<keyof typeof NAMES.truststore>;
+
+export interface StoresConfig {
+  readonly keystore: KeystoreConfig;
+  readonly truststore: TruststoreConfig;
+}
+
+/** Finds which of the names of one part counts. Undefined: none is set. */
+export type FindStoreSetting = (names: readonly string[]) => { readonly name: string; readonly value: string } | undefined;
+
+export function readKeystore(find: FindStoreSetting): KeystoreConfig {
+  return readStore(NAMES.keystore, find);
+}
+
+export function readTruststore(find: FindStoreSetting): TruststoreConfig {
+  return readStore(NAMES.truststore, find);
+}
+
+function readStore<Part extends string>(table: Readonly<Record<Part, readonly string[]>>, find: FindStoreSetting): Store<Part> {
+  const values: { [Each in Part]?: string | undefined } = {};
+  const names: { [Each in Part]?: string } = {};
+  for (const part of Object.keys(table) as Part[]) {
+    const found = find(table[part]);
+    values[part] = found?.value;
+    if (found !== undefined && found.name !== table[part][0]) names[part] = found.name;
+  }
+  return Object.keys(names).length === 0 ? values : { ...values, names };
+}
+
+/** The files that the stores are read from. */
+export function listStoreFiles({ keystore, truststore }: StoresConfig): readonly string[] {
+  return [keystore.location, keystore.keyLocation, truststore.location].filter((path) => path !== undefined);
+}

@@ -1,0 +1,45 @@
+/** What a key store or a trust store holds, whatever its format, and why one cannot be used. */
+import { Trouble } from "../../base/trouble.ts";
+
+export interface KeyEntry {
+  /** As PEM. The key's own certificate comes first. A PKCS12 file stores no chains, so all its other certificates follow. */
+  readonly certificates: readonly string[];
+  /** The private key as PEM. Undefined: the password is wrong. Throws UnsupportedEncryption. */
+  decrypt(password: string): string | undefined;
+}
+
+export interface KeyStore {
+  readonly keys: readonly KeyEntry[];
+  /** The certificates that are entries of their own (keytool's `trustedCertEntry`), as PEM. */
+  readonly trusted: readonly string[];
+}
+
+/** The message names the algorithm. */
+export class UnsupportedEncryption extends Error {}
+
+/**
+ * The passwords that a setting may stand for, the literal one first.
+ *
+ * Kafka trims a password, and `trim` also removes the byte-order mark and the line end of a password file. Java reads a UTF-8 properties
+ * file as ISO-8859-1, and OpenSSL before 1.1 reads a password so, which leaves stores whose password has two characters for each umlaut.
+ */
+export function listSpellings(password: string): readonly string[] {
+  const literal = [password, password.replace(/^\uFEFF|\r?\n$/g, ""), password.trim()];
+  return [...new Set([...literal, ...literal.map((each) => Buffer.from(each).toString("latin1"))])];
+}
+
+/** UTF-16 with the high byte first, which both formats derive their keys from. */
+export function toUtf16(password: string): Buffer {
+  return Buffer.from(password, "utf16le").swap16();
+}
+
+export function badCertificate(message: string, remedy: string, cause?: unknown): Trouble {
+  return new Trouble({
+    code: "tls-bad-certificate",
+    message,
+    remedy,
+    retryable: false,
+    exitCode: 2,
+    ...(cause === undefined ? {} : { cause }),
+  });
+}
