@@ -59,11 +59,11 @@ const evidence = `## What the tests run against
 
 ## Where Weir differs on purpose
 
-- Any replication factor from 1, or -1, is accepted and answered; Metadata lists one replica, the owner, in sync. acks=all never gives
-  NOT_ENOUGH_REPLICAS: durability is the WAL's and the bucket's. (A transaction whose coordinator cannot be asked gives it, as in Kafka.)
-- A reassignment names one broker, the new owner. A longer list is refused with INVALID_REPLICATION_FACTOR, because tools would wait forever for
-  replicas that never come. A broker that is not running is refused as a target; Kafka waits for it.
-- ElectLeaders finds nothing to elect: the owner is the only replica. A partition whose owner has died gets another one without it.
+- Any replication factor from 1, or -1, is accepted and answered. Metadata lists the owner, then other running brokers up to that factor, all in sync.
+  Nothing is copied to them, and only the owner serves Fetch. acks=all never gives NOT_ENOUGH_REPLICAS: durability is the WAL's and the bucket's. (A
+  transaction whose coordinator cannot be asked gives it, as in Kafka.)
+- A reassignment makes its first broker the owner, and its list is stored and reported. A list with a broker that is not running is refused; Kafka waits for it.
+- ElectLeaders finds nothing to elect: the owner is always the first replica. A partition whose owner has died gets another one without it.
 - UnregisterBroker refuses a broker that has not left the cluster. Kafka removes it, and its partitions lose their leader.
 - The object store is the one log directory (DescribeLogDirs). Sizes are those of stored objects, and the directory has no total size.
 - ListOffsets takes segment objects for Kafka's remote tier: earliest-local (-4) is the first offset that ring or WAL device still hold, latest-tiered

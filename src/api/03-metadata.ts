@@ -2,7 +2,7 @@
  * Metadata (key 3), versions 0-13.
  *
  * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request both
- * allow it, and the answer already has their partitions with a leader. A partition lists exactly one replica, its owner, in sync.
+ * allow it, and the answer already has their partitions with a leader. `replicas.ts` says which replicas a partition lists.
  *
  * A name is neither looked up nor created before the client's rights to it are known. Where all topics are asked for, those without DESCRIBE are left out.
  *
@@ -28,6 +28,7 @@ import { AclResource } from "../security/authorizer.ts";
 import { findEndpoint } from "./answers.ts";
 import { listAuthorized, listClusterOperations } from "./authorized-operations.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
+import { Replicas } from "./replicas.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "./rights.ts";
 import { readOnIfUnknown } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
@@ -86,8 +87,9 @@ export class MetadataHandler implements SerialHandler<MetadataRequest, MetadataR
 
   #describeAll(image: ImageView, context: RequestContext): MetadataResponseTopic[] {
     const answers: MetadataResponseTopic[] = [];
+    const replicas = new Replicas(image);
     for (const topic of image.topics()) {
-      if (isAllowed(this.#services, context, RIGHTS[3].topic, topic.name, true)) answers.push(describeTopic(image, topic));
+      if (isAllowed(this.#services, context, RIGHTS[3].topic, topic.name, true)) answers.push(describeTopic(replicas, topic));
     }
     return answers;
   }
@@ -95,6 +97,7 @@ export class MetadataHandler implements SerialHandler<MetadataRequest, MetadataR
   #describeNamed(request: MetadataRequest, image: ImageView, context: RequestContext): MetadataResponseTopic[] {
     const requested = request.topics ?? [];
     const answers: MetadataResponseTopic[] = [];
+    const replicas = new Replicas(image);
     const seen = new Set<string>();
     // As in Kafka: where any topic is asked for by id, only those are answered.
     const usesIds = requested.some((topic) => topic.topicId !== ZERO_UUID);
@@ -108,7 +111,7 @@ export class MetadataHandler implements SerialHandler<MetadataRequest, MetadataR
       const isRefused = asked !== null && !isAllowed(this.#services, context, RIGHTS[3].topic, asked);
       // The client gets back what it has said itself.
       if (isRefused) answers.push(newMetadataResponseTopic({ errorCode: RIGHTS[3].topic.refusal, name: usesIds ? null : asked, topicId }));
-      else if (topic !== undefined) answers.push(describeTopic(image, topic));
+      else if (topic !== undefined) answers.push(describeTopic(replicas, topic));
       else if (usesIds) answers.push(newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId }));
       else if (this.#createsTopics(request) && !this.#mayCreate(name ?? "", context)) {
         const isInternal = isInternalTopicName(name ?? "");
@@ -160,28 +163,14 @@ function describeUnknown(name: string): MetadataResponseTopic {
   return newMetadataResponseTopic({ errorCode, name, isInternal: isInternalTopicName(name) });
 }
 
-function describeTopic(image: ImageView, topic: TopicView): MetadataResponseTopic {
+function describeTopic(replicas: Replicas, topic: TopicView): MetadataResponseTopic {
   const partitions: MetadataResponsePartition[] = [];
-  for (let index = 0; index < topic.partitionCount; index++) partitions.push(describePartition(image, topic.topicId, index));
-  return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
-}
-
-function describePartition(image: ImageView, topicId: string, partitionIndex: number): MetadataResponsePartition {
-  const view = image.getPartition(topicId, partitionIndex);
-  if (view === undefined || view.ownerNodeId < 0) {
-    return newMetadataResponsePartition({
-      errorCode: ErrorCodes.LEADER_NOT_AVAILABLE,
-      partitionIndex,
-      leaderId: -1,
-      leaderEpoch: view?.term ?? -1,
-    });
+  for (let partitionIndex = 0; partitionIndex < topic.partitionCount; partitionIndex++) {
+    const { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = replicas.describe(topic, partitionIndex);
+    const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
+    partitions.push(
+      newMetadataResponsePartition({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas }),
+    );
   }
-  const replicas = [view.ownerNodeId];
-  return newMetadataResponsePartition({
-    partitionIndex,
-    leaderId: view.ownerNodeId,
-    leaderEpoch: view.term,
-    replicaNodes: replicas,
-    isrNodes: replicas,
-  });
+  return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
 }

@@ -1,8 +1,8 @@
 /**
  * CreateTopics (key 19), versions 2-7.
  *
- * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered (Weir lists one replica whatever
- * it is); manual assignments are checked and give the number of partitions, placement is Weir's own. Answered when the metadata log holds it.
+ * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered, also above the number of brokers
+ * (`replicas.ts`); manual assignments are stored, and their first brokers own the partitions. Answered when the metadata log holds it.
  *
  * Without DESCRIBE_CONFIGS the answer does not say how the topic is set up, and another topic is named in a message only to those who may see it.
  *

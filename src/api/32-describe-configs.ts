@@ -5,6 +5,7 @@
  * Not done: loggers (INVALID_REQUEST).
  */
 
+import type { TopicView } from "../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import {
@@ -28,6 +29,7 @@ import {
   describeTopicConfigs,
 } from "./config-answers.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
+import { Replicas } from "./replicas.ts";
 import { findConfigRefusal, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
@@ -38,6 +40,8 @@ interface Options {
   readonly withSynonyms: boolean;
   readonly withDocumentation: boolean;
 }
+
+const MIN_ISR = "min.insync.replicas";
 
 export class DescribeConfigsHandler implements SerialHandler<DescribeConfigsRequest, DescribeConfigsResponse> {
   readonly kind = "serial";
@@ -99,7 +103,19 @@ export class DescribeConfigsHandler implements SerialHandler<DescribeConfigsRequ
     if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
     const topic = metadata.image.getTopic(name);
     if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "" };
-    return describeTopicConfigs(config, topic.configs);
+    return describeTopicConfigs(config, this.#capMinIsr(topic));
+  }
+
+  /**
+   * The brokers give `__transaction_state` its `min.insync.replicas`, also in a cluster that is smaller than that. It is reported as at most the number of replicas,
+   * or Kafka's tools would call every such cluster unhealthy. Another value was set by a client, and is reported as it is.
+   */
+  #capMinIsr(topic: TopicView): ReadonlyMap<string, string> {
+    const { metadata, config } = this.#services;
+    const stored = topic.configs.get(MIN_ISR);
+    if (topic.name !== "__transaction_state" || stored !== config.get("transaction.state.log.min.isr")) return topic.configs;
+    const listed = new Replicas(metadata.image).describe(topic, 0).replicaNodes.length;
+    return new Map(topic.configs).set(MIN_ISR, String(Math.min(Number(stored), Math.max(1, listed))));
   }
 
   #listBroker(name: string): ConfigFields[] | ApiError {

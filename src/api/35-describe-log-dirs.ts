@@ -1,6 +1,6 @@
 /**
- * DescribeLogDirs (key 35), versions 1-5: the partitions that this broker owns, with their bytes in the object store. The store is the one log directory, and has no size
- * that could be told. Records that lie only in the WAL are not counted. Kafka's tool for reassignments needs it.
+ * DescribeLogDirs (key 35), versions 1-5: the partitions that list this broker as a replica. The object store is the one log directory, and has no size that could be
+ * told. Only the owner reports the bytes of a partition, so that the sum over all brokers is what is stored. Records that lie only in the WAL are not counted.
  */
 
 import type { TopicView } from "../metadata/cluster-metadata.ts";
@@ -16,6 +16,7 @@ import {
 } from "../protocol/messages/describe-log-dirs.ts";
 import type { SerialHandler } from "./handler.ts";
 import { nameLogDir } from "./log-dir.ts";
+import { Replicas } from "./replicas.ts";
 import type { ApiServices } from "./services.ts";
 import type { ApiError } from "./topic-creation.ts";
 
@@ -35,9 +36,10 @@ export class DescribeLogDirsHandler implements SerialHandler<DescribeLogDirsRequ
     const wanted =
       request.topics === null ? undefined : new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
     const topics: DescribeLogDirsTopic[] = [];
+    const replicas = new Replicas(metadata.image);
     for (const topic of metadata.image.topics()) {
       if (wanted !== undefined && !wanted.has(topic.name)) continue;
-      const described = this.#describe(topic, wanted?.get(topic.name));
+      const described = this.#describe(replicas, topic, wanted?.get(topic.name));
       if (described.partitions.length > 0) topics.push(described);
     }
     return newDescribeLogDirsResponse({ results: [newDescribeLogDirsResult({ logDir: nameLogDir(config.objectStore), topics })] });
@@ -47,14 +49,16 @@ export class DescribeLogDirsHandler implements SerialHandler<DescribeLogDirsRequ
     return newDescribeLogDirsResponse({ errorCode: code });
   }
 
-  #describe({ name, topicId, partitionCount }: TopicView, wanted: ReadonlySet<number> | undefined): DescribeLogDirsTopic {
-    const { config, metadata, ranges } = this.#services;
+  #describe(replicas: Replicas, topic: TopicView, wanted: ReadonlySet<number> | undefined): DescribeLogDirsTopic {
+    const { config, ranges } = this.#services;
+    const { name, topicId, partitionCount } = topic;
     const described = newDescribeLogDirsTopic({ name });
     for (let partition = 0; partition < partitionCount; partition++) {
       if (wanted?.has(partition) === false) continue;
-      if (metadata.image.getPartition(topicId, partition)?.ownerNodeId !== config.nodeId) continue;
+      const { leaderId, isrNodes } = replicas.describe(topic, partition);
+      if (!isrNodes.includes(config.nodeId)) continue;
       let sizeBytes = 0;
-      for (const range of ranges.getRanges({ topicId, partition })) sizeBytes += range.sizeBytes;
+      if (leaderId === config.nodeId) for (const range of ranges.getRanges({ topicId, partition })) sizeBytes += range.sizeBytes;
       described.partitions.push(newDescribeLogDirsPartition({ partitionIndex: partition, partitionSize: BigInt(sizeBytes) }));
     }
     return described;

@@ -5,6 +5,7 @@
 
 import { messageOf } from "../base/trouble.ts";
 import type { TopicGrowth } from "../metadata/cluster-metadata.ts";
+import { ANY_BROKER } from "../metadata/replica-assignments.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
   type CreatePartitionsRequest,
@@ -17,6 +18,7 @@ import {
 } from "../protocol/messages/create-partitions.ts";
 import { clampDeadline } from "./answers.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
+import { getReplicationFactor, Replicas } from "./replicas.ts";
 import { isAllowed, RIGHTS, refusalOf } from "./rights.ts";
 import { readOnIfUnknown } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
@@ -104,17 +106,24 @@ export class CreatePartitionsHandler implements SerialHandler<CreatePartitionsRe
         message: `Attempted to add ${additional} additional partition(s), but only ${assignments.length} assignment(s) were specified.`,
       };
     }
+    const growth = { name, topicId: topic.topicId, totalCount: count, additionalCount: additional };
+    const factor = getReplicationFactor(image, topic);
+    if (assignments === null) {
+      if (factor === topic.replicationFactor) return growth;
+      // A reassignment has changed the factor. New partitions get that of partition 0, as in Kafka.
+      return { ...growth, assignments: Array<readonly number[]>(additional).fill(Array<number>(factor).fill(ANY_BROKER)) };
+    }
+    const listed = new Replicas(image).describe(topic, 0).replicaNodes.length;
     const owners: number[] = [];
-    for (const { brokerIds } of assignments ?? []) {
-      // Partitions have one replica, and metadata says so: an assignment may name one, or as many as the topic asked for.
-      const expected = brokerIds.length === 1 ? 1 : topic.replicationFactor;
-      const error = findAssignmentError(image, brokerIds, expected);
+    for (const { brokerIds } of assignments) {
+      // A list has as many brokers as were granted, or as Metadata lists while fewer brokers run, or names only the owner.
+      const error = findAssignmentError(image, brokerIds, [1, factor].includes(brokerIds.length) ? undefined : listed);
       if (error !== undefined) return error;
       const owner = findOwner(image, brokerIds);
       if (owner === undefined) return allFenced(topic.partitionCount + owners.length);
       owners.push(owner);
     }
-    return { name, topicId: topic.topicId, totalCount: count, additionalCount: additional, ...(assignments === null ? {} : { owners }) };
+    return { ...growth, owners, assignments: assignments.map(({ brokerIds }) => brokerIds) };
   }
 
   async #grow(growths: readonly Growth[], timeoutMs: number, results: Map<string, CreatePartitionsTopicResult>): Promise<void> {

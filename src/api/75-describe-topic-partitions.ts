@@ -1,9 +1,9 @@
 /**
  * DescribeTopicPartitions (key 75), version 0 (KIP-966): topics in order of name, at most `max.request.partition.size.limit` partitions an answer, the rest
- * by cursor. One replica, in sync; no eligible leaders besides it.
+ * by cursor. Replicas are those of `replicas.ts`. All are in sync, so there are no further eligible leaders.
  */
 
-import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
+import type { TopicView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
   type DescribeTopicPartitionsRequest,
@@ -19,6 +19,7 @@ import {
 import { AclResource } from "../security/authorizer.ts";
 import { listAuthorized } from "./authorized-operations.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
+import { Replicas } from "./replicas.ts";
 import { isAllowed, RIGHTS } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
 import { findTopicNameError, isInternalTopicName } from "./topic-names.ts";
@@ -51,6 +52,7 @@ export class DescribeTopicPartitionsHandler implements SerialHandler<DescribeTop
       return isRight;
     };
     const operationsOn = (name: string): number => listAuthorized(this.#services, context, AclResource.TOPIC, name);
+    const replicas = new Replicas(image);
     const maxLimit = config.getNumber("max.request.partition.size.limit");
     let left = Math.max(Math.min(maxLimit, request.responsePartitionLimit), 1);
     for (const name of names.filter(mayDescribe)) {
@@ -65,7 +67,7 @@ export class DescribeTopicPartitionsHandler implements SerialHandler<DescribeTop
         continue;
       }
       const end = Math.min(topic.partitionCount, first + left);
-      response.topics.push({ ...describeTopic(image, topic, first, end), topicAuthorizedOperations: operationsOn(name) });
+      response.topics.push({ ...describeTopic(replicas, topic, first, end), topicAuthorizedOperations: operationsOn(name) });
       left -= Math.max(0, end - first);
       if (end < topic.partitionCount) {
         response.nextCursor = newDescribeTopicPartitionsResponseCursor({ topicName: name, partitionIndex: end });
@@ -89,20 +91,15 @@ function describeUnknown(name: string, topicAuthorizedOperations: number) {
   return newDescribeTopicPartitionsResponseTopic({ errorCode, name, isInternal, topicAuthorizedOperations });
 }
 
-function describeTopic(image: ImageView, topic: TopicView, first: number, end: number) {
+function describeTopic(replicas: Replicas, topic: TopicView, first: number, end: number) {
   const partitions: DescribeTopicPartitionsResponsePartition[] = [];
   for (let partitionIndex = first; partitionIndex < end; partitionIndex++) {
-    const view = image.getPartition(topic.topicId, partitionIndex);
-    const hasLeader = view !== undefined && view.ownerNodeId >= 0;
-    const replicas = hasLeader ? [view.ownerNodeId] : [];
+    const described = replicas.describe(topic, partitionIndex);
     partitions.push(
       newDescribeTopicPartitionsResponsePartition({
-        errorCode: hasLeader ? ErrorCodes.NONE : ErrorCodes.LEADER_NOT_AVAILABLE,
+        ...described,
+        errorCode: described.leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE,
         partitionIndex,
-        leaderId: view?.ownerNodeId ?? -1,
-        leaderEpoch: view?.term ?? -1,
-        replicaNodes: replicas,
-        isrNodes: replicas,
         eligibleLeaderReplicas: [],
         lastKnownElr: [],
       }),

@@ -50,18 +50,26 @@ export interface ConfigFields {
   readonly doc: string | null;
 }
 
-/** All topic settings in order of name. */
+function listTopicSettings(configs: ReadonlyMap<string, string>): readonly TopicSetting[] {
+  return TOPIC_SETTINGS.filter(({ name, isInternal }) => isInternal !== true || configs.has(name));
+}
+
+/** A topic's settings in order of name; internal ones only where they are set. */
 export function describeTopicConfigs(config: Config, configs: ReadonlyMap<string, string>): ConfigFields[] {
-  return TOPIC_SETTINGS.map((setting) => describeTopicSetting(config, configs, setting)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return listTopicSettings(configs)
+    .map((setting) => describeTopicSetting(config, configs, setting))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 function describeTopicSetting(config: Config, configs: ReadonlyMap<string, string>, setting: TopicSetting): ConfigFields {
   const { name } = setting;
   const synonyms: SynonymFields[] = [];
   const explicit = configs.get(name);
-  if (explicit !== undefined) synonyms.push({ name, value: rewriteSetting(setting.type, explicit), source: ConfigSource.DYNAMIC_TOPIC });
+  // Kafka tells internal ones as they were said.
+  const own = explicit === undefined || setting.isInternal ? explicit : rewriteSetting(setting.type, explicit);
+  if (own !== undefined) synonyms.push({ name, value: own, source: ConfigSource.DYNAMIC_TOPIC });
   synonyms.push(...describeBrokerSynonyms(config, setting.synonyms.map(getSynonymName)));
-  return describeOpen(setting, rewriteSetting(setting.type, getEffectiveTopicSetting(config, configs, name)), synonyms);
+  return describeOpen(setting, own ?? rewriteSetting(setting.type, getEffectiveTopicSetting(config, configs, name)), synonyms);
 }
 
 /**
@@ -72,7 +80,7 @@ export function describeCreatedConfigs(
   config: Config,
   configs: ReadonlyMap<string, string>,
 ): Pick<ConfigFields, "name" | "value" | "source">[] {
-  const described = TOPIC_SETTINGS.map(({ name, synonyms }) => {
+  const described = listTopicSettings(configs).map(({ name, synonyms }) => {
     const explicit = configs.get(name);
     if (explicit !== undefined) return { name, value: explicit, source: ConfigSource.DYNAMIC_TOPIC };
     const value = getEffectiveTopicSetting(config, configs, name);

@@ -2,10 +2,12 @@
  * From what a client asks (CreateTopics, or Metadata with auto creation) to what the controller decides. The checks and their words are those of Kafka's
  * ReplicationControlManager; they are made against the image of this moment, and the controller decides again.
  */
+
 import { findBatchSizeError } from "../config/limits.ts";
 import { findTopicConfigError } from "../config/topic-settings.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import { isRunning } from "./replicas.ts";
 import type { ApiServices } from "./services.ts";
 import { findTopicNameError, hasCollisionChars, unifyCollisionChars } from "./topic-names.ts";
 
@@ -81,6 +83,7 @@ interface TopicShape {
   readonly partitionCount: number;
   readonly replicationFactor: number;
   readonly owners?: readonly number[];
+  readonly assignments?: readonly (readonly number[])[];
 }
 
 function planCounted(services: ApiServices, request: TopicRequest): TopicShape | ApiError {
@@ -107,7 +110,7 @@ export function findCountError(partitionCount: number, what = "partitions"): Api
   return { code: ErrorCodes.POLICY_VIOLATION, message: `Excessively large number of ${what} per request.` };
 }
 
-/** The first serving broker of each list owns the partition. The others say how many replicas the client wants, and have no part in it. */
+/** The first serving broker of each list owns the partition. The lists are stored, and reported as the replicas. */
 function planAssigned(image: ImageView, request: TopicRequest): TopicShape | ApiError {
   const refuse = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
   if (request.replicationFactor !== -1) {
@@ -136,6 +139,9 @@ function planAssigned(image: ImageView, request: TopicRequest): TopicShape | Api
     findCountError(owners.size) ?? {
       partitionCount: owners.size,
       owners: Array.from({ length: owners.size }, (_, index) => owners.get(index)!),
+      assignments: request.assignments
+        .toSorted((left, right) => left.partitionIndex - right.partitionIndex)
+        .map(({ brokerIds }) => brokerIds),
       replicationFactor: Math.min(replicationFactor ?? 1, MAX_REPLICATION_FACTOR),
     }
   );
@@ -147,9 +153,7 @@ function badAssignment(message: string): ApiError {
 
 /** The first broker of an assignment that serves. */
 export function findOwner(image: ImageView, brokerIds: readonly number[]): number | undefined {
-  const serving = new Set(
-    image.brokers().flatMap(({ nodeId, isFenced, listeners }) => (isFenced || listeners.length === 0 ? [] : [nodeId])),
-  );
+  const serving = new Set(image.brokers().flatMap((broker) => (isRunning(broker) ? [broker.nodeId] : [])));
   return brokerIds.find((nodeId) => serving.has(nodeId));
 }
 

@@ -4,13 +4,15 @@
  * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its own partitions, while it waits for
  * what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can ask all owners at once.
  *
- * The fork takes over the source's settings. Those of the request go first.
+ * The fork takes over the source's settings and replication factor. Those of the request go first.
  */
+
 import { messageOf } from "../base/trouble.ts";
 import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../config/fork-settings.ts";
 import type { ImageView, TopicFork, TopicView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { clampDeadline } from "./answers.ts";
+import { getReplicationFactor } from "./replicas.ts";
 import { findTopic } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
 import { type ApiError, TIMED_OUT, type TopicRequest } from "./topic-creation.ts";
@@ -68,8 +70,11 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
     if (endOffsets === undefined) return TIMED_OUT;
     const configs = new Map<string, string | null>([...source.configs, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
     for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
+    const { partitionCount } = source;
+    const replicationFactor =
+      request.replicationFactor === -1 ? getReplicationFactor(services.metadata.image, source) : request.replicationFactor;
     return {
-      request: { ...request, partitionCount: source.partitionCount, configs: [...configs].map(([name, value]) => ({ name, value })) },
+      request: { ...request, partitionCount, replicationFactor, configs: [...configs].map(([name, value]) => ({ name, value })) },
       fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned },
     };
   } catch (error) {

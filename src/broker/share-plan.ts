@@ -1,8 +1,12 @@
 /**
  * Which partitions a broker that has joined takes from the others, by number. The broker with the most gives first, down to its own share, and mostly of the
  * topics of which the newcomer has the fewest, so that the load of a topic is spread.
+ *
+ * A partition that a client has assigned to a broker stays with that broker, and returns to it first when it comes back.
  */
+
 import type { ClusterImage } from "../metadata/image.ts";
+import { getAssignment } from "../metadata/replica-assignments.ts";
 import type { StreamId } from "../storage/types.ts";
 import { BATCH_PARTITIONS } from "./departure.ts";
 import { listServing } from "./membership.ts";
@@ -21,14 +25,21 @@ export function planShare(image: ClusterImage, nodeId: number, hasBegun: boolean
   const holdings = new Map<number, Holding>(listServing(image).map((broker) => [broker.nodeId, new Map()]));
   const own = holdings.get(nodeId);
   if (own === undefined) return [];
+  /** By their present owner: partitions that are assigned to the newcomer. */
+  const returning = new Map<number, StreamId[]>();
   for (const { topicId, partitionCount } of image.topics()) {
     for (let partition = 0; partition < partitionCount; partition++) {
-      const holding = holdings.get(image.getPartition(topicId, partition)?.ownerNodeId ?? -1);
-      const ofTopic = holding?.get(topicId);
-      if (ofTopic === undefined) holding?.set(topicId, [partition]);
-      else ofTopic.push(partition);
+      const { ownerNodeId = -1, term = 0 } = image.getPartition(topicId, partition) ?? {};
+      const holding = holdings.get(ownerNodeId);
+      if (holding === undefined) continue;
+      const assignedTo = getAssignment(image, topicId, partition, term).replicas?.[0];
+      if (assignedTo === nodeId && ownerNodeId !== nodeId) append(returning, ownerNodeId, { topicId, partition });
+      // A partition whose assigned broker runs belongs to no share.
+      if (assignedTo === undefined || !holdings.has(assignedTo)) append(holding, topicId, partition);
     }
   }
+  const [returned] = returning.values();
+  if (returned !== undefined) return cutBatch(image, returned.slice(0, BATCH_PARTITIONS));
   const counts = [...holdings.values()].map(countOf);
   const share = Math.floor(counts.reduce((sum, count) => sum + count, 0) / counts.length);
   const lacking = share - countOf(own);
@@ -36,7 +47,16 @@ export function planShare(image: ClusterImage, nodeId: number, hasBegun: boolean
 
   const most = Math.max(...counts);
   const giver = [...holdings.values()].find((holding) => countOf(holding) === most)!;
-  const wanted = listMostUneven(giver, own).slice(0, Math.min(lacking, most - share, BATCH_PARTITIONS));
+  return cutBatch(image, listMostUneven(giver, own).slice(0, Math.min(lacking, most - share, BATCH_PARTITIONS)));
+}
+
+function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
+
+function cutBatch(image: ClusterImage, wanted: readonly StreamId[]): readonly StreamId[] {
   const ordinary = wanted.filter(({ topicId }) => image.getTopicById(topicId)?.isInternal !== true);
   return ordinary.length > 0 ? ordinary : wanted.slice(0, 1);
 }

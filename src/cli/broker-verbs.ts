@@ -72,7 +72,7 @@ function addTopicVerbs(program: Command, finish: Finish): void {
     .option("--partitions <count>", "number of partitions (default: num.partitions of the broker)", parseCount("--partitions"))
     .option(
       "--replication-factor <count>",
-      "accepted without effect, because the object store replicates",
+      "how many brokers are listed as replicas; nothing is copied to them",
       parseCount("--replication-factor"),
     )
     .option("--config <key=value>", "a setting of the topic; can be repeated", collect, [])

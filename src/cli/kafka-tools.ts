@@ -80,7 +80,7 @@ const TOPICS: KafkaTool = {
     "--partition-size-limit-per-response": needlessValue,
     "--topic-id": unserved("use the topic's name; `weir topic list` shows both", "a value"),
     "--delete-config": unserved("use `weir config unset topic NAME KEY`", "a value"),
-    "--replica-assignment": unserved("the object store replicates; use --partitions", "a value"),
+    "--replica-assignment": unserved("use --partitions, then `weir cluster move`", "a value"),
     "--topics-with-overrides": unserved("use `weir config describe topic NAME`"),
     "--under-replicated-partitions": unserved(REPLICATED),
     "--under-min-isr-partitions": unserved(REPLICATED),

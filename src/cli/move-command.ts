@@ -1,4 +1,5 @@
 /** `weir cluster move` and `weir cluster drain`: reassigns partitions as Kafka's tools do, and waits until the new owners serve them. */
+
 import { Trouble } from "../base/trouble.ts";
 import { expectNone } from "../client/client-troubles.ts";
 import {
@@ -8,6 +9,7 @@ import {
   newReassignableTopic,
 } from "../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignmentsApi, newListPartitionReassignmentsRequest } from "../protocol/messages/list-partition-reassignments.ts";
+import { askForOwnerMove } from "../protocol/owner-move.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { invalidValue, renderJson } from "./output.ts";
 import { writeLine } from "./terminal.ts";
@@ -119,7 +121,7 @@ async function moveAll(session: BrokerSession, moves: readonly Move[]): Promise<
     const connection = await session.client.any();
     const answer = await connection.request(
       alterPartitionReassignmentsApi,
-      newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS }),
+      newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: askForOwnerMove() }),
     );
     expectNone(answer.errorCode, "the partitions cannot be moved", answer.errorMessage);
     for (const { name, partitions } of answer.responses)

@@ -12,12 +12,13 @@ const SEGMENTS = none(
 );
 const FLUSHES = none("Every acknowledged record is flushed.");
 const INDEXES = none("There are no index files.");
-const REPLICAS = none("There are no replicas to throttle, elect or wait for, because the object store replicates.");
+const REPLICAS = none("Nothing is copied to the listed replicas, so there is nothing to throttle, elect or wait for.");
 const TIERS = none("Segment objects are the only tier.");
 const LEVEL = acts("Level of the codec, if `compression.type` selects it.");
 
 export const TOPIC_MEANINGS: Readonly<Record<string, TopicMeaning>> = {
   "segment.bytes": SEGMENTS,
+  "internal.segment.bytes": SEGMENTS,
   "segment.ms": acts("New records of a compacted topic are worth a run at this age, 6 hours at most. There are no segment files."),
   "segment.jitter.ms": SEGMENTS,
   preallocate: SEGMENTS,

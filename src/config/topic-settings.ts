@@ -23,6 +23,8 @@ export interface TopicSetting {
   readonly name: string;
   readonly type: TopicSettingType;
   readonly defaultValue: string;
+  /** It has no default, and is described only where it is set. */
+  readonly isInternal?: true;
   readonly check?: SettingCheck;
   /** Broker settings that give the default, the strongest first. */
   readonly synonyms: readonly TopicSynonym[];
@@ -322,6 +324,14 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
     defaultValue: "false",
     synonyms: [],
     doc: "Enable this topic to be used as a dead-letter queue for share groups. When set to <code>true</code>, share groups can write undeliverable records to this topic. When set to <code>false</code> (the default), attempts to use this topic as a DLQ will be rejected.",
+  },
+  {
+    name: "internal.segment.bytes",
+    type: "int",
+    defaultValue: "",
+    isInternal: true,
+    synonyms: [],
+    doc: "The maximum size of a single log file. This should be used for testing only.",
   },
 ];
 

@@ -175,10 +175,10 @@ export function estimateBytes(change: Change): number {
       let bytes = 128 + 3 * change.topic.name.length + PLACEMENT_BYTES * (change.topic.owners?.length ?? 0);
       for (const [name, value] of change.topic.configs) bytes += 8 + 3 * (name.length + value.length);
       bytes += 8 * (change.topic.fork?.endOffsets.length ?? 0);
-      return bytes;
+      return bytes + estimateAssignmentBytes(change.topic.assignments);
     }
     case "create-partitions":
-      return 192 + PLACEMENT_BYTES * (change.growth.owners?.length ?? 0);
+      return 192 + PLACEMENT_BYTES * (change.growth.owners?.length ?? 0) + estimateAssignmentBytes(change.growth.assignments);
     case "commit-object":
       return 256 + 3 * change.objectKey.length + 80 * change.ranges.length;
     case "replace-ranges":
@@ -200,6 +200,10 @@ export function estimateBytes(change: Change): number {
     default:
       return 192;
   }
+}
+
+function estimateAssignmentBytes(lists: readonly (readonly number[])[] = []): number {
+  return lists.reduce((sum, list) => sum + 48 + 11 * list.length, 0);
 }
 
 export function encodeOutcomes(outcomes: readonly ChangeOutcome[]): Uint8Array {

@@ -11,6 +11,7 @@ import type { ImageDraft } from "../metadata/image-draft.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
+import { assignmentRecords, orphanRemovals } from "../metadata/replica-assignments.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
 import type { IsAbsent } from "./absence.ts";
@@ -47,9 +48,7 @@ export class Evaluation {
       case "create-topic":
         return this.#createTopic(change, asker);
       case "delete-topic":
-        if (this.draft.getTopic(change.topicId) === undefined) return topicOutcome("unknown-topic");
-        this.add({ type: "topic-deleted", topicId: change.topicId });
-        return topicOutcome("done");
+        return this.#deleteTopic(change.topicId);
       case "create-partitions":
         return this.#createPartitions(change, asker);
       case "commit-object":
@@ -103,6 +102,7 @@ export class Evaluation {
     const isInternal = INTERNAL_TOPICS.has(name);
     const placements = this.#placer.place(partitionCount, asker, topic.owners);
     this.add({ type: "topic-created", topicId, name, replicationFactor: Math.max(1, replicationFactor), isInternal, configs, placements });
+    for (const record of assignmentRecords(topicId, 0, topic.assignments ?? [])) this.add(record);
     if (fork !== undefined) {
       const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
       this.add({ type: isUncleaned ? "topic-restored" : "topic-forked", topicId, sourceTopicId, endOffsets });
@@ -110,8 +110,15 @@ export class Evaluation {
     return topicOutcome("done");
   }
 
+  #deleteTopic(topicId: string): ChangeOutcome {
+    if (this.draft.getTopic(topicId) === undefined) return topicOutcome("unknown-topic");
+    this.add({ type: "topic-deleted", topicId });
+    for (const record of orphanRemovals(this.draft, (id) => this.draft.getTopic(id) !== undefined)) this.add(record);
+    return topicOutcome("done");
+  }
+
   #createPartitions({ growth }: Extract<Change, { kind: "create-partitions" }>, asker: BrokerState): ChangeOutcome {
-    const { topicId, totalCount, owners } = growth;
+    const { topicId, totalCount, owners, assignments } = growth;
     const topic = this.draft.getTopic(topicId);
     if (topic === undefined) return topicOutcome("unknown-topic");
     const added = totalCount - topic.partitionCount;
@@ -121,6 +128,9 @@ export class Evaluation {
     }
     if (totalCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(totalCount);
     this.add({ type: "partitions-added", topicId, placements: this.#placer.place(added, asker, owners) });
+    // The asker may have planned for another number of new partitions.
+    const lists = assignments?.length === added ? assignments : [];
+    for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
     return topicOutcome("done");
   }
 

@@ -8,7 +8,7 @@ export interface TopicView {
   /** 22-character base64url UUID. */
   readonly topicId: string;
   readonly partitionCount: number;
-  /** As asked for at creation; metadata lists exactly one replica all the same. */
+  /** As asked for at creation. A partition with an assigned list has the length of that list instead (`replica-assignments.ts`). */
   readonly replicationFactor: number;
   /** Explicitly set topic configurations only. */
   readonly configs: ReadonlyMap<string, string>;
@@ -18,6 +18,8 @@ export interface TopicView {
 export interface PartitionView {
   /** Node id of the owner, -1 when it has none. */
   readonly ownerNodeId: number;
+  /** Only while it has no owner: the broker that had it last. */
+  readonly offlineOwnerNodeId?: number;
   /** The leader epoch. Never falls. */
   readonly term: number;
   readonly logStartOffset: number;
@@ -73,6 +75,8 @@ export interface NewTopic {
   readonly configs: ReadonlyMap<string, string>;
   /** The owner of each partition, if the client has chosen them. One that has left the cluster by now is replaced. */
   readonly owners?: readonly number[];
+  /** The replica list of each partition, if the client has chosen them. A controller of an earlier release stores none. */
+  readonly assignments?: readonly (readonly number[])[];
   readonly fork?: TopicFork;
 }
 
@@ -89,6 +93,7 @@ export interface TopicGrowth {
   readonly totalCount: number;
   /** Of the new partitions; see `NewTopic`. */
   readonly owners?: readonly number[];
+  readonly assignments?: readonly (readonly number[])[];
 }
 
 /** What the controller decided, per item: values, not exceptions. Kafka codes are chosen in api/. */

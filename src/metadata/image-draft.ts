@@ -118,6 +118,10 @@ export class ImageDraft {
     return this.#features.get(name);
   }
 
+  configuredResources(resourceType: number): Iterable<string> {
+    return this.#configs.get(resourceType)?.keys() ?? [];
+  }
+
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string> | undefined {
     return this.#configs.get(resourceType)?.get(resourceName)?.configs;
   }

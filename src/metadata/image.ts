@@ -115,12 +115,13 @@ export class ClusterImage implements ImageView {
     const state = this.getPartitionState(topicId, partition);
     if (state === undefined) return undefined;
     const isOffline = this.#whyOffline(state) !== undefined;
-    const view = {
-      ownerNodeId: isOffline ? -1 : state.ownerNodeId,
+    const online = {
+      ownerNodeId: state.ownerNodeId,
       term: state.term,
       logStartOffset: state.logStartOffset,
       committedEndOffset: state.committedEndOffset,
     };
+    const view = isOffline ? { ...online, ownerNodeId: -1, offlineOwnerNodeId: state.ownerNodeId } : online;
     const completeFromOffset = findForkLimit(state);
     if (completeFromOffset === 0) return view;
     const purgedEndOffset = this.formatLevel < UNCLEANED_FORMAT ? 0 : findPurgedEnd(state);

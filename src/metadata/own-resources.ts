@@ -15,4 +15,6 @@ export const OwnResourceType = {
   DELEGATION_TOKEN: 204,
   /** One resource: broker epochs whose uncommitted objects are to be deleted (`ended-epochs.ts`). */
   ENDED_EPOCHS: 205,
+  /** By topic id and chunk of partitions: the replica lists that clients have assigned (`replica-assignments.ts`). */
+  REPLICA_ASSIGNMENT: 206,
 } as const;

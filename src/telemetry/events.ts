@@ -178,6 +178,7 @@ export const EVENTS = {
     "Partitions were handed over to other brokers. The line says how many moved, how many stay, and how long producers had to wait.",
   "partition.move-waits":
     "Partitions cannot be moved to another broker now. The line gives the reason. They are served here, and the move is retried.",
+  "partition.reassign-failed": "Replica lists could not be stored, because the metadata log could not be written in time.",
   "partition.move-dropped": "A partition is not moved, because the broker that was to own it has left the cluster.",
   "share.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",
   "share.taken": "The broker has its share of the partitions. The line says how many it has asked for.",

@@ -8,7 +8,7 @@ export interface ToolDifference {
 export const TOOL_DIFFERENCES: readonly ToolDifference[] = [
   {
     invocations: /--replication-factor 3/,
-    text: "`kafka-topics --create` accepts any replication factor, also on a single broker, and shows one replica.",
+    text: "`kafka-topics --create` accepts any replication factor, also one above the number of brokers. At most the running brokers are shown as replicas.",
   },
   {
     invocations: /topics @ --describe (?:--topic orders|--topics-with)|--describe --all$|--entity-default --describe/,

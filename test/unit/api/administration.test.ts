@@ -63,11 +63,11 @@ test("a reassignment is shown until it ends or is cancelled", async () => {
   expect(await list()).toEqual([]);
 });
 
-test("a target is one running broker", async () => {
+test("all brokers of a target are running", async () => {
   const api = makeCluster();
-  const { INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT } = ErrorCodes;
-  expect(await reassign(api, [2, 1], [3], [4])).toEqual([
-    INVALID_REPLICATION_FACTOR,
+  const { INVALID_REPLICA_ASSIGNMENT } = ErrorCodes;
+  expect(await reassign(api, [2, 3], [3], [4])).toEqual([
+    INVALID_REPLICA_ASSIGNMENT,
     INVALID_REPLICA_ASSIGNMENT,
     INVALID_REPLICA_ASSIGNMENT,
   ]);

@@ -1,7 +1,13 @@
 /** What sharing reads of a metadata image: the owner of each partition by topic, and the brokers that serve. */
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 
-export function makeShareImage(topics: Readonly<Record<string, readonly number[]>>, brokers: readonly number[], epoch = 1): ClusterImage {
+/** `assigned`: by topic, the replica list of each of its first partitions, as it is stored. */
+export function makeShareImage(
+  topics: Readonly<Record<string, readonly number[]>>,
+  brokers: readonly number[],
+  epoch = 1,
+  assigned: Readonly<Record<string, readonly string[]>> = {},
+): ClusterImage {
   const views = Object.entries(topics).map(([topicId, owners]) => ({
     topicId,
     name: topicId,
@@ -13,6 +19,7 @@ export function makeShareImage(topics: Readonly<Record<string, readonly number[]
     topics: () => views,
     getTopicById: (id: string) => views.find(({ topicId }) => topicId === id),
     getPartition: (topicId: string, partition: number) => ({ ownerNodeId: topics[topicId]?.[partition] }),
+    getConfigs: (_type: number, resource: string) => new Map(Object.entries(assigned[resource.replace(/:0$/, "")] ?? [])),
     parts: { brokersById: new Map(states.map((state) => [state.nodeId, state])) },
   } as unknown as ClusterImage;
 }

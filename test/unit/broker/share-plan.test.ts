@@ -52,3 +52,12 @@ test("a broker that does not serve takes nothing, and offline partitions do not 
   expect(planShare(makeShareImage({ a: [1, 1, 1, 1] }, [1]), 2, false)).toEqual([]);
   expect(planShare(makeShareImage({ a: [1, 2, -1, -1] }, [1, 2]), 2, false)).toEqual([]);
 });
+
+test("assigned partitions stay with their first broker, and return to it", () => {
+  const plan = (owners: number[], lists: string[], nodeId: number) =>
+    planShare(makeShareImage({ a: owners }, [1, 2], 1, { a: lists }), nodeId, false).map(({ partition }) => partition);
+  expect(plan([1, 1, 1, 1], ["1,2", "1,2", "1,2", "1,2"], 2)).toEqual([]);
+  expect(plan([1, 1, 1, 1], ["2,1", "2,1", "1,2", "2,1"], 2)).toEqual([0, 1, 3]);
+  // Broker 3 does not run, and -1 names no broker.
+  expect(plan([1, 1, 1, 1], ["3,1", "-1,-1", "1,2", "1,2"], 2)).toEqual([1]);
+});

@@ -1,4 +1,5 @@
 /** A cluster of one in memory: changes apply at once, and listeners are told. */
+
 import type {
   BrokerView,
   ClusterMetadata,
@@ -10,9 +11,11 @@ import type {
   LogStart,
   NewTopic,
   PartitionView,
+  TopicGrowth,
   TopicOutcome,
   TopicView,
 } from "../../../src/metadata/cluster-metadata.ts";
+import { planAssignments } from "../../../src/metadata/replica-assignments.ts";
 
 export class FakeMetadata implements ClusterMetadata {
   readonly nodeId: number;
@@ -110,9 +113,15 @@ export class FakeMetadata implements ClusterMetadata {
         const created = this.addTopic(topic.name, topic.partitionCount, configs, topic.replicationFactor);
         for (const [partition, ownerNodeId] of topic.owners?.entries() ?? [])
           this.setPartition(created.topicId, partition, { ownerNodeId });
+        this.#assign(created.topicId, 0, topic.assignments);
         return { kind: "done", topic: created };
       }),
     );
+  }
+
+  #assign(topicId: string, firstPartition: number, lists: readonly (readonly number[])[] = []): void {
+    const edits = lists.map((replicas, index) => ({ topicId, partition: firstPartition + index, term: 0, replicas }));
+    for (const change of planAssignments(this.image, edits)) this.#alterConfig(change);
   }
 
   deleteTopics(topicIds: readonly string[]): Promise<readonly TopicOutcome[]> {
@@ -128,13 +137,17 @@ export class FakeMetadata implements ClusterMetadata {
     );
   }
 
-  createPartitions(changes: readonly { topicId: string; totalCount: number }[]): Promise<readonly TopicOutcome[]> {
+  createPartitions(changes: readonly TopicGrowth[]): Promise<readonly TopicOutcome[]> {
     return Promise.resolve(
-      changes.map(({ topicId, totalCount }): TopicOutcome => {
+      changes.map(({ topicId, totalCount, owners, assignments }): TopicOutcome => {
         const topic = this.image.getTopicById(topicId);
         const views = this.partitions.get(topicId);
         if (topic === undefined || views === undefined) return { kind: "unknown-topic" };
-        while (views.length < totalCount) views.push({ ownerNodeId: this.nodeId, term: 0, logStartOffset: 0, committedEndOffset: 0 });
+        while (views.length < totalCount) {
+          const ownerNodeId = owners?.[views.length - topic.partitionCount] ?? this.nodeId;
+          views.push({ ownerNodeId, term: 0, logStartOffset: 0, committedEndOffset: 0 });
+        }
+        this.#assign(topicId, topic.partitionCount, assignments);
         const grown = { ...topic, partitionCount: totalCount };
         this.topics.set(topic.name, grown);
         this.notify(topicId);
