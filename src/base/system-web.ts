@@ -1,4 +1,5 @@
 /** AskWeb on the runtime's `fetch`, which reads files too. */
+import { toFetchOptions } from "./tls-options.ts";
 import { type AskWeb, WEB_TIMEOUT_MS } from "./web.ts";
 
 export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
@@ -8,7 +9,7 @@ export const askWeb: AskWeb = async ({ url, form, headers = {}, ca }) => {
     signal: AbortSignal.timeout(WEB_TIMEOUT_MS),
     headers: { Accept: "application/json", ...headers },
     ...(form === undefined ? {} : { method: "POST", body: new URLSearchParams(form) }),
-    ...(ca === undefined ? {} : { tls: { ca } }),
+    ...toFetchOptions(ca),
   });
   const text = await answer.text();
   if (answer.status === 200) return text;

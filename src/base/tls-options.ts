@@ -1,19 +1,25 @@
-/** TLS settings as the runtime's sockets and its HTTP server take them. */
+/** TLS settings as the runtime's sockets and its `fetch` take them. Each check is stated, so that no environment variable decides it. */
 import { constants } from "node:crypto";
 import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
+import { messageOf } from "./trouble.ts";
 
 /** The runtime takes the protocol's own numbers and refuses names. */
 const VERSION_NUMBERS: Readonly<Record<TlsVersion, number>> = { "TLSv1.2": 0x0303, "TLSv1.3": 0x0304 };
 
 /** Options that the runtime obeys and its declarations lack. */
-type RuntimeTls = TLSOptions & { readonly minVersion?: number; readonly maxVersion?: number };
+type RuntimeTls = TLSOptions & { readonly minVersion?: number; readonly maxVersion?: number; readonly allowPartialTrustChain?: boolean };
+
+/** Each certificate of a trust store is an anchor, as in Java. Without the option the runtime accepts only chains that end at a root. */
+function toAnchors(ca: string | undefined): RuntimeTls {
+  return ca === undefined ? {} : { ca, allowPartialTrustChain: true };
+}
 
 export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVersion, ciphers }: TlsSettings): RuntimeTls {
   return {
     cert,
     key,
-    ...(ca === undefined ? {} : { ca }),
+    ...toAnchors(ca),
     ...(ciphers === undefined ? {} : { ciphers }),
     minVersion: VERSION_NUMBERS[minVersion],
     maxVersion: VERSION_NUMBERS[maxVersion],
@@ -25,5 +31,18 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
 }
 
 export function toClientOptions(host: string, { ca, identity, verify }: ClientTls): RuntimeTls {
-  return { ...(ca === undefined ? {} : { ca }), ...identity, serverName: host, rejectUnauthorized: verify === "host" };
+  return { ...toAnchors(ca), ...identity, serverName: host, rejectUnauthorized: verify === "host" };
+}
+
+/** For every `fetch`. BUN_CONFIG_VERBOSE_FETCH would print the headers, which hold credentials. */
+export function toFetchOptions(ca: string | undefined): { readonly tls: RuntimeTls; readonly verbose: false } {
+  return { tls: { ...toAnchors(ca), rejectUnauthorized: true }, verbose: false };
+}
+
+/** Libraries that wrap an error keep only its message, so the message is matched as well as the code. */
+const UNTRUSTED = /unable.to.(get.(local.)?issuer.cert|verify.(the.first|leaf))|self.signed.cert|cert(ificate)?.signature.failure/i;
+
+/** No trusted authority has signed the server's certificate. */
+export function isUntrustedCertificate(error: unknown): boolean {
+  return UNTRUSTED.test(`${(error as { readonly code?: unknown } | null | undefined)?.code} ${messageOf(error)}`);
 }

@@ -4,6 +4,8 @@
  */
 import { Command, CommanderError, Help, Option } from "commander";
 import { describeVersion } from "../broker/version.ts";
+import { hideNoCheckVariable } from "../config/environment.ts";
+import { refuseUnsafeRuntimeOptions } from "../config/tls-environment.ts";
 import { addBrokerVerbs } from "./broker-verbs.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import { parseOutput, usage } from "./output.ts";
@@ -317,6 +319,8 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
     exitCode = code;
   });
   try {
+    hideNoCheckVariable();
+    refuseUnsafeRuntimeOptions(process.execArgv);
     await program.parseAsync([...argv.slice(0, PROGRAM_WORDS), ...translateKafkaFlags(argv.slice(PROGRAM_WORDS))]);
   } catch (error) {
     if (error instanceof CommanderError) {

@@ -1,5 +1,6 @@
 /** Where a verb gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC 6749, 4.4). */
 import { askWeb } from "../base/system-web.ts";
+import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { ReadFile } from "../security/certificates.ts";
 import { loadTrustedOf } from "../security/jaas.ts";
@@ -7,6 +8,8 @@ import { usage } from "./output.ts";
 
 const URL_KEY = "sasl.oauthbearer.token.endpoint.url";
 const CREDENTIALS = "sasl.oauthbearer.client.credentials.";
+const UNTRUSTED_REMEDY =
+  "name the issuer's authority with the option ssl.truststore.location of sasl.jaas.config. Without that option, NODE_EXTRA_CA_CERTS counts";
 /** Java classes that do what happens here. */
 const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
 
@@ -42,7 +45,8 @@ export function readTokenSource(
       const text = await askWeb(isFile ? { url } : request);
       return isFile ? text.trim() : readAccessToken(text);
     } catch (error) {
-      const remedy = isFile ? "check the file" : `check ${URL_KEY}, and the client's id and secret`;
+      const general = isFile ? "check the file" : `check ${URL_KEY}, and the client's id and secret`;
+      const remedy = isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : general;
       throw new Trouble({ code: "no-token", message: `there is no token from ${url}: ${messageOf(error)}`, remedy, retryable: false });
     }
   };

@@ -1,4 +1,5 @@
 /** What a broker or the way to it answered, as Troubles: one line, Kafka's name of the error as code, and what the user can do. */
+import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
 import { type ErrorCodeName, ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 
@@ -48,7 +49,9 @@ export function connectionTrouble(place: string, detail: string): Trouble {
   return new Trouble({
     code: "broker-unreachable",
     message: `${place}: ${detail}`,
-    remedy: "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach",
+    remedy: isUntrustedCertificate(detail)
+      ? "set ssl.truststore.location in --command-config to a file with the authority that has signed the broker's certificate"
+      : "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach",
     retryable: true,
   });
 }

@@ -4,6 +4,8 @@
  *
  * Other programs write variables with these prefixes too. Whether a name is a setting at all is decided in `load-config.ts`.
  */
+import { NO_CHECK_VARIABLE } from "./tls-environment.ts";
+
 export interface EnvironmentSetting {
   readonly key: string;
   readonly value: string;
@@ -57,7 +59,17 @@ function keyOf(name: string): string {
   return name.toLowerCase().replaceAll("_", ".").replaceAll("...", "-").replaceAll("..", "_");
 }
 
+/** What `hideNoCheckVariable` has taken out of the environment. */
+const hidden: Record<string, string | undefined> = {};
+
+/** The runtime and its libraries must not see the variable that turns certificate checks off. The configuration still warns of it. */
+export function hideNoCheckVariable(): void {
+  if (process.env[NO_CHECK_VARIABLE] === undefined) return;
+  hidden[NO_CHECK_VARIABLE] = process.env[NO_CHECK_VARIABLE];
+  delete process.env[NO_CHECK_VARIABLE];
+}
+
 /** The variables of this process. The only place that reads them. */
 export function readProcessEnvironment(): Readonly<Record<string, string | undefined>> {
-  return { ...process.env };
+  return { ...process.env, ...hidden };
 }

@@ -14,6 +14,7 @@ import { parseProperties } from "./properties.ts";
 import { refuseIgnoredSecurity, SECURITY_SETTINGS } from "./security-settings.ts";
 import type { Setting } from "./setting.ts";
 import { hasFreePart, SETTINGS } from "./settings.ts";
+import { warnOfNoCheckVariable } from "./tls-environment.ts";
 import { badValue, isLoopbackHost, normaliseValue } from "./values.ts";
 
 export interface ConfigInput {
@@ -96,6 +97,7 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
       message: "users log in to read /metrics, and this listener has no TLS: passwords can be read on the network (use https://)",
       names: isOpenToEavesdroppers(config) ? ["http.listener"] : [],
     },
+    warnOfNoCheckVariable(input.environment),
     { message: "these settings have no effect in Weir", names: withoutEffect.sort() },
     { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
     { message: "listeners is not set: the advertised ports are open on all interfaces", names: openedAsAdvertised },

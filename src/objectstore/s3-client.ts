@@ -8,6 +8,7 @@ import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { defaultProvider } from "@aws-sdk/credential-provider-node";
 import type { Credentials } from "./s3-credentials.ts";
 import { S3HttpHandler } from "./s3-http.ts";
+import { readAwsAuthorities } from "./s3-trust.ts";
 
 export interface S3Place {
   /** undefined: as the AWS default chain says; "us-east-1" when there is an endpoint. */
@@ -25,7 +26,10 @@ interface BuiltRequest {
 /** The chain afresh at each question: nothing that it read before is kept. */
 export function askChain(given?: Credentials): (context: unknown) => Promise<Credentials> {
   if (given !== undefined) return () => Promise.resolve(given);
-  return (context) => defaultProvider({ ignoreCache: true })(context as Parameters<ReturnType<typeof defaultProvider>>[0]);
+  const ca = readAwsAuthorities();
+  // The client for STS inherits the handler of S3's client. Those for SSO do not.
+  const trust = ca === undefined ? {} : { clientConfig: { requestHandler: new S3HttpHandler(ca) } };
+  return (context) => defaultProvider({ ignoreCache: true, ...trust })(context as Parameters<ReturnType<typeof defaultProvider>>[0]);
 }
 
 /** `onServerDate` is called with the Date header of each answer. */
@@ -37,7 +41,7 @@ export function makeS3Client(
   const config: S3ClientConfig = {
     forcePathStyle: pathStyle,
     maxAttempts: 1,
-    requestHandler: new S3HttpHandler(),
+    requestHandler: new S3HttpHandler(readAwsAuthorities()),
     // "memoized": the SDK must not remember them beside us.
     credentials: Object.assign(credentials, { memoized: true }),
     requestChecksumCalculation: "WHEN_REQUIRED",

@@ -6,7 +6,9 @@
  *
  * A 4xx is a mistake that waiting does not correct, with exceptions that are known by name: a body that came too slowly, a clock, credentials that ended.
  */
+import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
+import { UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
 import { describeError, type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
 export interface S3Failure {
@@ -94,6 +96,12 @@ export function classifyS3Error(failure: S3Failure): unknown {
   // Only an answer that was read whole says anything; one that broke off in its body is a broken connection, whatever its status.
   const status = isServiceAnswer(error) ? statusOf(error) : undefined;
   if (name === "Error" && /Region is missing/.test(describeError(error))) return make("store-wrong-region", failure);
+  // When a container's endpoint fails, the SDK drops the reason and tries again with a client that has no TLS.
+  if (/Protocol "https:" not supported/.test(describeError(error))) {
+    const said = "the endpoint in AWS_CONTAINER_CREDENTIALS_FULL_URI gave no credentials";
+    const remedy = "Check that it is up. If a private certificate authority has signed its certificate, set NODE_EXTRA_CA_CERTS.";
+    return make("store-unavailable", failure, { said, remedy });
+  }
   const known = CODE_BY_S3_NAME.get(name);
   if (failure.credentialsWorked === true && areCredentialsRefused(error)) return make("store-credentials-expired", failure);
   if (known !== undefined) return make(known, failure);
@@ -168,7 +176,7 @@ function codeOfStatus(status: number, isCreate: boolean): StoreTroubleCode {
 
 function make(code: StoreTroubleCode, failure: S3Failure, more: { readonly said?: string; readonly remedy?: string } = {}): Trouble {
   const { store, operation, key, error } = failure;
-  const { said, remedy } = more;
+  const { said, remedy = isUntrustedCertificate(error) ? UNTRUSTED_STORE_REMEDY : undefined } = more;
   const status = statusOf(error);
   const answer = status === undefined ? describeError(error) : `HTTP ${status} ${describeAnswer(error)}`;
   const detail = said === undefined ? answer : `${said} (${answer})`;

@@ -8,12 +8,21 @@
  * Neighbours: `s3-store.ts`, which promises `keepsNoBytes` on this ground.
  */
 import { FetchHttpHandler } from "@smithy/fetch-http-handler";
+import { toFetchOptions } from "../base/tls-options.ts";
 
 type SdkRequest = Parameters<FetchHttpHandler["handle"]>[0];
 type SdkOptions = NonNullable<Parameters<FetchHttpHandler["handle"]>[1]>;
 type SdkAnswer = Awaited<ReturnType<FetchHttpHandler["handle"]>>;
 
 export class S3HttpHandler extends FetchHttpHandler {
+  readonly #secureOptions: ReturnType<typeof toFetchOptions>;
+
+  /** `ca` has the authorities that a server's certificate must be from, as PEM. Undefined: those that the runtime trusts. */
+  constructor(ca?: string) {
+    super();
+    this.#secureOptions = toFetchOptions(ca);
+  }
+
   /** Rejects with the signal's reason when that comes first. */
   override async handle(request: SdkRequest, { abortSignal }: SdkOptions = {}): Promise<SdkAnswer> {
     const signal = abortSignal as AbortSignal | undefined;
@@ -22,6 +31,7 @@ export class S3HttpHandler extends FetchHttpHandler {
     const answer = await fetch(urlOf(request), {
       // A redirect followed here loses the signature; told to the caller, it names the region or the place.
       redirect: "manual",
+      ...(request.protocol === "https:" ? this.#secureOptions : { verbose: false }),
       method,
       headers: request.headers,
       ...(body === undefined || method === "GET" ? {} : { body: body as string | Uint8Array<ArrayBuffer> }),

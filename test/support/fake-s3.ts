@@ -33,27 +33,34 @@ export class FakeS3 implements AsyncDisposable {
   order: (left: string, right: string) => number = (left, right) => (left < right ? -1 : 1);
   clockOffsetMs = 0;
 
-  private readonly server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: async (request) => {
-      const { pathname, searchParams } = new URL(request.url);
-      const seen = {
-        method: request.method,
-        key: pathname.split("/").slice(2).join("/"),
-        query: searchParams,
-        headers: request.headers,
-        body: await request.bytes(),
-      };
-      this.requests.push(seen);
-      const answer = this.intercept(seen) ?? this.answer(seen);
-      answer.headers.set("date", new Date(Date.now() + this.clockOffsetMs).toUTCString());
-      return answer;
-    },
-  });
+  private readonly server: Bun.Server<undefined>;
+
+  constructor(tls?: { readonly cert: string; readonly key: string }) {
+    this.server = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: (request) => this.#serve(request),
+      ...(tls === undefined ? {} : { tls }),
+    });
+  }
+
+  async #serve(request: Request): Promise<Response> {
+    const { pathname, searchParams } = new URL(request.url);
+    const seen = {
+      method: request.method,
+      key: pathname.split("/").slice(2).join("/"),
+      query: searchParams,
+      headers: request.headers,
+      body: await request.bytes(),
+    };
+    this.requests.push(seen);
+    const answer = this.intercept(seen) ?? this.answer(seen);
+    answer.headers.set("date", new Date(Date.now() + this.clockOffsetMs).toUTCString());
+    return answer;
+  }
 
   get endpoint(): string {
-    return `http://127.0.0.1:${this.server.port}`;
+    return this.server.url.origin;
   }
 
   /** Keys of each DeleteObjects request, in order of arrival. */

@@ -5,6 +5,7 @@
  */
 import { createLocalJWKSet, errors, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { OAuthConfig } from "../../config/oauth-settings.ts";
@@ -100,7 +101,8 @@ export class SigningKeys {
       this.#failures++;
       const consequence = this.#keys === undefined ? "logins by OAUTHBEARER are refused until then" : "the keys read before stay in force";
       const message = `the keys for OAUTHBEARER cannot be read (sasl.oauthbearer.jwks.endpoint.url), and the broker tries again; ${consequence}`;
-      if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error) });
+      const remedy = error instanceof Trouble ? { remedy: error.remedy } : {};
+      if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error), ...remedy });
     }
     if (this.#isClosed) return;
     const pauseMs = this.#failures === 0 ? refreshMs : Math.min(retryMs * 2 ** Math.min(this.#failures - 1, MAX_DOUBLINGS), maxRetryMs);
@@ -110,5 +112,19 @@ export class SigningKeys {
 
 /** The authorities of the address's certificate are read each time, so that a renewed file counts. Rejects with a Trouble or an Error. */
 export async function readKeySet({ keysUrl, jaas }: Pick<OAuthConfig, "keysUrl" | "jaas">, askWeb: AskWeb): Promise<LocalJWKSet> {
-  return createLocalJWKSet(JSON.parse(await askWeb({ url: keysUrl, ca: loadTrustedOf(parseJaas(jaas)?.options) })));
+  const ca = loadTrustedOf(parseJaas(jaas)?.options);
+  try {
+    return createLocalJWKSet(JSON.parse(await askWeb({ url: keysUrl, ca })));
+  } catch (error) {
+    if (!isUntrustedCertificate(error)) throw error;
+    throw new Trouble({
+      code: "oauth-keys-unavailable",
+      message: `no trusted authority has signed the certificate of the JWKS server: ${messageOf(error)}`,
+      remedy:
+        "name its authority with the option ssl.truststore.location of listener.name.NAME.oauthbearer.sasl.jaas.config. " +
+        "Without that option, NODE_EXTRA_CA_CERTS counts",
+      retryable: true,
+      cause: error,
+    });
+  }
 }
