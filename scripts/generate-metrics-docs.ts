@@ -16,6 +16,7 @@ import { MemoryStore } from "../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../src/objectstore/metered-store.ts";
 import { openObjectStore } from "../src/objectstore/open-store.ts";
 import { PeerMetrics } from "../src/peer/peer-metrics.ts";
+import { VolumeBudget } from "../src/storage/wal/volume/volume-budget.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
 import type { Logger, Metrics } from "../src/telemetry/telemetry.ts";
 import { KAFKA_BEANS, LABELS } from "./lib/metric-notes.ts";
@@ -96,6 +97,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
       openObjectStore(config.objectStore, { clock, random: new SystemRandom(), logger: silent, metrics: recorder, crc32c }),
   });
   new PeerMetrics(recorder, () => new Map());
+  new VolumeBudget({ stated: {}, clock, logger: silent, metrics: recorder });
   await broker.drain("generate-metrics-docs", 10_000);
   await failOnce(recorder, clock);
   return [...recorder.declared.values()].sort((left, right) => (left.name < right.name ? -1 : 1));

@@ -25,6 +25,14 @@ const READ_WATCH_TESTS = ["test/unit/storage/wal/read-watch.test.ts"];
 
 export const MUTANTS: readonly Mutant[] = [
   {
+    name: "wal-zeros-land-on-a-commit",
+    harm: "zeros that are written ahead of the head overwrite acknowledged records",
+    file: "src/storage/wal/prewriter.ts",
+    find: "endLsn > this.#piece.lsn",
+    replace: "endLsn < 0",
+    tests: ["test/unit/storage/wal/prewriter.test.ts"],
+  },
+  {
     name: "wal-ack-at-submit",
     harm: "acks before the device has the record",
     file: "src/storage/wal/group-commit-wal.ts",

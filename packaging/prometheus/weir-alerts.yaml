@@ -1,4 +1,4 @@
-# Prometheus alert rules for Weir: twelve states that need an operator. Each names the section of docs/operations.md that says what to do.
+# Prometheus alert rules for Weir: states that need an operator. Each names the section of docs/operations.md that says what to do.
 # The scrape job is expected to be called "weir". Every metric is described in docs/metrics.md.
 groups:
   - name: weir
@@ -34,6 +34,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the WAL device has not finished an operation for {{ $value | humanizeDuration }}"
           runbook: docs/operations.md#device-hung
+
+      - alert: WeirVolumeLimited
+        expr: weir_wal_volume_limited > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the WAL's volume limits the broker"
+          runbook: docs/operations.md#volume-limited
 
       - alert: WeirHeldPartitions
         expr: weir_held_partitions > 0

@@ -42,6 +42,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   consumergroup: "Groups with committed offsets whose coordinator this broker is; at most 5,000 series.",
   api: "The names of the served Kafka APIs: Produce, Fetch, Metadata, ...",
   code: "The error codes of the object store: store-unavailable, store-timeout, store-access-denied, ... and other.",
+  direction: "read, write.",
   kafka: "One: the Kafka release whose protocol is followed.",
   kind: "ping, nudge, controller, markers, verify, moved.",
   listener: "The TLS listeners, and http.",

@@ -5,6 +5,7 @@
 import type { Config } from "../config/config.ts";
 import { deriveSizeLimits, describeLargestBatch } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
+import type { StatedVolumeLimits } from "../config/volume-settings.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { CODEC_NONE } from "../partition/batch-layout.ts";
@@ -44,6 +45,8 @@ export interface OpenWalStep {
   readonly metadata: BrokerMetadata;
   /** The metadata log knew this WAL before this process registered. */
   readonly wasKnown: boolean;
+  /** Left out by processes without clients, which have no acknowledgements to protect. */
+  readonly volume?: StatedVolumeLimits | undefined;
 }
 
 /** A WAL that the log did not know before this registration begins blank. */
@@ -53,7 +56,7 @@ function committedPosition(metadata: BrokerMetadata, wasKnown: boolean): WalPosi
   return { lsn: lsn as Lsn, predecessorChecksum, walEpoch };
 }
 
-export async function openOwnWal({ config, world, device, metadata, wasKnown, nodeId }: OpenWalStep): Promise<OpenedWal> {
+export async function openOwnWal({ config, world, device, metadata, wasKnown, nodeId, volume }: OpenWalStep): Promise<OpenedWal> {
   const { image } = metadata;
   const opened = await openWal({
     ...world,
@@ -65,6 +68,8 @@ export async function openOwnWal({ config, world, device, metadata, wasKnown, no
     metadataSlot: image.slot,
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
+    volume,
+    prewrites: config.wal.kind === "file",
   });
   try {
     await metadata.recordWalOpened(opened.wal.walEpoch, opened.wal.headLsn);
@@ -84,7 +89,7 @@ export interface OwnedPartitions {
   readonly handOver: HandOver;
 }
 
-export interface OwnPartitionsStep extends Omit<OpenWalStep, "device"> {
+export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "volume"> {
   /** The part of the store that is this cluster's. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;

@@ -17,6 +17,7 @@ import { readAcceptLimits } from "../config/accept-limits.ts";
 import { readAuthorizerSettings } from "../config/authorizer-settings.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
+import { readVolumeLimits } from "../config/volume-settings.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { Visitors } from "../console/visitors.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -165,7 +166,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const tokens = new TokenStore({ ...world, metadata, secretKey: config.get("delegation.token.secret.key") ?? "" });
     const tokenExpiry = followLogins({ config, world, metadata, server, credentials, tokens });
     undo.push(async () => tokenExpiry.close());
-    const opened = await openOwnWal({ config, world, device, nodeId, metadata, wasKnown });
+    const opened = await openOwnWal({ config, world, device, nodeId, metadata, wasKnown, volume: readVolumeLimits(config) });
     steps.done("recoverMs");
     deviceUndo.forget();
     // The functions made here live as long as the broker: none may hold what recovery found.

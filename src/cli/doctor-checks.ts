@@ -4,9 +4,11 @@
  */
 import { rmSync } from "node:fs";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import { WAL_WRITE_DEPTH } from "../broker/system-world.ts";
 import type { World } from "../broker/world.ts";
 import { ClientConnection, formatPlace } from "../client/client-connection.ts";
 import type { Config, ObjectStoreConfig } from "../config/config.ts";
+import { readVolumeLimits } from "../config/volume-settings.ts";
 import { findClusterId } from "../metadata/cluster-id.ts";
 import type { Addon } from "../native/addon.ts";
 import { deleteAll, type ObjectStore } from "../objectstore/object-store.ts";
@@ -16,17 +18,8 @@ import { describeClusterApi, newDescribeClusterRequest } from "../protocol/messa
 import { countFlushes, describeQueue, readDeviceQueue } from "../storage/wal/device-queue.ts";
 import { awaitWalDevice, openNativeWalDevice } from "../storage/wal/native-wal-device.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../storage/wal/wal-device.ts";
-
-export type Verdict = "ok" | "warning" | "failed" | "unknown";
-
-export interface Check {
-  readonly check: string;
-  readonly verdict: Verdict;
-  readonly detail: string;
-  readonly remedy: string | null;
-  /** Node id, where several brokers are checked and the row is about one of them. */
-  readonly broker?: number;
-}
+import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
+import { askForVolume, measureVolume } from "./doctor-volume.ts";
 
 const FLUSHES = 200;
 const SCRATCH_BLOCK = 3;
@@ -41,21 +34,13 @@ const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
 const CONNECT_TIMEOUT_MS = 3000;
 
-export const ok = (check: string, detail: string): Check => ({ check, verdict: "ok", detail, remedy: null });
-export const warning = (check: string, detail: string, remedy: string): Check => ({ check, verdict: "warning", detail, remedy });
-export const failed = (check: string, detail: string, remedy: string): Check => ({ check, verdict: "failed", detail, remedy });
-
-export function failedBy(check: string, error: unknown, remedy: string): Check {
-  if (error instanceof Trouble) return failed(check, error.message, error.remedy ?? remedy);
-  return failed(check, messageOf(error), remedy);
-}
-
 /** `isRunning`: a process holds the device, so nothing is measured on it. */
 export async function checkDevice(
-  { wal, walWriteMethod }: Config,
+  config: Config,
   world: World,
   addon: Addon,
 ): Promise<{ readonly rows: readonly Check[]; readonly isRunning: boolean }> {
+  const { wal, walWriteMethod } = config;
   if (wal.kind === "memory") {
     return {
       rows: [warning("device", "wal=memory: loses all records when the process ends", "use wal=block:DEVICE or wal=file:PATH")],
@@ -74,15 +59,20 @@ export async function checkDevice(
       };
     }
     if (wal.kind === "block") {
-      const device = openNativeWalDevice(addon, { path: wal.path, kind: "block", writeDepth: 1, writeMethod: walWriteMethod });
-      return { rows: await measureOpen(place, wal.path, device, world), isRunning: false };
+      const device = openNativeWalDevice(addon, {
+        path: wal.path,
+        kind: "block",
+        writeDepth: WAL_WRITE_DEPTH,
+        writeMethod: walWriteMethod,
+      });
+      return { rows: await measureOpen(place, wal.path, device, config, world), isRunning: false };
     }
     if (found.exists) await openNativeWalDevice(addon, { path: wal.path, kind: "file", writeDepth: 1 }).close();
     // A file's latency is that of its file system: a scratch file beside it tells it without touching the log.
     const scratch = `${wal.path}.doctor`;
     try {
-      const options = { path: scratch, createSizeBytes: 16 * WAL_BLOCK_BYTES, writeDepth: 1, writeMethod: walWriteMethod };
-      const rows = await measureOpen(place, scratch, openNativeWalDevice(addon, options), world);
+      const options = { path: scratch, createSizeBytes: 16 * WAL_BLOCK_BYTES, writeDepth: WAL_WRITE_DEPTH, writeMethod: walWriteMethod };
+      const rows = await measureOpen(place, scratch, openNativeWalDevice(addon, options), config, world);
       return { rows, isRunning: false };
     } finally {
       rmSync(scratch, { force: true });
@@ -90,7 +80,10 @@ export async function checkDevice(
   } catch (error) {
     if (error instanceof Trouble && error.code === "wal-device-busy") {
       return {
-        rows: [ok("device", `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`)],
+        rows: [
+          ok("device", `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`),
+          await askForVolume(config.httpListener, world.askWeb),
+        ],
         isRunning: true,
       };
     }
@@ -99,10 +92,13 @@ export async function checkDevice(
 }
 
 /** `path` is the device's; closes it. */
-async function measureOpen(place: string, path: string, device: WalDevice, world: World): Promise<readonly Check[]> {
+async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
   const queue = readDeviceQueue(path);
   const cache = queue === undefined ? "" : `, ${describeQueue(queue)}`;
   const rows = [ok("device", `${place}: ${device.description}${cache}`), await measureFlushes(path, device, world)];
+  const block = world.allocateRing(WAL_BLOCK_BYTES);
+  const write = (): Promise<void> => inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
+  rows.push(await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeLimits(config)?.iops }));
   // Not after a failure: closing waits for a write that hangs. The process ends soon.
   await device.close();
   return rows;

@@ -5,7 +5,7 @@
 import { messageOf } from "../base/trouble.ts";
 import type { ObjectStoreConfig } from "../config/config.ts";
 import type { LifecycleRule } from "../objectstore/s3-lifecycle.ts";
-import { type Check, failed, ok } from "./doctor-checks.ts";
+import { type Check, failed, ok } from "./doctor-rows.ts";
 
 /** Rules that reach into `prefix` ("" is the whole bucket). */
 export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string): Check {

@@ -1,7 +1,7 @@
 /** `weir doctor`: whether a broker that does not run yet could listen on its ports. */
 import type { AcceptEvents, Transport } from "../base/transport.ts";
 import type { Config } from "../config/config.ts";
-import { type Check, failedBy, ok } from "./doctor-checks.ts";
+import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
 interface Place {
   readonly setting: string;

@@ -7,7 +7,7 @@ import { formatPlace } from "../client/client-connection.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/listener-security.ts";
 import { loadTls } from "../security/certificates.ts";
-import { type Check, failed, failedBy, ok, warning } from "./doctor-checks.ts";
+import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const DAY_MS = 86_400_000;
 const NEAR_DAYS = 14;

@@ -2,7 +2,7 @@
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { readKeySet } from "../security/sasl/signing-keys.ts";
-import { type Check, failedBy, ok } from "./doctor-checks.ts";
+import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
 const REMEDY =
   "check sasl.oauthbearer.jwks.endpoint.url; for a private authority, set ssl.truststore.location in listener.name.NAME.oauthbearer.sasl.jaas.config";

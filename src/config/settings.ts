@@ -288,6 +288,20 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     "low",
   ),
   ours(
+    "wal.volume.iops",
+    "int",
+    null,
+    "Operations a second that this broker may use of the WAL's volume, for reads and writes together. Default: measured when the volume throttles. See docs/volumes.md.",
+    { min: 100, max: 10_000_000 },
+  ),
+  ours(
+    "wal.volume.bytes.per.second",
+    "size",
+    null,
+    "Throughput that this broker may use of the WAL's volume, for reads and writes together, such as 125MiB. Default: measured when the volume throttles.",
+    { min: MEBIBYTE, max: 1024 * 1024 * MEBIBYTE },
+  ),
+  ours(
     "http.listener",
     "string",
     "127.0.0.1:8080",

@@ -161,6 +161,9 @@ export const EVENTS = {
   "wal.missing": "Partitions are offline, because the WAL with their newest records is not attached.",
   "wal.full": "The WAL is full. Produce requests wait until uploads have freed space.",
   "wal.resumed": "The WAL has space again.",
+  "wal.volume-limited":
+    "The WAL's volume limits the broker: it holds writes back, or a known limit is used up. The line has the IOPS and throughput at that time.",
+  "wal.volume-sufficient": "The WAL's volume has not limited the broker for 30 s.",
   "wal.write-failed": "A write to the WAL failed. It is retried at the same position.",
   "wal.write-recovered": "Writes to the WAL succeed again.",
   "wal.device-hung": "The WAL device has not finished an operation for 5 s, and has not returned an error either.",

@@ -146,7 +146,7 @@ export class PartBuilder {
         maxTimestampBaseOffset = baseOffset;
       }
     }
-    if (places.length > 0) await wal.readAll(places, (i, bytes) => fill(bytes, starts[i] as number));
+    if (places.length > 0) await wal.readAll(places, (i, bytes) => fill(bytes, starts[i] as number), "upload");
     const { stored, codec } = await this.encode(log, block.bytes, compressedBytes * 2 >= planned.payloadBytes);
     const finished = {
       stored,

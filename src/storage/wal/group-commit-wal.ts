@@ -1,10 +1,12 @@
 /**
  * Implements `Wal`. Appends are collected in an open commit at the head of the ring. Commits are written to the device and released strictly in LSN order.
  *
- * A commit is sealed, without timers:
+ * A commit is sealed:
  * - if no write is in progress: at the end of the event-loop turn that appended, so an idle broker acknowledges after one device write
  * - if fewer writes are in progress than the depth allows: when GATHER_BYTES are collected
  * - otherwise: when a write completes, or when the next entry does not fit
+ *
+ * It stays open for longer while the volume has no room for another write (`volume/volume-budget.ts`).
  *
  * A batch that is larger than such a commit has a commit of its own. The first one waits until the header allows longer commits. A WAL without such batches keeps
  * little of its device free, and a recovery scans little behind its end.
@@ -15,18 +17,21 @@
  * Neighbours: `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory), `wal-format.ts` (bytes).
  */
 import { assert } from "../../base/assert.ts";
-import type { Clock } from "../../base/clock.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
+import type { StatedVolumeLimits } from "../../config/volume-settings.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import type { Lsn, Reservation, WalPosition } from "../types.ts";
 import { DurableWriter } from "./durable-writer.ts";
 import { HeaderNotes } from "./header-notes.ts";
 import { PayloadReader } from "./payload-reader.ts";
+import { Prewriter } from "./prewriter.ts";
 import { ReadWatch } from "./read-watch.ts";
 import { Reservations } from "./reservations.ts";
-import type { PayloadPlace, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
+import { VolumeBudget } from "./volume/volume-budget.ts";
+import type { PayloadPlace, ReadPurpose, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import {
   blocksFor,
@@ -63,6 +68,8 @@ export interface GroupCommitOptions {
   /** Of any. */
   readonly largestCommitBlocks: number;
   readonly failAfterMs: number;
+  readonly volume?: StatedVolumeLimits | undefined;
+  readonly prewrites?: boolean | undefined;
 }
 
 /** Bytes beyond the durable LSN at most, when the largest commit has so many blocks: at most one of those that are longer than usual is under way. */
@@ -103,6 +110,8 @@ export class GroupCommitWal implements Wal {
   readonly #reads: ReadWatch;
   readonly #notes: HeaderNotes;
   readonly #meters: WalMetrics;
+  readonly #budget: VolumeBudget | undefined;
+  readonly #prewriter: Prewriter | undefined;
   readonly #releaseListeners: ((releasedThrough: Lsn) => void)[] = [];
   readonly #stateListeners: ((state: WalState) => void)[] = [];
   readonly maxCommitBytes: number;
@@ -127,6 +136,7 @@ export class GroupCommitWal implements Wal {
   /** End of the last submitted commit. */
   #submittedLsn: Lsn;
   #isPumpDeferred = false;
+  #paceTimer: TimerHandle | undefined;
   #state: WalState = { kind: "serving" };
   #failure: Trouble | undefined;
   #failingReason: string | undefined;
@@ -153,7 +163,12 @@ export class GroupCommitWal implements Wal {
       onReadable: () => this.#onReadable(),
       onLost: (trouble) => this.#fail(trouble),
     });
+    this.#budget = options.volume && new VolumeBudget({ ...options, stated: options.volume });
+    this.#prewriter = options.prewrites
+      ? new Prewriter({ ...options, onBegun: (bytes) => this.#budget?.countOtherWrite(bytes), onSettled: () => this.#pump() })
+      : undefined;
     this.#payloads = new PayloadReader({
+      admit: (bytes, purpose) => this.#budget?.admitRead(bytes, purpose),
       device: this.#reads,
       header: options.header,
       crc32c: options.crc32c,
@@ -272,8 +287,8 @@ export class GroupCommitWal implements Wal {
     return location.ringBlock < 0 ? undefined : this.#ring.tryView(location.ringBlock, location.offset, location.length);
   }
 
-  readAll(places: readonly PayloadPlace[], take: TakePayload): Promise<void> {
-    return this.#payloads.readAll(places, take);
+  readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose = "catch-up"): Promise<void> {
+    return this.#payloads.readAll(places, take, purpose);
   }
 
   isOnDevice(lsn: Lsn): boolean {
@@ -298,7 +313,9 @@ export class GroupCommitWal implements Wal {
     await this.cut().durable.catch(() => undefined);
     this.#writer.stop();
     this.#reads.stop();
+    this.#budget?.close();
     await this.#notes.idle();
+    await this.#prewriter?.idle();
     await this.#options.device.close();
   }
 
@@ -404,13 +421,23 @@ export class GroupCommitWal implements Wal {
     for (const commit of this.#commits) {
       if (this.#failure !== undefined || this.#writer.inFlight >= this.#options.writeDepth) return;
       if (commit.isSubmitted) continue;
-      if (commit.isOpen) {
-        if (this.#writer.inFlight > 0 && commit.usedBytes < GATHER_BYTES) return;
-        this.#close(commit);
-      }
+      if (commit.isOpen && this.#writer.inFlight > 0 && commit.usedBytes < GATHER_BYTES) return;
+      if (this.#prewriter?.isInTheWay(endOf(commit)) || this.#waitsForVolume(commit)) return;
+      if (commit.isOpen) this.#close(commit);
       if (this.#isTooFarAhead(commit)) return;
       this.#submit(commit);
     }
+  }
+
+  #waitsForVolume(commit: Commit): boolean {
+    const { clock } = this.#options;
+    const waitMs = this.#budget?.getWriteWaitMs(clock.monotonicMs(), commit.usedBytes, commit.isOpen) ?? 0;
+    if (waitMs === 0 || this.#isClosing) return false;
+    this.#paceTimer ??= clock.schedule(Math.ceil(waitMs), () => {
+      this.#paceTimer = undefined;
+      this.#pump();
+    });
+    return true;
   }
 
   /** A long commit waits while the one before it is on its way: a scan looks for what follows a damaged place no further than the header says. */
@@ -442,12 +469,16 @@ export class GroupCommitWal implements Wal {
     commit.isSubmitted = true;
     const submittedMs = this.#options.clock.monotonicMs();
     this.#meters.commitBytes.observe(writtenBytes);
+    const watched = this.#budget?.beginWrite(submittedMs, commit.usedBytes, writtenBytes);
     this.#writer.write(this.#ring.bytes.subarray(place, place + writtenBytes), deviceOffsetOf(commit.lsn, this.#options.header), () => {
-      this.#meters.writeSeconds.observe((this.#options.clock.monotonicMs() - submittedMs) / 1000);
+      const durableMs = this.#options.clock.monotonicMs();
+      this.#meters.writeSeconds.observe((durableMs - submittedMs) / 1000);
+      if (watched !== undefined) this.#budget?.endWrite(durableMs, watched);
       commit.isDurable = true;
       this.#releaseInOrder();
       this.#pump();
     });
+    this.#prewriter?.noteCommit(commit.blockCount, this.#headLsn);
   }
 
   /** Releases the contiguous durable prefix, commit by commit. */

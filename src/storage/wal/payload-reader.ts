@@ -9,12 +9,12 @@ import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
-import type { PayloadPlace, TakePayload } from "./wal.ts";
+import type { PayloadPlace, ReadPurpose, TakePayload } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 
-/** A span with several payloads is at most this long. */
-const SPAN_BYTES = 256 * 1024;
+/** A span with several payloads is at most this long. Rounded to whole blocks, it is still one operation for EBS. */
+const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
 /** What is read needlessly between two payloads rather than with a read of its own. */
 const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
@@ -26,6 +26,8 @@ export interface PayloadReaderOptions {
   readonly device: Pick<WalDevice, "read" | "description">;
   readonly header: WalHeader;
   readonly crc32c: Crc32c;
+  /** Resolves when the volume has room for the read. */
+  readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
   /** Throws Trouble "wal-range-gone" when the entry (its header included) is not on the device any more. */
   readonly assertNotReused: (place: PayloadPlace) => void;
 }
@@ -47,7 +49,7 @@ export class PayloadReader {
   }
 
   /** As `Wal.readAll`. */
-  async readAll(places: readonly PayloadPlace[], take: TakePayload): Promise<void> {
+  async readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<void> {
     const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES);
     let next = 0;
     let hasFailed = false;
@@ -55,6 +57,8 @@ export class PayloadReader {
       for (let span = spans[next]; span !== undefined && !hasFailed; span = spans[next]) {
         next += 1;
         try {
+          // Before memory is claimed: catch-up reads that wait must not keep it from uploads.
+          await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
           await this.#readSpan(span, places, take);
         } catch (error) {
           hasFailed = true;
@@ -115,6 +119,10 @@ export class PayloadReader {
       retryable: false,
     });
   }
+}
+
+function blocksOf({ startAddress, endAddress }: Span): number {
+  return Math.ceil(endAddress / WAL_BLOCK_BYTES) - Math.floor(startAddress / WAL_BLOCK_BYTES);
 }
 
 /** Of the entry's header. */

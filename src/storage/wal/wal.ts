@@ -10,6 +10,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
+import type { StatedVolumeLimits } from "../../config/volume-settings.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { Lsn, Reservation, StreamId, WalPosition } from "../types.ts";
 import type { WalDevice } from "./wal-device.ts";
@@ -53,6 +54,9 @@ export interface PayloadPlace {
 
 /** `index`: of the place that was asked for. */
 export type TakePayload = (index: number, bytes: Uint8Array) => void;
+
+/** Decides a read's turn when the volume has no room for all. Default: catch-up. */
+export type ReadPurpose = "upload" | "catch-up";
 
 /** What the recovery scan found, without its payload (read it with `Wal.read`). */
 export interface RecoveredEntry {
@@ -135,7 +139,7 @@ export interface Wal {
    * knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when nothing is under way any more, with Trouble
    * "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and reused. Only for what is released: before that the ring has it.
    */
-  readAll(places: readonly PayloadPlace[], take: TakePayload): Promise<void>;
+  readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
 
   /** The range that begins at `lsn` has not been reused (trimmed ranges stay readable until overwritten). */
   isOnDevice(lsn: Lsn): boolean;
@@ -176,6 +180,10 @@ export interface OpenWalOptions {
   readonly maxCommitBytes?: number;
   /** A larger batch has a commit of its own, up to this; bounded by a third of the ring and a quarter of the device. Default: there are none. */
   readonly largestCommitBytes?: number;
+  /** Left out: nothing is paced. */
+  readonly volume?: StatedVolumeLimits | undefined;
+  /** The device is a file whose blocks were allocated and not written (`prewriter.ts`). */
+  readonly prewrites?: boolean | undefined;
   /** How long failing writes are repeated before the WAL fails; default 30,000. */
   readonly failAfterMs?: number;
   /** Tests and simulator: reused ring blocks are filled with 0xDB first, so that a view that outlived its section shows. */

@@ -1,0 +1,15 @@
+/** What the settings state about the limits of the WAL's volume. */
+import type { Config } from "./config.ts";
+
+/** A limit that is undefined is measured. */
+export interface StatedVolumeLimits {
+  readonly iops?: number | undefined;
+  readonly bytesPerSecond?: number | undefined;
+}
+
+/** Undefined for a WAL in memory without stated limits: nothing is paced there. */
+export function readVolumeLimits(config: Config): StatedVolumeLimits | undefined {
+  const read = (name: string): number | undefined => (config.isSet(name) ? config.getNumber(name) : undefined);
+  const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
+  return config.wal.kind === "memory" && (iops ?? bytesPerSecond) === undefined ? undefined : { iops, bytesPerSecond };
+}

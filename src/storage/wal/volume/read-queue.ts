@@ -1,0 +1,77 @@
+/**
+ * Holds reads of the WAL device until the volume has room for them. Reads get what the writes leave. Each purpose also has a reserve that
+ * writes cannot take, so no read waits for ever. Uploads go first, because a full WAL stops producers.
+ */
+import type { Clock, TimerHandle } from "../../../base/clock.ts";
+import type { ReadPurpose } from "../wal.ts";
+import { Allowance, type Rates } from "./allowance.ts";
+
+const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
+/** A reserve is charged only after waiting for it, so this matters only for a very large batch. */
+const LONGEST_WAIT_MS = 1_000;
+
+interface WaitingRead {
+  readonly bytes: number;
+  readonly sinceMs: number;
+  readonly admit: () => void;
+}
+
+export interface ReadQueueOptions {
+  readonly clock: Clock;
+  /** How long until the volume has room beside the writes. */
+  readonly getWaitMs: (nowMs: number) => number;
+  readonly onAdmitted: (nowMs: number, bytes: number, waitedMs: number) => void;
+}
+
+export class ReadQueue {
+  readonly #options: ReadQueueOptions;
+  readonly #waiting: Record<ReadPurpose, WaitingRead[]> = { upload: [], "catch-up": [] };
+  readonly #reserves = { upload: new Allowance(LONGEST_WAIT_MS), "catch-up": new Allowance(LONGEST_WAIT_MS) };
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(options: ReadQueueOptions) {
+    this.#options = options;
+  }
+
+  setReserve(purpose: ReadPurpose, rates: Rates): void {
+    this.#reserves[purpose].rates = rates;
+  }
+
+  /** Resolves when the read may begin. */
+  admit(bytes: number, purpose: ReadPurpose): Promise<void> {
+    return new Promise((admit) => {
+      this.#waiting[purpose].push({ bytes, sinceMs: this.#options.clock.monotonicMs(), admit });
+      if (this.#waiting[purpose].length === 1) this.#admitWaiting();
+    });
+  }
+
+  /** No read waits from now on. */
+  close(): void {
+    this.#isClosed = true;
+    this.#admitWaiting();
+  }
+
+  readonly #admitWaiting = (): void => {
+    const { clock, getWaitMs, onAdmitted } = this.#options;
+    const nowMs = clock.monotonicMs();
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const purpose of PURPOSES) {
+      const [waiting, reserve] = [this.#waiting[purpose], this.#reserves[purpose]];
+      for (let read = waiting[0]; read !== undefined; read = waiting[0]) {
+        const reserveWaitMs = reserve.getWaitMs(nowMs);
+        const waitMs = this.#isClosed ? 0 : Math.min(reserveWaitMs, getWaitMs(nowMs));
+        if (waitMs > 0) {
+          nextMs = Math.min(nextMs, waitMs);
+          break;
+        }
+        waiting.shift();
+        if (reserveWaitMs === 0) reserve.charge(nowMs, read.bytes);
+        onAdmitted(nowMs, read.bytes, nowMs - read.sinceMs);
+        read.admit();
+      }
+    }
+    this.#timer?.cancel();
+    this.#timer = nextMs === Number.POSITIVE_INFINITY ? undefined : clock.schedule(Math.ceil(nextMs), this.#admitWaiting);
+  };
+}

@@ -1,0 +1,71 @@
+/**
+ * A stand-in for a cloud volume: a loop device in memory, and a control group that limits the operations and bytes of the processes in it.
+ * Needs root. The kernel limits reads and writes separately, where EBS has one budget for both. It also holds requests until the next
+ * period of 100 ms begins.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { canUseLoopDevices, LoopDevice, setWriteCache } from "./loop-device.ts";
+
+const GROUPS = "/sys/fs/cgroup/blkio";
+
+export const canLimitVolumes = canUseLoopDevices && existsSync(join(GROUPS, "blkio.throttle.write_iops_device"));
+export const noLimitedVolumes = "needs root, losetup and the blkio controller of cgroup v1";
+
+export interface VolumeLimits {
+  readonly iops: number;
+  readonly bytesPerSecond: number;
+}
+
+export const GP3: VolumeLimits = { iops: 3000, bytesPerSecond: 125e6 };
+/** The kernel takes 0 for no limit. */
+export const UNLIMITED: VolumeLimits = { iops: 0, bytesPerSecond: 0 };
+
+export class LimitedVolume {
+  readonly #folder = mkdtempSync("/dev/shm/weir-volume-");
+  readonly #group = join(GROUPS, basename(this.#folder));
+  readonly #device: LoopDevice;
+
+  constructor(sizeBytes: number) {
+    const device = LoopDevice.tryCreate(this.#folder, sizeBytes);
+    if (device === undefined) throw new Error(noLimitedVolumes);
+    this.#device = device;
+    setWriteCache(device.path, "write through");
+    mkdirSync(this.#group);
+  }
+
+  get path(): string {
+    return this.#device.path;
+  }
+
+  /** Put before a command, to run it within the limits. */
+  get wrapper(): readonly string[] {
+    return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', join(this.#group, "cgroup.procs")];
+  }
+
+  limit({ iops, bytesPerSecond }: VolumeLimits): void {
+    const numbers = this.#readSys("dev");
+    for (const direction of ["read", "write"]) {
+      writeFileSync(join(this.#group, `blkio.throttle.${direction}_iops_device`), `${numbers} ${iops}`);
+      writeFileSync(join(this.#group, `blkio.throttle.${direction}_bps_device`), `${numbers} ${bytesPerSecond}`);
+    }
+  }
+
+  /** Reads and writes together since the device was attached, as the kernel counts them. */
+  readTotals(): { readonly operations: number; readonly bytes: number } {
+    const [reads = 0, , readSectors = 0, , writes = 0, , writtenSectors = 0] = this.#readSys("stat").split(/\s+/).map(Number);
+    return { operations: reads + writes, bytes: (readSectors + writtenSectors) * 512 };
+  }
+
+  /** After the processes in the group have ended. */
+  [Symbol.dispose](): void {
+    this.limit(UNLIMITED);
+    rmdirSync(this.#group);
+    this.#device[Symbol.dispose]();
+    rmSync(this.#folder, { recursive: true });
+  }
+
+  #readSys(name: string): string {
+    return readFileSync(`/sys/block/${basename(this.path)}/${name}`, "utf8").trim();
+  }
+}
