@@ -14,6 +14,7 @@
  */
 
 import { messageOf } from "../base/trouble.ts";
+import { FORK_INHERITED } from "../config/fork-settings.ts";
 import type { NewTopic, TopicView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
@@ -38,6 +39,11 @@ import { CLUSTER_METADATA_TOPIC, findRepeated } from "./topic-names.ts";
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 6;
 
+interface Plan extends NewTopic {
+  /** A fork that has not taken over the settings of its source. */
+  readonly isWithheld?: boolean;
+}
+
 export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, CreateTopicsResponse> {
   readonly kind = "serial";
   readonly api = createTopicsApi;
@@ -52,7 +58,7 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
   async handle(request: CreateTopicsRequest, context: RequestContext): Promise<CreateTopicsResponse> {
     const repeated = findRepeated(request.topics.map((topic) => topic.name));
     const results = new Map<string, CreatableTopicResult>();
-    const plans: NewTopic[] = [];
+    const plans: Plan[] = [];
     const refused = this.#listRefused(request, repeated, context);
     const tooMany = this.#findTotalError(
       request.topics.filter(({ name }) => !repeated.has(name) && !refused.has(name) && name !== CLUSTER_METADATA_TOPIC),
@@ -93,7 +99,7 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     repeated: ReadonlySet<string>,
     { timeoutMs, validateOnly: isDryRun }: CreateTopicsRequest,
     context: RequestContext,
-  ): Promise<NewTopic | ApiError> {
+  ): Promise<Plan | ApiError> {
     if (repeated.has(topic.name)) return { code: ErrorCodes.INVALID_REQUEST, message: "Duplicate topic name." };
     if (topic.name === CLUSTER_METADATA_TOPIC) {
       return { code: ErrorCodes.INVALID_REQUEST, message: `Creation of internal topic ${CLUSTER_METADATA_TOPIC} is prohibited.` };
@@ -108,14 +114,17 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     const isVisible = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].colliding, name, true);
     if (!isFork(wanted)) return planTopic(this.#services, wanted, isVisible);
     const mayRead = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].forked, name);
-    const planned = await planFork(this.#services, wanted, { timeoutMs, isDryRun, mayRead });
+    const mayDescribeConfigs = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].configs, name, true);
+    const planned = await planFork(this.#services, wanted, { timeoutMs, isDryRun, mayRead, mayDescribeConfigs });
     if ("code" in planned) return planned;
     const plan = planTopic(this.#services, planned.request, isVisible);
-    return "code" in plan ? plan : { ...plan, fork: planned.fork };
+    if (!("code" in plan)) return { ...plan, fork: planned.fork, isWithheld: planned.settings === "withheld" };
+    // The message of a conflict between settings quotes their values.
+    return planned.settings === "hidden" && plan.code === ErrorCodes.INVALID_CONFIG ? INVALID_WITH_SOURCE : plan;
   }
 
   async #create(
-    plans: readonly NewTopic[],
+    plans: readonly Plan[],
     timeoutMs: number,
     results: Map<string, CreatableTopicResult>,
     context: RequestContext,
@@ -133,7 +142,7 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     }
   }
 
-  #describe(plan: NewTopic, created: TopicView | undefined, context: RequestContext): CreatableTopicResult {
+  #describe(plan: Plan, created: TopicView | undefined, context: RequestContext): CreatableTopicResult {
     const { configs: right } = RIGHTS[19];
     if (!isAllowed(this.#services, context, right, plan.name, true)) {
       const hidden = newCreatableTopicResult({ name: plan.name, errorMessage: null, topicConfigErrorCode: right.refusal });
@@ -142,7 +151,9 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     const configs = describeCreatedConfigs(this.#services.config, plan.configs).map(({ name, value, source }) =>
       newCreatableTopicConfigs({ name, value, configSource: source, readOnly: false, isSensitive: false }),
     );
-    for (const [name, value] of plan.fork === undefined ? [] : describeFork(this.#services.metadata.image, plan.fork, created)) {
+    const ofFork = new Map(plan.fork === undefined ? [] : describeFork(this.#services.metadata.image, plan.fork, created));
+    if (plan.isWithheld === true) ofFork.set(FORK_INHERITED, "false");
+    for (const [name, value] of ofFork) {
       configs.push(newCreatableTopicConfigs({ name, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false }));
     }
     const result = newCreatableTopicResult({
@@ -157,6 +168,10 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
   }
 }
 
+const INVALID_WITH_SOURCE: ApiError = {
+  code: ErrorCodes.INVALID_CONFIG,
+  message: "A setting is invalid, or conflicts with one of the source. Details need DESCRIBE_CONFIGS on the source.",
+};
 const NOT_ALLOWED: ApiError = { code: RIGHTS[19].topic.refusal, message: "Authorization failed." };
 
 function describeError(name: string, error: ApiError): CreatableTopicResult {

@@ -3,6 +3,7 @@
  * and `weir cluster cost` ask for more (`protocol/broker-report.ts`, `protocol/cost-report.ts`).
  */
 
+import type { ImageView } from "../metadata/cluster-metadata.ts";
 import { asksForReports, type BrokerReportFields, tagReports } from "../protocol/broker-report.ts";
 import { asksForCosts, tagCosts } from "../protocol/cost-report.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -17,7 +18,7 @@ import { findEndpoint } from "./answers.ts";
 import { listClusterOperations } from "./authorized-operations.ts";
 import { reportCosts } from "./cost-report.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
-import { isAllowedOnCluster, RIGHTS, refusalOf } from "./rights.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "./rights.ts";
 import type { ApiServices } from "./services.ts";
 
 const BROKER_ENDPOINTS = 1;
@@ -71,7 +72,10 @@ export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequ
       response.clusterAuthorizedOperations = listClusterOperations(this.#services, context, RIGHTS[60].reports);
     }
     if (asksForReports(request)) response.unknownTaggedFields = tagReports(await this.#report());
-    else if (asksForCosts(request)) response.unknownTaggedFields = tagCosts(reportCosts(this.#services));
+    else if (asksForCosts(request)) {
+      const isVisible = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[60].topic, name, true);
+      response.unknownTaggedFields = tagCosts(reportCosts(this.#services, isVisible));
+    }
     return response;
   }
 
@@ -79,6 +83,7 @@ export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequ
     const { metadata, admin } = this.#services;
     const racks = new Map(metadata.image.brokers().map(({ nodeId, rack }) => [nodeId, rack] as const));
     const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
+    const counts = countPartitions(metadata.image);
     return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs }) => ({
       id: nodeId,
       rack: racks.get(nodeId) ?? null,
@@ -86,6 +91,19 @@ export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequ
       wal: walPlace,
       walId,
       sinceMs: startedAtMs ?? null,
+      partitions: counts.get(nodeId) ?? 0,
     }));
   }
+}
+
+/** By the node id of their owner. */
+function countPartitions(image: ImageView): ReadonlyMap<number, number> {
+  const counts = new Map<number, number>();
+  for (const { topicId, partitionCount } of image.topics()) {
+    for (let partition = 0; partition < partitionCount; partition++) {
+      const owner = image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
+      counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    }
+  }
+  return counts;
 }

@@ -2,17 +2,26 @@
 import type { CostReportFields, TopicCostFields } from "../protocol/cost-report.ts";
 import type { ApiServices } from "./services.ts";
 
-export function reportCosts({ storeUsage, metadata, ranges, partitions, clock }: ApiServices): CostReportFields {
+/** No topic can have this name. */
+const HIDDEN_TOPICS = "(hidden by ACLs)";
+
+/** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
+export function reportCosts(
+  { storeUsage, metadata, ranges, partitions, clock }: ApiServices,
+  isVisible: (name: string) => boolean,
+): CostReportFields {
   const { requests, sentBytes, objectBytes, payloadBytes, payloadByTopic, prices } = storeUsage;
-  const topics: TopicCostFields[] = [];
+  const topics = new Map<string, TopicCostFields>();
   for (const { topicId, name, partitionCount } of metadata.image.topics()) {
-    let storedBytes = 0;
+    const shown = isVisible(name) ? name : HIDDEN_TOPICS;
+    let { producedBytes = 0, storedBytes = 0 } = topics.get(shown) ?? {};
+    producedBytes += payloadByTopic.get(topicId) ?? 0;
     for (let partition = 0; partition < partitionCount; partition++) {
       if (partitions.find(topicId, partition) === "not-owner") continue;
       for (const { sizeBytes } of ranges.getRanges({ topicId, partition })) storedBytes += sizeBytes;
     }
-    topics.push({ name, producedBytes: payloadByTopic.get(topicId) ?? 0, storedBytes });
+    topics.set(shown, { name: shown, producedBytes, storedBytes });
   }
   const objectShare = payloadBytes === 0 ? 1 : objectBytes / payloadBytes;
-  return { elapsedMs: Math.round(clock.monotonicMs()), requests, sentBytes, objectShare, prices, topics };
+  return { elapsedMs: Math.round(clock.monotonicMs()), requests, sentBytes, objectShare, prices, topics: [...topics.values()] };
 }

@@ -158,8 +158,8 @@ export const RIGHTS = {
   55: { upTo: 2, all: [cluster(DESCRIBE)] },
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
-  /** DescribeCluster. `reports` also for what only `weir cluster brokers` asks for. */
-  60: { upTo: 2, reports: cluster(DESCRIBE) },
+  /** DescribeCluster. `reports` also for what only `weir cluster brokers` asks for. `weir cluster cost` names only topics with `topic`. */
+  60: { upTo: 2, reports: cluster(DESCRIBE), topic: topic(DESCRIBE) },
   /** DescribeProducers */
   61: { upTo: 0, topic: topic(READ) },
   /** UnregisterBroker */

@@ -4,7 +4,8 @@
  * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its own partitions, while it waits for
  * what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can ask all owners at once.
  *
- * The fork takes over the source's settings and replication factor. Those of the request go first.
+ * The fork takes over the source's settings and replication factor. Those of the request go first. A client that may describe the settings of the fork but
+ * not those of the source would learn them in this way. Its fork takes over none, and keeps every record until it is given other settings.
  */
 
 import { messageOf } from "../base/trouble.ts";
@@ -36,12 +37,15 @@ export interface PlannedFork {
   /** The request as one for a topic like the source. */
   readonly request: TopicRequest;
   readonly fork: TopicFork;
+  /** Those of the source. "hidden": taken over, and the client must not see them. "withheld": not taken over. */
+  readonly settings: "shown" | "hidden" | "withheld";
 }
 
 export interface ForkOptions {
   readonly timeoutMs: number;
   readonly isDryRun: boolean;
   readonly mayRead: (topicName: string) => boolean;
+  readonly mayDescribeConfigs: (topicName: string) => boolean;
 }
 
 export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
@@ -68,7 +72,10 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
   try {
     const endOffsets = await findEndOffsets(services, source, ends, options);
     if (endOffsets === undefined) return TIMED_OUT;
-    const configs = new Map<string, string | null>([...source.configs, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
+    const isSourceHidden = !options.mayDescribeConfigs(sourceName);
+    const inherits = !isSourceHidden || !options.mayDescribeConfigs(request.name);
+    const inherited = inherits ? source.configs : KEEP_EVERYTHING;
+    const configs = new Map<string, string | null>([...inherited, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
     for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
     const { partitionCount } = source;
     const replicationFactor =
@@ -76,6 +83,7 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
     return {
       request: { ...request, partitionCount, replicationFactor, configs: [...configs].map(([name, value]) => ({ name, value })) },
       fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned },
+      settings: inherits ? (isSourceHidden ? "hidden" : "shown") : "withheld",
     };
   } catch (error) {
     services.logger.warn("topic.fork-failed", messageOf(error), { topic: request.name, source: sourceName });

@@ -63,13 +63,14 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
         sinceMs: null,
       }),
     );
-  const rows = reports.map(({ sinceMs, wal, walId, ...report }) => {
+  const rows = reports.map(({ sinceMs, wal, walId, partitions, ...report }) => {
     const place = cluster.brokers.find(({ brokerId }) => brokerId === report.id);
     return {
       ...report,
       host: place?.host ?? null,
       port: place?.port ?? null,
-      partitions: leaders.filter((leaderId) => leaderId === report.id).length,
+      // Metadata leaves out the topics that this user may not describe.
+      partitions: partitions ?? leaders.filter((leaderId) => leaderId === report.id).length,
       wal: wal === "" ? null : wal,
       walId: walId === "" ? null : walId,
       since: sinceMs === null ? null : new Date(sinceMs).toISOString(),

@@ -4,7 +4,7 @@ import { Trouble } from "../base/trouble.ts";
 import { expectNone } from "../client/client-troubles.ts";
 import { byLeader, LATEST, readOffsets } from "../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../client/kafka-client.ts";
-import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../config/fork-settings.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_INHERITED, FORK_SOURCE, FORK_UNCLEANED } from "../config/fork-settings.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import {
   type CreatableTopicResult,
@@ -41,9 +41,14 @@ export interface ForkArguments {
 /** By partition. */
 type Offsets = ReadonlyMap<number, bigint>;
 
-export async function forkTopic({ client, output, print }: BrokerSession, args: ForkArguments): Promise<number> {
+export async function forkTopic({ client, output, print, warn }: BrokerSession, args: ForkArguments): Promise<number> {
   const { source, name, groups, isUncleaned } = args;
   const created = await client.retrying(() => createFork(client, args));
+  if (created?.configs?.some((setting) => setting.name === FORK_INHERITED) === true) {
+    warn(
+      `topic ${name} has none of the settings of ${source}, because this user may not describe them; it keeps all records unless --config says otherwise`,
+    );
+  }
   // Whoever may not see settings sees the fork's end.
   const forkedAt =
     findOffsets(created, FORK_AT) ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));

@@ -2,12 +2,16 @@
 
 import { Trouble } from "../base/trouble.ts";
 import { expectNone } from "../client/client-troubles.ts";
+import type { KafkaClient } from "../client/kafka-client.ts";
+import { askForReports, readReports } from "../protocol/broker-report.ts";
 import {
   alterPartitionReassignmentsApi,
   newAlterPartitionReassignmentsRequest,
   newReassignablePartition,
   newReassignableTopic,
 } from "../protocol/messages/alter-partition-reassignments.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../protocol/messages/describe-cluster.ts";
+import { describeLogDirsApi, newDescribeLogDirsRequest } from "../protocol/messages/describe-log-dirs.ts";
 import { listPartitionReassignmentsApi, newListPartitionReassignmentsRequest } from "../protocol/messages/list-partition-reassignments.ts";
 import { askForOwnerMove } from "../protocol/owner-move.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -51,15 +55,22 @@ export async function movePartitions(session: BrokerSession, names: readonly str
 export async function drainBroker(session: BrokerSession, nodeId: number): Promise<number> {
   const { client, output, print } = session;
   let moved = 0;
+  let hiddenBefore = 0;
   for (let round = 0; round < MAX_DRAIN_ROUNDS; round++) {
     const { brokers } = await client.retrying(() => client.metadata([]));
     if (!brokers.some((broker) => broker.nodeId === nodeId))
       throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
+    const topics = await client.retrying(() => client.topics(null));
     const moves = planDrain(
-      await client.retrying(() => client.topics(null)),
+      topics,
       brokers.map((broker) => broker.nodeId),
       nodeId,
     );
+    const hidden = moves.length === 0 ? await client.retrying(() => countRemaining(client, nodeId, topics)) : 0;
+    // They may be of a topic that was created a moment ago, which the next round sees.
+    if (hidden > 0 && hiddenBefore > 0) throw hiddenTrouble(nodeId, hidden, moved);
+    hiddenBefore = hidden;
+    if (hidden > 0) continue;
     if (moves.length === 0) {
       await print(
         output === "json" ? renderJson({ drained: nodeId, moved }) : `broker ${nodeId} has no partitions; ${count(moved)} moved\n`,
@@ -73,6 +84,32 @@ export async function drainBroker(session: BrokerSession, nodeId: number): Promi
     code: "drain-incomplete",
     message: `broker ${nodeId} receives new partitions as fast as they are moved away`,
     remedy: "stop the broker: it hands its partitions over before it ends",
+    retryable: false,
+  });
+}
+
+/** How many partitions the broker still has when it owns none of `visible`. Metadata leaves out the topics that this user may not describe. */
+async function countRemaining(client: KafkaClient, nodeId: number, visible: readonly LedTopic[]): Promise<number> {
+  const failure = `the partitions of broker ${nodeId} cannot be counted`;
+  const cluster = await (await client.any()).request(
+    describeClusterApi,
+    newDescribeClusterRequest({ unknownTaggedFields: askForReports() }),
+  );
+  expectNone(cluster.errorCode, failure, cluster.errorMessage);
+  const reported = readReports(cluster)?.find(({ id }) => id === nodeId)?.partitions;
+  if (reported !== undefined) return reported;
+  // Earlier releases and Kafka report no count. Their log directories name all topics.
+  const dirs = await (await client.broker(nodeId)).request(describeLogDirsApi, newDescribeLogDirsRequest({ topics: null }));
+  expectNone(dirs.errorCode, failure);
+  const names = new Set(visible.map(({ name }) => name));
+  return dirs.results.flatMap(({ topics }) => topics.flatMap(({ name, partitions }) => (names.has(name) ? [] : partitions))).length;
+}
+
+function hiddenTrouble(nodeId: number, hidden: number, moved: number): Trouble {
+  return new Trouble({
+    code: "drain-incomplete",
+    message: `broker ${nodeId} still has ${count(hidden)} of topics that ACLs hide from this user; ${count(moved)} moved`,
+    remedy: "repeat the command as a user with DESCRIBE on all topics, or stop the broker: it hands its partitions over before it ends",
     retryable: false,
   });
 }

@@ -56,14 +56,16 @@ export async function createTopic({ client, output, print }: BrokerSession, args
     expectNone(created?.errorCode ?? -1, `topic ${args.name} was not created`, created?.errorMessage);
     return created;
   });
+  // The broker says -1 to a user who may not describe the topic's settings.
+  const partitions = result === undefined ? null : result.numPartitions > 0 ? result.numPartitions : (args.partitions ?? null);
   const fields = {
     topic: args.name,
     created: result !== undefined,
-    partitions: result?.numPartitions ?? null,
+    partitions,
     topicId: result?.topicId ?? null,
   };
-  const line =
-    result === undefined ? `topic ${args.name} exists already\n` : `created topic ${args.name} with ${result.numPartitions} partitions\n`;
+  const size = partitions === null ? "" : ` with ${partitions} partitions`;
+  const line = result === undefined ? `topic ${args.name} exists already\n` : `created topic ${args.name}${size}\n`;
   await print(output === "json" ? renderJson(fields) : line);
   return 0;
 }

@@ -14,3 +14,6 @@ export const FORK_UNCLEANED = "weir.fork.uncleaned";
 
 /** In the answer to such a request: for each partition, the offset from which no record is missing. */
 export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
+
+/** In the answer, with the value "false": the fork has not taken over the settings of its source, because the client may not describe them. */
+export const FORK_INHERITED = "weir.fork.inherited";

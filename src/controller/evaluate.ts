@@ -335,8 +335,9 @@ export class Evaluation {
     const broker = this.draft.getBroker(nodeId);
     if (broker === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
     if (!broker.isFenced) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
-    const left = this.#findTopic((partition) => partition.ownerNodeId === nodeId);
-    if (left !== undefined) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions of ${left}`);
+    // The message goes to a client, which may have no right to the topic's name.
+    const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
+    if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);
     this.add({ type: "broker-removed", nodeId });
     return { kind: "done" };
   }

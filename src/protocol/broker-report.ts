@@ -15,6 +15,8 @@ export interface BrokerReportFields {
   readonly walId: string;
   /** Wall time in ms; null when the broker does not answer. */
   readonly sinceMs: number | null;
+  /** How many it owns, also of topics that the client may not describe. Earlier releases do not say it. */
+  readonly partitions?: number;
 }
 
 interface Tagged {
