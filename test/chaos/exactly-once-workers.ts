@@ -2,24 +2,24 @@
  * The programs of the exactly-once run: loops in Java and with librdkafka, each with a transactional id that successors take over, and readers. Loops are killed,
  * paused, and replaced while they still run or sleep; a replaced one must find out that it is fenced. Counts what loops print (see ExactlyOnceLoop.java).
  */
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { javaProgram, kafkaPeerHome, SHORT_LIVED } from "../conformance/clients.ts";
 import { LineProgram } from "../support/line-program.ts";
+import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";
 import type { CopiedRecord } from "./exactly-once-check.ts";
 
 const classes = join(repositoryRoot, "build", "conformance", "exactly-once");
 const sources = ["ExactlyOnceLoop.java", "CopyReader.java"].map((name) => join(import.meta.dir, "java", name));
 const jars = join(kafkaPeerHome, "tools-lib", "*");
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 const pythonLoop = join(import.meta.dir, "python", "exactly_once_loop.py");
 
 /** Longer than any delay that a fenced client can meet: its retries while the broker is away and its own stall. */
 const fencingTimeoutMs = 120_000;
 const pollMs = 20;
 
-export const hasLibrdkafka = existsSync(python);
+export const hasLibrdkafka = whyNoPythonClient("confluent-kafka") === undefined;
 
 export async function buildJavaLoops(): Promise<void> {
   mkdirSync(classes, { recursive: true });

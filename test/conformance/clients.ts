@@ -5,9 +5,9 @@
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Corpus } from "../support/corpus.ts";
+import { kafkaPeerHome, python, whyNoKafkaPeer, whyNoPythonClient } from "../support/installed-tools.ts";
 import { hasTool, mustRunTool, repositoryRoot, runTool } from "../support/tools.ts";
 
 export type Codec = "none" | "gzip" | "snappy" | "lz4" | "zstd";
@@ -37,10 +37,11 @@ export interface ConformanceClient {
 const clientsFolder = join(import.meta.dir, "clients");
 const buildFolder = join(repositoryRoot, "build", "conformance");
 
-/** Where test/support/kafka-peer/setup.sh puts Kafka's jars. */
-export const kafkaPeerHome = process.env.KAFKA_PEER_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "kafka-peer");
-export const hasKafkaTools = existsSync(join(kafkaPeerHome, ".ready")) && hasTool("java") && hasTool("javac");
-export const noKafkaTools = "needs a JDK, and test/support/kafka-peer/setup.sh once";
+export { kafkaPeerHome };
+
+const noKafkaPeer = whyNoKafkaPeer();
+export const hasKafkaTools = noKafkaPeer === undefined && hasTool("java") && hasTool("javac");
+export const noKafkaTools = noKafkaPeer ?? "needs a JDK";
 const kafkaToolScript = join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh");
 const kafkaJars = join(kafkaPeerHome, "tools-lib", "*");
 
@@ -124,7 +125,6 @@ export async function prepareGo(): Promise<string> {
 const noPreparation = async (): Promise<void> => {};
 const goCommand = join(buildFolder, "go-clients");
 const noGo = hasTool("go") ? undefined : "needs Go";
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 
 /** kcat: one process per partition, as it takes one partition at a time for both directions. */
 const kcat: ConformanceClient = {
@@ -213,7 +213,7 @@ export const conformanceClients: readonly ConformanceClient[] = [
   programClient(
     "confluent-kafka",
     allCodecs,
-    existsSync(python) ? undefined : "needs build/venv with confluent-kafka (see .ci/run)",
+    whyNoPythonClient("confluent-kafka"),
     [python, join(clientsFolder, "python", "corpus_client.py")],
     noPreparation,
   ),
@@ -228,7 +228,7 @@ export interface TransactionalClient {
 }
 
 const transactionalClients = join(import.meta.dir, "transactions-clients");
-const noPython = existsSync(python) ? undefined : "needs build/venv with confluent-kafka and kafka-python (see .ci/run)";
+const noPython = whyNoPythonClient("confluent-kafka") ?? whyNoPythonClient("kafka-python");
 const pythonTransactions = [python, join(transactionalClients, "transactional.py")];
 
 export const clientsWithTransactions: readonly TransactionalClient[] = [

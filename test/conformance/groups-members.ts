@@ -3,9 +3,10 @@
  * may be many members.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { hasTool, mustRunTool, repositoryRoot, tryRunToolSync } from "../support/tools.ts";
+import { python, whyNoPythonClient } from "../support/installed-tools.ts";
+import { hasTool, mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { hasKafkaTools, javaProgram, kafkaPeerHome, noKafkaTools, onlyOnce, SHORT_LIVED } from "./clients.ts";
 
 /** A record that a member processed, or an offset whose commit it saw acknowledged. */
@@ -40,7 +41,6 @@ const programs = join(import.meta.dir, "groups-members");
 const buildFolder = join(repositoryRoot, "build", "conformance");
 const javaClasses = join(buildFolder, "group-java");
 const goMembers = join(buildFolder, "group-members");
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 const noPreparation = async (): Promise<void> => {};
 
 /** The broker's jars hold the newest kafka-clients; those of the tools may be a release behind. */
@@ -62,11 +62,6 @@ const buildGo = onlyOnce(async () => {
 
 const noJava = hasKafkaTools ? undefined : noKafkaTools;
 const noGo = hasTool("go") ? undefined : "needs Go";
-
-function pythonMissing(module: string): string | undefined {
-  const isThere = existsSync(python) && tryRunToolSync([python, "-c", `import ${module}`]) !== undefined;
-  return isThere ? undefined : `needs build/venv with ${module} (see .ci/run)`;
-}
 
 const cooperative = "assignor=org.apache.kafka.clients.consumer.CooperativeStickyAssignor";
 const pythonScript = join(programs, "python", "group_member.py");
@@ -90,7 +85,7 @@ const franz = {
 const librdkafka = {
   ...always,
   client: "librdkafka",
-  missing: pythonMissing("confluent_kafka"),
+  missing: whyNoPythonClient("confluent-kafka"),
   command: (args: readonly string[]) => [python, pythonScript, "confluent", ...args],
 };
 
@@ -125,7 +120,7 @@ export const memberKinds: readonly MemberKind[] = [
     ...always,
     name: "kafka-python",
     client: "kafka-python",
-    missing: pythonMissing("kafka"),
+    missing: whyNoPythonClient("kafka-python"),
     command: (args) => [python, pythonScript, "kafka-python", ...args],
   },
 ];

@@ -1,17 +1,17 @@
 /** Real clients log in at the executable by OAUTHBEARER, with tokens of an issuer of the test's own, and are refused with others. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, type OauthbearerProviderResponse } from "kafkajs";
 import { TestAuthority } from "../support/certificates.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { TokenIssuer } from "../support/token-issuer.ts";
+import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { hasTool, mustRunTool, repositoryRoot, runTool, testIf } from "../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../support/weir-process.ts";
 import { hasKafkaTools, noKafkaTools, prepareGo, runKafkaTool } from "./clients.ts";
 
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 
 let folder: TemporaryFolder;
 let issuer: TokenIssuer;
@@ -136,7 +136,7 @@ const ownVerbs: LogIn = async (topic) => {
 const refused = /Authentication failed: the token is for another audience/;
 const clients: readonly [name: string, logIn: LogIn, refusal: RegExp, missing: string | undefined][] = [
   ["Java", java, refused, hasKafkaTools ? undefined : noKafkaTools],
-  ["librdkafka", librdkafka, refused, existsSync(python) ? undefined : "needs build/venv with confluent-kafka (see .ci/run)"],
+  ["librdkafka", librdkafka, refused, whyNoPythonClient("confluent-kafka")],
   // It takes the challenge for an answer out of place.
   ["franz-go", go("franz-go"), /unexpected data in oauth response/, noGo],
   ["Sarama", go("Sarama"), refused, noGo],

@@ -7,10 +7,10 @@
  *   bun test/conformance/tour.ts --fresh    with a clone of the last commit, in which npm builds and starts everything; takes minutes
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { homedir } from "node:os";
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { TemporaryFolder } from "../support/temporary.ts";
+import { whyNoKafkaPeer } from "../support/installed-tools.ts";
 import { hasTool, isRoot, mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { weirExecutable } from "../support/weir-process.ts";
 
@@ -26,13 +26,10 @@ export const whyNoTour =
     ? undefined
     : "needs root, unshare, ip and curl: its ports are the README's, in a network of its own";
 
-const kafkaPeer = process.env.KAFKA_PEER_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "kafka-peer");
-
 /** Lines that need what this machine lacks. */
 function whySkipped(line: string): string | undefined {
   if (/\bkcat\b/.test(line) && !hasTool("kcat")) return "no kcat";
-  if (/kafka-tool\.sh/.test(line) && !existsSync(join(kafkaPeer, ".ready"))) return "Kafka's tools are not set up";
-  return undefined;
+  return /kafka-tool\.sh/.test(line) ? whyNoKafkaPeer() : undefined;
 }
 
 export interface TourBlock {

@@ -1,7 +1,6 @@
 /** Real S3 servers and the fault proxy, started for a test and stopped with it. */
-import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { cacheHome, isS3ServerBuilt } from "./installed-tools.ts";
 import { getFreePorts } from "./ports.ts";
 import { TemporaryFolder } from "./temporary.ts";
 
@@ -30,10 +29,10 @@ export interface FaultProxy extends AsyncDisposable {
 
 /** Why the server cannot run here; undefined when it can (the first use may build it, which takes minutes). */
 export function whyNoS3Server(kind: S3ServerKind): string | undefined {
-  const cache = process.env.S3_SERVER_CACHE ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "s3-servers");
+  const cache = process.env.S3_SERVER_CACHE ?? join(cacheHome, "s3-servers");
   if (Bun.which("bash") === null || Bun.which("curl") === null || Bun.which("openssl") === null) return "bash, curl and openssl are needed";
-  const isBuilt = existsSync(cache) && new Bun.Glob(`${kind}-v*`).scanSync({ cwd: cache }).next().done === false;
-  return isBuilt || Bun.which("go") !== null ? undefined : `no ${kind} in ${cache} and no go to build it`;
+  if (isS3ServerBuilt(kind, cache) || Bun.which("go") !== null) return undefined;
+  return `${cache} lacks the pinned version of ${kind}, and there is no go to build it`;
 }
 
 export async function startS3Server(kind: S3ServerKind): Promise<S3Server> {

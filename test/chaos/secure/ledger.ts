@@ -1,17 +1,16 @@
 /** The application on librdkafka in a secured cluster's runs (`../python/ledger.py`): deployed again with other settings, its history judged as that of the load. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { python, whyNoPythonClient } from "../../support/installed-tools.ts";
 import { LineProgram } from "../../support/line-program.ts";
-import { repositoryRoot } from "../../support/tools.ts";
 import { checkHistory, type Run } from "../cluster/check-history.ts";
 
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 const program = join(import.meta.dir, "..", "python", "ledger.py");
 const partitions = 4;
 const deadlineMs = 60_000;
 
-export const hasLedger = existsSync(python);
-export const noLedger = "needs confluent-kafka in build/venv";
+const missing = whyNoPythonClient("confluent-kafka");
+export const hasLedger = missing === undefined;
+export const noLedger = missing ?? "";
 
 interface Partition {
   readonly acknowledged: Run[];

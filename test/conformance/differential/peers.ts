@@ -1,5 +1,4 @@
 /** The two servers that are compared: dist/weir and Apache Kafka 4.4, with the same settings, on free ports, in folders of their own. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
 import { endTxnApi } from "../../../src/protocol/messages/end-txn.ts";
@@ -10,6 +9,7 @@ import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, repositoryRoot, runTool } from "../../support/tools.ts";
+import { whyNoKafkaPeer } from "../../support/installed-tools.ts";
 import { hasWeir, WeirProcess } from "../../support/weir-process.ts";
 import { findKafkaJars } from "../protocol-oracle/kafka-jars.ts";
 import type { ServedVersions } from "./model.ts";
@@ -40,7 +40,7 @@ export function missingPeer(): string | undefined {
   if (!hasWeir) return "dist/weir is not built";
   const jars = findKafkaJars();
   if ("missing" in jars) return jars.missing;
-  return existsSync(join(kafkaScripts, "start-kafka.sh")) ? undefined : "no kafka-peer";
+  return whyNoKafkaPeer();
 }
 
 export interface RunningPeers {

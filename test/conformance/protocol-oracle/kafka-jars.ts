@@ -1,7 +1,7 @@
 /** Where Kafka's jars and a JDK are, for tests that ask Kafka itself. */
 import { existsSync, readdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { kafkaPeerHome as home } from "../../support/installed-tools.ts";
 
 export interface KafkaJars {
   /** Class path for `java`. */
@@ -14,11 +14,10 @@ export function findKafkaJars(): KafkaJars | { readonly missing: string } {
   if (java === null) return { missing: "no JDK" };
   const version = Number(/version "(\d+)/.exec(Bun.spawnSync([java, "-version"]).stderr.toString())?.[1] ?? 0);
   if (version < 17) return { missing: `a JDK of at least 17, this one is ${version}` };
-  const home = process.env.KAFKA_PEER_HOME ?? join(homedir(), ".cache/kafka-peer");
   for (const folder of [join(home, "broker-lib"), join(home, "libs"), home]) {
     if (existsSync(folder) && readdirSync(folder).includes("kafka-clients-4.4.0.jar")) return { classPath: join(folder, "*") };
   }
-  return { missing: `no kafka-clients-4.4.0.jar under KAFKA_PEER_HOME or ~/.cache/kafka-peer` };
+  return { missing: `no kafka-clients-4.4.0.jar under ${home}` };
 }
 
 /** Runs a single-file Java program; throws with its stderr when it fails. */

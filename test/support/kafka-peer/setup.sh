@@ -4,7 +4,6 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 mkdir -p "$KAFKA_PEER_HOME"
-stamp=$(cksum < "$here/pom.xml")
 copy() { # PROFILE FOLDER
   rm -rf "$KAFKA_PEER_HOME/$2.new"
   mvn -B -q -f "$here/pom.xml" "-P$1" dependency:copy-dependencies -DincludeScope=runtime "-DoutputDirectory=$KAFKA_PEER_HOME/$2.new"
@@ -22,14 +21,14 @@ share_classes() {
 }
 # fits LIB: whether its archive is there, and made by this java from these jars.
 fits() { "$KAFKA_PEER_JAVA" -Xshare:on -XX:SharedArchiveFile="$KAFKA_PEER_HOME/$1.jsa" -cp "$KAFKA_PEER_HOME/$1-lib/*" -version; }
-if [ "$(cat "$KAFKA_PEER_HOME/.ready" 2>/dev/null || true)" != "$stamp" ]; then
+cp "$here/log4j2.yaml" "$here/log4j2-tools.yaml" "$KAFKA_PEER_HOME/"
+if ! is_current; then
   rm -f "$KAFKA_PEER_HOME/.ready"
   copy broker broker-lib
   copy tools tools-lib
   copy streams streams-lib
   copy mirror mirror-lib
-  cp "$here/log4j2.yaml" "$here/log4j2-tools.yaml" "$KAFKA_PEER_HOME/"
-  echo "$stamp" > "$KAFKA_PEER_HOME/.ready"
+  pom_checksum > "$KAFKA_PEER_HOME/.ready"
 fi
 { fits tools && fits broker; } > /dev/null 2>&1 || share_classes > "$KAFKA_PEER_HOME/classes.log" 2>&1 || echo "no shared classes (classes.log): JVMs start slower" >&2
 if [ "${1:-}" = --tests ]; then copy tests test-lib; fi
