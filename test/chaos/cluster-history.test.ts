@@ -1,6 +1,6 @@
 /** The checker of the cluster runs finds what it is for: histories of one partition, each spoiled in one way. */
 import { describe, expect, test } from "bun:test";
-import { checkCopy, checkHistory, type PartitionHistory, type Run } from "./cluster/check-history.ts";
+import { checkCopy, checkHistory, checkReread, type PartitionHistory, type Run } from "./cluster/check-history.ts";
 
 const run = (counter: number, offset: number, count: number): Run => ({ counter, offset, count });
 const clean: PartitionHistory = {
@@ -11,13 +11,15 @@ const clean: PartitionHistory = {
   start: 0,
   end: 100,
 };
-const check = (changes: Partial<PartitionHistory>): string => checkHistory(7, { ...clean, ...changes }).join("\n");
+/** By default, retention keeps at least 60 records. */
+const check = (changes: Partial<PartitionHistory>, bytes = 6_000): string =>
+  checkHistory(7, { ...clean, ...changes }, { bytes, largestRecordBytes: 100 }).join("\n");
 
 describe("the checker of cluster runs", () => {
   test("finds nothing in a clean history", () => expect(check({})).toBe(""));
 
   test("finds nothing where retention deleted the beginning, or where an offset was not said", () => {
-    expect(check({ log: [run(40, 40, 60)], acknowledged: [run(0, 0, 50), run(50, -1, 50)] })).toBe("");
+    expect(check({ log: [run(40, 40, 60)], start: 40, acknowledged: [run(0, 0, 50), run(50, -1, 50)] })).toBe("");
   });
 
   test("lets the last reader skip what retention deleted ahead of it, and no record more", () => {
@@ -25,6 +27,23 @@ describe("the checker of cluster runs", () => {
     expect(check({ log: overtaken, start: 40 })).toBe("");
     expect(check({ log: overtaken, start: 39 })).toContain("the last reader skipped offsets 30 to 39");
     expect(check({ group: overtaken, start: 40 })).toContain("the consumer group skipped offsets 30 to 39");
+  });
+
+  test("finds a log start above what retention allows", () => {
+    expect(check({ log: [run(41, 41, 59)], start: 41 })).toBe("partition 7: the log starts at 41, and retention allows no start above 40");
+    expect(check({ log: [run(0, 0, 10), run(90, 90, 10)], start: 90 })).toContain("retention allows no start above 40");
+    expect(check({ log: null, start: 100 })).toContain("retention allows no start above 40");
+    expect(check({ log: [run(1, 1, 99)], start: 1 }, 1e6)).toContain("retention allows no start above 0");
+  });
+
+  test("finds a reader that begins above the log start, or gets nothing", () => {
+    expect(check({ log: [run(40, 40, 60)], start: 30 })).toBe("partition 7: the last reader skipped offsets 30 to 39");
+    expect(check({ log: null })).toBe("partition 7: the last reader ended at 0, the log at 100");
+  });
+
+  test("finds another record at an offset that is read again", () => {
+    expect(checkReread(7, [run(5, 0, 10)], 8, 3)).toEqual([]);
+    expect(checkReread(7, [run(5, 0, 10)], 9, 3)).toEqual(["partition 7: offset 3 held record 8 and holds record 9 now"]);
   });
 
   test("finds an acknowledged record that is lost", () => {

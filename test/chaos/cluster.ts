@@ -16,7 +16,7 @@ import { TemporaryFolder } from "../support/temporary.ts";
 import { repositoryRoot } from "../support/tools.ts";
 import { type Cluster, type ClusterOptions, parseServerKind, type ServerKind, startCluster } from "./cluster/brokers.ts";
 import { checkCopy, checkHistory, type Run } from "./cluster/check-history.ts";
-import { LoadClients } from "./cluster/load-clients.ts";
+import { LoadClients, largestRecordBytes } from "./cluster/load-clients.ts";
 import { type ClusterRunResult, formatRound, reportRuns } from "./cluster/report.ts";
 import { type RoundFigures, type Scenario, scenarios } from "./cluster/scenarios.ts";
 import { Stage } from "./cluster/stage.ts";
@@ -59,8 +59,9 @@ export async function runCluster(
   if (scenario === undefined) throw new Error(`no scenario "${options.scenario}"; there is ${Object.keys(scenarios).join(", ")}`);
   const say = options.log ?? (() => {});
   using folder = new TemporaryFolder("cluster");
+  const retention = { bytes: Math.round(retainedBytes / options.partitions), largestRecordBytes };
   const settings = {
-    "log.retention.bytes": `${Math.round(retainedBytes / options.partitions)}`,
+    "log.retention.bytes": `${retention.bytes}`,
     "log.segment.bytes": `${Math.max(1 << 20, Math.round(retainedBytes / options.partitions / 4))}`,
     "log.retention.check.interval.ms": "5000",
   };
@@ -95,7 +96,7 @@ export async function runCluster(
       ...stage.findings,
       ...cluster.brokers.filter((broker) => broker.log().includes(" broker.crashed ")).map(({ nodeId }) => `broker ${nodeId} crashed`),
       ...history.findings,
-      ...history.partitions.flatMap((partition, index) => checkHistory(index, partition)),
+      ...history.partitions.flatMap((partition, index) => checkHistory(index, partition, retention)),
       ...history.copies.flatMap((copy, index) => checkCopy(index, copy)),
     ];
     if (findings.length > 0 || options.logs === true) say(`logs of the brokers: ${keepLogs(cluster, clients, options.scenario)}`);

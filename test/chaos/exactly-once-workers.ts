@@ -5,8 +5,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { javaProgram, kafkaPeerHome, SHORT_LIVED } from "../conformance/clients.ts";
-import { LineProgram } from "../support/line-program.ts";
 import { python, whyNoPythonClient } from "../support/installed-tools.ts";
+import { LineProgram } from "../support/line-program.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";
 import type { CopiedRecord } from "./exactly-once-check.ts";
 

@@ -3,6 +3,9 @@
  * where its partition's last acknowledged commit stood when the partition moved.
  *
  * A partition moves when a member begins in it: it had another's records last, or the offset does not follow the member's own last one.
+ *
+ * A member on librdkafka drops the records that its library repeats at a rebalance. These are counted, and each must be one that the member has just processed
+ * in a partition that it has kept.
  */
 import type { MemberEvent } from "./groups-members.ts";
 
@@ -10,10 +13,15 @@ export interface GroupVerdict {
   readonly records: number;
   /** Processed more than once, each time counted. */
   readonly reprocessed: number;
+  /** Given to a member twice by its library, and not processed again. */
+  readonly dropped: number;
   /** Times that a member began in a partition. */
   readonly moves: number;
   readonly problems: readonly string[];
 }
+
+/** A poll of a member on librdkafka has 50 records at most. A second rebalance can add the records of a second poll to those that come again. */
+const MAX_REPEATED_RECORDS = 2 * 50;
 
 export type JudgedEvent = Pick<MemberEvent, "kind" | "atUs" | "member" | "partition" | "offset">;
 
@@ -25,33 +33,42 @@ export function judgeGroup(events: readonly JudgedEvent[], endOffsets: readonly 
     if (own === undefined) problems.push(`partition ${event.partition}: ${event.member} processed it, though the topic has no such`);
     else own.push(event);
   }
-  let [records, reprocessed, moves] = [0, 0, 0];
+  let [records, reprocessed, dropped, moves] = [0, 0, 0, 0];
   for (const [partition, endOffset] of endOffsets.entries()) {
     const verdict = judgePartition(byPartition[partition] ?? [], endOffset);
     records += verdict.records;
     reprocessed += verdict.reprocessed;
+    dropped += verdict.dropped;
     moves += verdict.moves;
     problems.push(...verdict.problems.map((problem) => `partition ${partition}: ${problem}`));
   }
-  return { records, reprocessed, moves, problems };
+  return { records, reprocessed, dropped, moves, problems };
 }
 
 /** `events` in order of time. */
 function judgePartition(events: readonly JudgedEvent[], endOffset: number): GroupVerdict {
   const problems: string[] = [];
   const seen = new Set<number>();
-  let [records, reprocessed, moves, committed] = [0, 0, 0, 0];
-  /** Who has it, and the offset after its last record. */
+  let [records, reprocessed, dropped, moves, committed] = [0, 0, 0, 0, 0];
+  /** Who has it, the offset at which that member began, and the offset after its last record. */
   let owner = "";
+  let first = 0;
   let position = 0;
   for (const { kind, member, offset } of events) {
     if (kind === "C") {
       committed = Math.max(committed, offset);
       continue;
     }
+    if (kind === "D") {
+      dropped += 1;
+      if (member !== owner || offset < Math.max(first, position - MAX_REPEATED_RECORDS) || offset >= position)
+        problems.push(`${member} drops offset ${offset}, which is no repetition of its last poll`);
+      continue;
+    }
     records += 1;
     if (owner !== member || position !== offset) {
       moves += 1;
+      first = offset;
       if (offset < committed) problems.push(`${member} begins at ${offset}, below the acknowledged commit ${committed}`);
     }
     owner = member;
@@ -63,5 +80,5 @@ function judgePartition(events: readonly JudgedEvent[], endOffset: number): Grou
   if (skipped.length > 0) problems.push(`${skipped.length} of ${endOffset} skipped, the first ${skipped[0]}`);
   const beyond = [...seen].filter((offset) => offset >= endOffset);
   if (beyond.length > 0) problems.push(`offset ${beyond[0]} was processed, though the log ends at ${endOffset}`);
-  return { records, reprocessed, moves, problems };
+  return { records, reprocessed, dropped, moves, problems };
 }

@@ -12,8 +12,9 @@ const runsWith = (...missing: readonly (string | undefined)[]) => {
   return testIf(reason === undefined, reason ?? "");
 };
 
-function report(name: string, { members, rebalances, records, reprocessed, problems }: ScenarioResult): void {
-  console.log(`${name}: ${members} members, ${rebalances} rebalances, ${records} records processed, ${reprocessed} of them again`);
+function report(name: string, { members, rebalances, records, reprocessed, dropped, problems }: ScenarioResult): void {
+  const counts = `${records} records processed, ${reprocessed} of them again, ${dropped} repetitions dropped`;
+  console.log(`${name}: ${members} members, ${rebalances} rebalances, ${counts}`);
   expect(problems).toEqual([]);
 }
 

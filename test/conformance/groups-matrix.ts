@@ -6,7 +6,7 @@
  * Prints a line for each row, and at the end the matrix of docs/clients.md. With --state, rows that FILE has are not run again, and after N seconds no other row begins: a long run can be made of short ones.
  *
  * "rebalances" are generations of a classic group and epochs of a consumer group, as weir_group_rebalances_total counts them; "duplicates" are records
- * processed again; "moves", the times that a member began in a partition.
+ * processed again; "dropped", the repetitions of librdkafka that its members left out; "moves", the times that a member began in a partition.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -80,7 +80,20 @@ function mixedRows(isShort: boolean): readonly Row[] {
   ];
 }
 
-const HEAD = ["client", "version", "protocol", "scenario", "members", "rebalances", "records", "duplicates", "moves", "seconds", "verdict"];
+const HEAD = [
+  "client",
+  "version",
+  "protocol",
+  "scenario",
+  "members",
+  "rebalances",
+  "records",
+  "duplicates",
+  "dropped",
+  "moves",
+  "seconds",
+  "verdict",
+];
 
 interface Outcome {
   /** Of the table. */
@@ -101,10 +114,10 @@ async function runRow(row: Row, versions: ReadonlyMap<string, string>): Promise<
     return { line: `| ${cells.join(" | ")} |`, problems };
   };
   try {
-    const { members, rebalances, records, reprocessed, moves, problems } = await row.run();
-    return conclude([members, rebalances, records, reprocessed, moves], problems);
+    const { members, rebalances, records, reprocessed, dropped, moves, problems } = await row.run();
+    return conclude([members, rebalances, records, reprocessed, dropped, moves], problems);
   } catch (error) {
-    return conclude(["", "", "", "", ""], [error instanceof Error ? (error.stack ?? error.message) : String(error)]);
+    return conclude(["", "", "", "", "", ""], [error instanceof Error ? (error.stack ?? error.message) : String(error)]);
   }
 }
 

@@ -9,9 +9,9 @@ import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { hasTool, mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { hasKafkaTools, javaProgram, kafkaPeerHome, noKafkaTools, onlyOnce, SHORT_LIVED } from "./clients.ts";
 
-/** A record that a member processed, or an offset whose commit it saw acknowledged. */
+/** R: a member processed a record. C: it saw the commit of an offset acknowledged. D: it dropped a record that librdkafka gave it twice. */
 export interface MemberEvent {
-  readonly kind: "R" | "C";
+  readonly kind: "R" | "C" | "D";
   /** Wall clock of this machine, microseconds. */
   readonly atUs: number;
   /** The process's name, and the member's number behind a "/" where the process is many. */
@@ -179,7 +179,7 @@ export class MemberProcess {
     this.#rest = lines.pop() ?? "";
     for (const line of lines) {
       const [kind, atUs, partition, offset, number = "0"] = line.split(" ");
-      if (kind !== "R" && kind !== "C") continue;
+      if (kind !== "R" && kind !== "C" && kind !== "D") continue;
       const member = this.members.length === 1 ? this.name : `${this.name}/${number}`;
       sink({ kind, atUs: Number(atUs), member, number: Number(number), partition: Number(partition), offset: Number(offset) });
     }

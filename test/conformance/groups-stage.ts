@@ -54,6 +54,8 @@ export class GroupStage implements AsyncDisposable {
   /** Of the brokers that were killed: a counter begins anew with each process. */
   #rebalancesBefore = 0;
   #endOffsets: readonly number[] = [];
+  /** One above the highest offset that was acknowledged, by partition. */
+  readonly #acknowledgedEnds = new Map<number, number>();
   readonly #processed: readonly Set<number>[];
 
   private constructor(options: Required<StageOptions>, folder: TemporaryFolder, weir: WeirProcess) {
@@ -81,7 +83,9 @@ export class GroupStage implements AsyncDisposable {
       const values = Array.from({ length: 10 }, (_, index) => `${round}-${index}`);
       const send = async (): Promise<void> => {
         connection ??= await KafkaConnection.open(this.weir.kafkaPort);
-        await produceValues(connection, TOPIC, round % this.partitions, values);
+        const partition = round % this.partitions;
+        const { errorCode, baseOffset } = await produceValues(connection, TOPIC, partition, values);
+        if (errorCode === 0) this.#acknowledgedEnds.set(partition, baseOffset + values.length);
       };
       await send().catch(() => {
         connection = undefined;
@@ -174,6 +178,10 @@ export class GroupStage implements AsyncDisposable {
     const endOffsets: number[] = [];
     for (let p = 0; p < this.partitions; p++) endOffsets.push(Number((await listOffset(connection, TOPIC, p, -1n)).offset));
     this.#endOffsets = endOffsets;
+    for (const [partition, end] of this.#acknowledgedEnds) {
+      if (endOffsets[partition]! < end)
+        throw new Error(`partition ${partition} ends at ${endOffsets[partition]}, and ${end - 1} was acknowledged`);
+    }
     await this.until("all records processed", () => endOffsets.every((end, p) => (this.#processed[p]?.size ?? 0) >= end));
     await Promise.all(this.processes.filter((process) => process.isRunning).map((process) => process.leave()));
     return judgeGroup(this.events, endOffsets);

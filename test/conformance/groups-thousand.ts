@@ -101,7 +101,8 @@ async function readToEnd({ kind, groups, processes, weir, events }: Crowd, end: 
 function judgeAll(events: readonly (readonly MemberEvent[])[]): Omit<ScenarioResult, "members" | "rebalances"> {
   const ends = Array.from({ length: PARTITIONS }, () => 2 * BATCH);
   const verdicts = events.map((own) => judgeGroup(own, ends));
-  const sum = (field: "records" | "reprocessed" | "moves") => verdicts.map((verdict) => verdict[field]).reduce((a, b) => a + b, 0);
+  const sum = (field: "records" | "reprocessed" | "dropped" | "moves") =>
+    verdicts.map((verdict) => verdict[field]).reduce((a, b) => a + b, 0);
   const problems = verdicts.flatMap((verdict, group) => verdict.problems.map((problem) => `group ${group}: ${problem}`));
-  return { records: sum("records"), reprocessed: sum("reprocessed"), moves: sum("moves"), problems };
+  return { records: sum("records"), reprocessed: sum("reprocessed"), dropped: sum("dropped"), moves: sum("moves"), problems };
 }

@@ -4,14 +4,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, type OauthbearerProviderResponse } from "kafkajs";
 import { TestAuthority } from "../support/certificates.ts";
+import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { TokenIssuer } from "../support/token-issuer.ts";
-import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { hasTool, mustRunTool, repositoryRoot, runTool, testIf } from "../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../support/weir-process.ts";
 import { hasKafkaTools, noKafkaTools, prepareGo, runKafkaTool } from "./clients.ts";
-
 
 let folder: TemporaryFolder;
 let issuer: TokenIssuer;

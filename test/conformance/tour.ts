@@ -9,8 +9,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { TemporaryFolder } from "../support/temporary.ts";
 import { whyNoKafkaPeer } from "../support/installed-tools.ts";
+import { TemporaryFolder } from "../support/temporary.ts";
 import { hasTool, isRoot, mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { weirExecutable } from "../support/weir-process.ts";
 

@@ -10,37 +10,67 @@ export interface Run {
   readonly count: number;
 }
 
-export interface PartitionHistory {
+export interface GroupHistory {
   /** In the order of their acknowledgements. */
   readonly acknowledged: readonly Run[] | null;
   /** What the producer gave up: it may be in the log or not. */
   readonly failed: readonly Run[] | null;
   /** What the consumer group read, without what it read again. */
   readonly group: readonly Run[] | null;
-  /** What one reader found at the end. Retention may have deleted the beginning. */
-  readonly log: readonly Run[] | null;
-  /** The log's start after that reader had finished. Retention may have overtaken it. */
-  readonly start: number;
   /** The log's end. */
   readonly end: number;
 }
 
+export interface PartitionHistory extends GroupHistory {
+  /** What one reader found at the end. Retention may have deleted the beginning. */
+  readonly log: readonly Run[] | null;
+  /** The log's start after that reader had finished. Retention may have overtaken it. */
+  readonly start: number;
+}
+
+/** What the run has configured. The broker is not asked for it. */
+export interface Retention {
+  /** `retention.bytes`: a partition keeps at least this much. */
+  readonly bytes: number;
+  /** No record takes more room in a log, with its share of the batch's header. */
+  readonly largestRecordBytes: number;
+}
+
 /** Findings, empty when all is well. */
-export function checkHistory(partition: number, history: PartitionHistory): string[] {
-  const group = history.group ?? [];
-  const log = sinceOvertaken(history.log ?? [], history.start);
-  const failed = history.failed ?? [];
-  const acknowledged = history.acknowledged ?? [];
+export function checkHistory(partition: number, history: PartitionHistory, retention: Retention): string[] {
+  const { start, end } = history;
+  const log = sinceOvertaken(history.log ?? [], start);
   const findings = [
-    ...checkOffsets("the consumer group", group, 0, history.end),
-    ...checkOffsets("the last reader", log, log[0]?.offset ?? history.end, history.end),
-    ...checkCounters("the consumer group", group, failed, 0),
-    ...checkCounters("the last reader", log, failed, log[0]?.counter ?? 0),
-    ...checkAcknowledged("the consumer group", group, acknowledged, 0),
-    // Of a log without records nobody knows where it begins; then the group's view alone counts.
-    ...(log[0] === undefined ? [] : checkAcknowledged("the last reader", log, acknowledged, log[0].counter)),
+    ...checkStart(history, retention),
+    ...checkOffsets("the last reader", log, Math.min(log[0]?.offset ?? end, start), end),
+    ...checkCounters("the last reader", log, history.failed ?? [], log[0]?.counter ?? 0),
+    // A log without records has no first counter. The two checks above say whether it may be empty.
+    ...(log[0] === undefined ? [] : checkAcknowledged("the last reader", log, history.acknowledged ?? [], log[0].counter)),
+  ];
+  return [...checkGroup(partition, history), ...findings.map((finding) => `partition ${partition}: ${finding}`)];
+}
+
+/** The consumer group follows from the beginning, so retention excuses nothing. */
+export function checkGroup(partition: number, { group, failed, acknowledged, end }: GroupHistory): string[] {
+  const findings = [
+    ...checkOffsets("the consumer group", group ?? [], 0, end),
+    ...checkCounters("the consumer group", group ?? [], failed ?? [], 0),
+    ...checkAcknowledged("the consumer group", group ?? [], acknowledged ?? [], 0),
   ];
   return findings.map((finding) => `partition ${partition}: ${finding}`);
+}
+
+/** A group may read an offset again, and must get the same record then. */
+export function checkReread(partition: number, read: readonly Run[], counter: number, offset: number): string[] {
+  const run = read.find((each) => offset >= each.offset && offset < each.offset + each.count);
+  const before = run === undefined ? "no record" : `record ${run.counter + offset - run.offset}`;
+  return before === `record ${counter}` ? [] : [`partition ${partition}: offset ${offset} held ${before} and holds record ${counter} now`];
+}
+
+/** A broker that has lost the beginning of a log reports a higher start, and must not pass for that. */
+function checkStart({ start, end }: PartitionHistory, { bytes, largestRecordBytes }: Retention): string[] {
+  const highest = Math.max(0, end - Math.ceil(bytes / largestRecordBytes));
+  return start > highest ? [`the log starts at ${start}, and retention allows no start above ${highest}`] : [];
 }
 
 /** What was read behind the last gap that lies wholly below the log's start. */

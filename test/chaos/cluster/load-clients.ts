@@ -8,6 +8,10 @@ import type { CopyHistory, PartitionHistory } from "./check-history.ts";
 const buildFolder = join(repositoryRoot, "build", "chaos");
 const executable = join(buildFolder, "cluster-load");
 
+const valueBytes = 1000;
+/** With the key, the record's own fields, and the header of a batch that holds nothing else. */
+export const largestRecordBytes = valueBytes + 12 + 16 + 61;
+
 export const hasLoadClients = hasTool("go");
 export const noLoadClients = "needs Go";
 
@@ -68,7 +72,7 @@ export class LoadClients {
 
   private constructor(options: LoadOptions) {
     const flags = ["bootstrap", "partitions", "rate", "seed", "transactions"] as const;
-    const command = [executable, ...flags.map((flag) => `-${flag}=${options[flag]}`)];
+    const command = [executable, `-record-bytes=${valueBytes}`, ...flags.map((flag) => `-${flag}=${options[flag]}`)];
     this.program = new LineProgram(command, (line) => this.take(JSON.parse(line)));
     this.program.exited.then((code) => {
       for (const answer of this.waiting.splice(0)) answer.reject(new Error(`the clients ended with ${code}: ${this.program.errors}`));

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { python, whyNoPythonClient } from "../../support/installed-tools.ts";
 import { LineProgram } from "../../support/line-program.ts";
-import { checkHistory, type Run } from "../cluster/check-history.ts";
+import { checkGroup, checkReread, type Run } from "../cluster/check-history.ts";
 
 const program = join(import.meta.dir, "..", "python", "ledger.py");
 const partitions = 4;
@@ -68,7 +68,7 @@ export class Ledger {
     await this.#start(settings, "");
     await this.#waitRead(this.#partitions.map(({ end }) => end));
     await this.#stop();
-    const findings = this.#partitions.flatMap((partition, index) => checkHistory(index, { ...partition, log: null, start: 0 }));
+    const findings = this.#partitions.flatMap((partition, index) => checkGroup(index, partition));
     return [...this.#errors, ...findings].map((finding) => `librdkafka: ${finding}`);
   }
 
@@ -91,7 +91,10 @@ export class Ledger {
       add(partition.acknowledged, Number(number), Number(detail));
     } else if (kind === "read" && partition !== undefined) {
       // A successor may read again what was not committed.
-      if (Number(detail) < partition.read) return;
+      if (Number(detail) < partition.read) {
+        this.#errors.push(...checkReread(Number(index), partition.group, Number(number), Number(detail)));
+        return;
+      }
       partition.read = Number(detail) + 1;
       add(partition.group, Number(number), Number(detail));
     } else {

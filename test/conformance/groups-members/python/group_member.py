@@ -22,7 +22,7 @@ def write(lines):
 class RebalanceRepeats:
     """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (docs/clients.md).
 
-    Only those are left out, and only once. Any other repetition reaches the checker.
+    Only those are left out, and only once. They are printed as "D" lines, which the checker counts. Any other repetition is processed.
     """
 
     def __init__(self):
@@ -66,7 +66,10 @@ def run_confluent(topic, number, settings):
     repeats = RebalanceRepeats()
     consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
     while not stopping.is_set():
-        records = repeats.leave_out([(each.partition(), each.offset()) for each in consumer.consume(50, 0.2) if each.error() is None])
+        polled = [(each.partition(), each.offset()) for each in consumer.consume(50, 0.2) if each.error() is None]
+        records = repeats.leave_out(polled)
+        if len(records) < len(polled):
+            write(lines_of("D", number, [record for record in polled if record not in records]))
         if not records:
             continue
         write(lines_of("R", number, records))
