@@ -1,6 +1,6 @@
 /**
- * A bucket and a WAL that the executable of commit 7466fd3 left after kill -9 (`test/fixtures/release-7466fd3`): this release opens them completely and goes
- * on where the clients stopped. The broker's clock says that the kill was a moment ago, or the transaction and the groups would have expired.
+ * Buckets and WALs that earlier releases left after kill -9 (`test/fixtures/release-*`): this release opens them completely and goes on where the clients
+ * stopped. For commit 7466fd3 the broker's clock says that the kill was a moment ago, or the open transactions and the groups would have expired.
  */
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -10,11 +10,14 @@ import { makeSystemWorld } from "../../src/broker/system-world.ts";
 import { type Broker, buildBroker } from "../../src/broker/wire-up.ts";
 import { loadConfig } from "../../src/config/load-config.ts";
 import { newOffsetFetchRequest, newOffsetFetchRequestGroup, offsetFetchApi } from "../../src/protocol/messages/offset-fetch.ts";
+import { type Answers, FixtureBrokers } from "../fixtures/release-df883b9/brokers.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { createTopicRaw, fetchAll, type ProducerIdentity, produceBatch, readMetadata } from "../support/raw-client.ts";
 import { encodeBatch } from "../support/record-batch.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
+import { mustRunTool, testIf } from "../support/tools.ts";
+import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
 import { hasAddon } from "../unit/protocol/block-codecs.ts";
 import { RecordingLogger } from "../unit/support/recording-telemetry.ts";
 import { insist, RawTransactionalProducer, readCommitted } from "./transactions-raw.ts";
@@ -133,3 +136,27 @@ test.skipIf(!hasAddon)(
   },
   60_000,
 );
+
+testIf(hasWeir, weirMissing)("three brokers open the data of commit df883b9 completely, with its users and their rights", async () => {
+  using folder = new TemporaryFolder("stored-data");
+  const fixture = join(import.meta.dir, "../fixtures/release-df883b9");
+  await mustRunTool(["tar", "-xzf", join(fixture, "cluster.tar.gz"), "-C", folder.path]);
+  const before: Answers = JSON.parse(readFileSync(join(fixture, "expected.json"), "utf8"));
+  await using cluster = await FixtureBrokers.start(folder.path, weirExecutable);
+  expect(await cluster.ask()).toMatchObject(before);
+
+  const [allowed, byPrefix, denied, wrongPassword] = await Promise.all([
+    cluster.runAs("alice", "consume orders --partition 2 --from 3 --until-end"),
+    cluster.runAs("bob", "consume table --from 13 --until-end"),
+    cluster.runAs("bob", "consume table-fork --from 13 --until-end"),
+    cluster.runAs("alice", "topic list", "wrong"),
+  ]);
+  expect([allowed.stdout, byPrefix.stdout, denied.stdout]).toEqual(["in the WAL 2.2\n", "table\n", ""]);
+  expect(denied.stderr).toContain("topic-authorization-failed");
+  expect(wrongPassword.stderr).toMatch(/authentication/i);
+
+  await cluster.run("produce table-fork --key-separator =", "e=later\n");
+  expect((await cluster.readTopic("table-fork")).at(-1)).toMatchObject({ offset: 14, value: "later" });
+  for (const broker of cluster.brokers) expect(await broker.stop()).toBe(0);
+  await mustRunTool([weirExecutable, "audit", "--scrub", "--override", `object.store=file:${join(folder.path, "store")}`]);
+});
