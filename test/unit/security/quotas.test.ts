@@ -53,6 +53,13 @@ describe("precedence", () => {
     expect([limits.produced.find("u", "c")?.rate, limits.fetched.find("u", "c")?.rate]).toEqual([1, 2]);
   });
 
+  test("of the quotas for several spellings of one address the lowest counts", () => {
+    const limits = new QuotaLimits(
+      imageOf([{ ip: "::FFFF:7f00:1" }, { connection_creation_rate: 1 }], [{ ip: "127.0.0.1" }, { connection_creation_rate: 5 }]),
+    );
+    expect(limits.findConnectionRate("127.0.0.1")).toBe(1);
+  });
+
   test("addresses are compared by what they mean", () => {
     const limits = new QuotaLimits(
       imageOf([{ ip: "0:0::1" }, { connection_creation_rate: 1 }], [{ ip: null }, { connection_creation_rate: 2 }]),
