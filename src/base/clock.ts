@@ -11,9 +11,12 @@ export interface TimerHandle {
 export interface Clock {
   /** Wall time in milliseconds since 1970, an integer. May jump either way. */
   wallMs(): number;
-  /** Boot-time clock in milliseconds with a fraction. Never goes back. */
+  /** Boot-time clock in milliseconds with a fraction. Never goes back, and counts the time in which the machine was suspended. */
   monotonicMs(): number;
-  /** Runs `callback` once, not earlier than `delayMs` from now. `delayMs >= 0`. Does not keep a process alive. */
+  /**
+   * Runs `callback` once, not earlier than `delayMs` from now. `delayMs >= 0`. Does not keep a process alive. After a suspend of the
+   * machine it can be late by as long as that lasted, so whatever must not outlast a time compares `monotonicMs`.
+   */
   schedule(delayMs: number, callback: () => void): TimerHandle;
   /** Runs `callback` after the event-loop turn in which this was called (what gathers into one group commit). */
   defer(callback: () => void): void;

@@ -3,10 +3,14 @@
  * Timers are unref'd: what keeps a broker alive is its sockets, never a pending wait. A command that waits between two tries has no socket then, and asks
  * for timers that hold the process.
  */
+import { readBootMs } from "./boot-clock.ts";
 import type { Clock, TimerHandle } from "./clock.ts";
 
 /** The runtime clamps longer delays to one millisecond (setTimeout takes a signed 32-bit number), so longer waits are chained. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+/** `monotonicMs` counts from the start of the process, as `performance.now` does. */
+const PROCESS_START_BOOT_MS = readBootMs() - performance.now();
 
 export class SystemClock implements Clock {
   private readonly holdsProcess: boolean;
@@ -20,7 +24,7 @@ export class SystemClock implements Clock {
   }
 
   monotonicMs(): number {
-    return performance.now();
+    return readBootMs() - PROCESS_START_BOOT_MS;
   }
 
   schedule(delayMs: number, callback: () => void): TimerHandle {
