@@ -2,7 +2,9 @@
  * The command line: verbs, options, help. Every command ends in an exit code (0 clean, 1 failure, 2 bad usage or configuration, 70 fenced) and, when it
  * failed, in one line on stderr; only a bug shows a stack. Verbs' bodies are loaded when they are run, so that `weir version` stays quick.
  */
+
 import { Command, CommanderError, Help, Option } from "commander";
+import { SystemClock } from "../base/system-clock.ts";
 import { describeVersion } from "../broker/version.ts";
 import { hideNoCheckVariable } from "../config/environment.ts";
 import { refuseUnsafeRuntimeOptions } from "../config/tls-environment.ts";
@@ -314,6 +316,9 @@ const PROGRAM_WORDS = 2;
 
 /** Runs one command and ends the process with its exit code. */
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
+  // While the top-level `await` is pending and nothing holds the event loop, the runtime spins instead of sleeping. That happens whenever
+  // a command has no socket open and waits for a timer, as between two attempts to reach the object store. `process.exit` ends the hold.
+  new SystemClock({ holdsProcess: true }).schedule(Number.POSITIVE_INFINITY, () => {});
   let exitCode = 0;
   const program = buildProgram((code) => {
     exitCode = code;
