@@ -52,7 +52,7 @@ export interface VerificationStart {
  * A batch that was in flight to the broker that had the partition before comes here by then: clients wait 30 s for an answer. Until then a producer that is
  * not known here begins with its first batch.
  */
-const ARRIVAL_MS = 30_000;
+export const ARRIVAL_MS = 30_000;
 
 /**
  * A checkpoint is due when it is small against what was appended since the last one, so that a new owner reads a checkpoint and almost nothing else. One that
@@ -241,9 +241,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#noteMarker({ producerId, producerEpoch, ...marker }, batch.baseOffset, maxTimestampMs, nowMs);
   }
 
-  /** `bootMs`: boot time. */
-  startServing(bootMs: number): void {
-    if (this.term > (this.#epochs.latest ?? 0)) this.#arrivedMs = bootMs;
+  /** `ownedSinceMs`: since when this broker has owned the partition, in boot time. The log may be opened much later. */
+  startServing(ownedSinceMs: number): void {
+    if (this.term > (this.#epochs.latest ?? 0)) this.#arrivedMs = ownedSinceMs;
     this.#transactions.onDurable(this.highWatermark);
     this.#transactions.trimTo(this.#logStartOffset);
     this.#toldStableEnd = this.lastStableOffset;

@@ -16,6 +16,7 @@ import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { Arrivals } from "./arrivals.ts";
 import { decodeCheckpoint } from "./checkpoint-format.ts";
 import { cutCheckpoint } from "./forking.ts";
 import type { Ownership } from "./ownership.ts";
@@ -75,12 +76,14 @@ export class PartitionRegistry {
   readonly #opening = new Map<string, Promise<Lookup>>();
   /** By `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
+  readonly #arrivals: Arrivals;
   #expiryTimer: TimerHandle | undefined;
   #openCount = 0;
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
     this.#options = options;
+    this.#arrivals = new Arrivals(options.ownership, options.clock);
     options.ownership.onChange(({ gained, lost, newTerm }) => {
       this.#closeAll([...lost, ...newTerm]);
       // Whoever waits for the end of a freeze is told the new owner now.
@@ -209,6 +212,8 @@ export class PartitionRegistry {
         room?.release();
         this.#options.storage.closeStream({ topicId, partition });
         await hold.ended;
+        // A freeze can last longer than its hold, and then `ended` does not wait any more.
+        if (this.#frozen.get(streamKey({ topicId, partition })) === hold) return "not-owner";
         continue;
       }
       const now = metadata.image.getPartition(topicId, partition);
@@ -218,7 +223,7 @@ export class PartitionRegistry {
           this.#options.storage.closeStream({ topicId, partition });
           return "not-owner";
         }
-        log.startServing(this.#options.clock.monotonicMs());
+        log.startServing(this.#arrivals.getOwnedSinceMs(log));
         if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);

@@ -130,6 +130,23 @@ describe("a new producer at the new owner", () => {
     for (const baseSequence of [0, 1, 2]) expect(codeOf(await produce(api, { producerId: 7, baseSequence }))).toBe(ErrorCodes.NONE);
   });
 
+  test("is not held up when the first request comes long after the move", async () => {
+    const { api, topicId } = harness();
+    api.metadata.setPartition(topicId, 0, { term: 1 });
+    await api.clock.advance(30_000);
+    expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NONE);
+  });
+
+  test("is guarded for 30 s from the move, however long the broker has run", async () => {
+    const { api, topicId } = harness();
+    await api.clock.advance(100_000);
+    api.metadata.setPartition(topicId, 0, { term: 1 });
+    await api.clock.advance(29_000);
+    expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+    await api.clock.advance(1_000);
+    expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NONE);
+  });
+
   test("may begin anywhere once nothing of it can be under way elsewhere", async () => {
     const { api, topicId } = harness();
     api.metadata.setPartition(topicId, 0, { term: 1 });

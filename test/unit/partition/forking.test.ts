@@ -47,7 +47,8 @@ test("a checkpoint from behind the cut tells of what was before it", () => {
   ]);
 });
 
-test("who opens a fork ends the transactions that were open there, and producers begin anew", async () => {
+/** A fork that was never opened, with an open transaction of producer 8. */
+function makeFork() {
   const metadata = new FakeMetadata();
   const topic = metadata.addTopic("t");
   metadata.setPartition(topic.topicId, 0, { term: 5 });
@@ -76,6 +77,22 @@ test("who opens a fork ends the transactions that were open there, and producers
   storage.stored.set(`${topic.topicId}-0`, [at(0, 7n, false), at(1, 7n, false), at(2, 8n, true), at(3, 7n, false)]);
   const producers = [newProducerEntry(7, 3)];
   storage.checkpoints.set(`${topic.topicId}-0`, encodeCheckpoint({ endOffset: 2, leaderEpochs: [], producers, aborted: [] }, tableCrc32c));
+  return { metadata, topic, storage, ranges };
+}
+
+test("a fork that stays frozen during an outage is not opened again and again", async () => {
+  const { metadata, topic, storage, ranges } = makeFork();
+  const { partitions, clock } = new ApiHarnessOver({}, storage, metadata, undefined, { ranges });
+  const readCheckpoint = storage.readCheckpoint.bind(storage);
+  storage.readCheckpoint = (id) => (storage.opens > 100 ? Promise.reject(new Error("it spins")) : readCheckpoint(id));
+  const opening = partitions.open(topic.topicId, 0);
+  partitions.freeze([{ topicId: topic.topicId, partition: 0 }]);
+  await clock.advance(5_000);
+  expect(await opening).toBe("not-owner");
+});
+
+test("who opens a fork ends the transactions that were open there, and producers begin anew", async () => {
+  const { metadata, topic, storage, ranges } = makeFork();
   for (const opening of ["first", "second"]) {
     const { partitions } = new ApiHarnessOver({}, storage, metadata, undefined, { ranges });
     const log = await partitions.open(topic.topicId, 0);
