@@ -43,6 +43,8 @@ export class ShardLog {
   /** Who waits until a number of batches is durable, in order. */
   readonly #durableWaiters: { readonly count: number; readonly callback: () => void }[] = [];
   #isReserving = false;
+  /** Resolves when the newest wait for room has ended. */
+  #reserved: Promise<void> = Promise.resolve();
   #onGrown: () => void = () => {};
   #givenCount = 0;
   #durableCount = 0;
@@ -90,8 +92,9 @@ export class ShardLog {
           reservation.release();
         }
       }
-      // Whoever waits for room waits first come first served: when this turn comes, the others have had theirs.
-      (await storage.reserve(sizeBytes, 1, this.#closing.signal)).release();
+      // A small reservation may be granted at once while a large one waits. Asking for it again and again would block the event loop.
+      if (this.#isReserving) await this.#reserved;
+      else (await storage.reserve(sizeBytes, 1, this.#closing.signal)).release();
     }
   }
 
@@ -138,7 +141,7 @@ export class ShardLog {
       if (next === undefined) return;
       const reservation = this.#options.storage.tryReserve(next.batch.bytes.length, 1);
       if (reservation === undefined) {
-        void this.#reserve(next);
+        this.#reserved = this.#reserve(next);
         return;
       }
       this.#appendNext(next, reservation);
