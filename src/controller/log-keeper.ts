@@ -35,6 +35,9 @@ const FOLLOWING_POLL_MS = 500;
 const SHARED_POLL_MS = 250;
 /** Among several brokers, one poll of so many asks for the floor too: slots that were pruned before they were seen are rare there. */
 const SHARED_POLLS_PER_FLOOR = 16;
+/** A poll without an answer for so long does not hold up the next one: its connection may be dead. */
+const SLOW_POLL_MS = 1_000;
+const MAX_OPEN_POLLS = 3;
 const CATCH_UP_LIMIT_MS = 2_000;
 /**
  * A snapshot is due when the log since the last one has as many bytes as that, between these limits. Whoever starts, or takes over, reads both and applies every record
@@ -62,6 +65,8 @@ export class LogKeeper {
   #isCatchingUp = false;
   /** Settled by the next poll that begins. */
   #nextPoll: PromiseWithResolvers<boolean> | undefined;
+  /** For each poll under way, oldest first: who waits for it. A later poll that succeeds answers them too. */
+  readonly #openPolls: { readonly waiting: PromiseWithResolvers<boolean> | undefined }[] = [];
 
   constructor(dependencies: LogKeeperDependencies) {
     this.#deps = dependencies;
@@ -109,11 +114,11 @@ export class LogKeeper {
     if (this.#deps.isReigning() && isLongEnough()) await this.#takeSnapshot(isLongEnough);
   }
 
-  #schedule(): void {
+  #schedule(afterMs = 0): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
     const aloneMs = this.#deps.isReigning() ? REIGNING_POLL_MS : FOLLOWING_POLL_MS;
-    this.#timer = this.#deps.clock.schedule(this.#isShared ? SHARED_POLL_MS : aloneMs, () => void this.#poll());
+    this.#timer = this.#deps.clock.schedule(afterMs + (this.#isShared ? SHARED_POLL_MS : aloneMs), () => void this.#poll());
   }
 
   /** Under the first format, other node ids are left over from earlier times: only one broker can use the cluster. */
@@ -125,15 +130,20 @@ export class LogKeeper {
 
   async #poll(): Promise<void> {
     const { log } = this.#deps;
-    const waiting = this.#nextPoll;
+    if (this.#openPolls.length >= MAX_OPEN_POLLS) return;
+    const poll = { waiting: this.#nextPoll };
     this.#nextPoll = undefined;
+    this.#openPolls.push(poll);
+    this.#schedule(SLOW_POLL_MS);
     const isFloorDue = ++this.#pollsSinceFloor >= (this.#isShared ? SHARED_POLLS_PER_FLOOR : 2);
     if (isFloorDue) this.#pollsSinceFloor = 0;
     const isRead = await this.#follow(async () => {
       if (isFloorDue) await log.pollFloor();
       if (!isFloorDue || this.#isShared) await log.pollSlot();
     });
-    waiting?.resolve(isRead);
+    const index = this.#openPolls.indexOf(poll);
+    for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
+    this.#openPolls.splice(index, 1);
     this.#schedule();
   }
 

@@ -62,6 +62,8 @@ export class Floor {
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
+      // Another read has passed this step meanwhile.
+      if (step <= this.#step) continue;
       this.startFrom(step, this.#decode(bytes, key, step));
     }
   }

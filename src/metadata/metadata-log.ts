@@ -3,6 +3,8 @@
  *
  * Reading a slot is not enough to apply it: the floor is read after the slot, and if it lies above, the image is reloaded from a snapshot. Every applied
  * batch must lead to the image hash that it states.
+ *
+ * Only proposals and changes of the image take turns. Requests that read slots are made outside, so one that hangs holds up nobody else.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
@@ -16,6 +18,7 @@ import { ClusterImage, emptyParts } from "./image.ts";
 import { ImageDraft } from "./image-draft.ts";
 import { slotKey } from "./keys.ts";
 import { decodeLogBatch, encodeLogBatch, type LogBatch } from "./log-batch.ts";
+import { ReadQueue } from "./read-queue.ts";
 import type { MetadataRecord } from "./records.ts";
 import { type SlotOutcome, SlotWriter } from "./slot-writer.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -60,12 +63,15 @@ export class MetadataLog {
   #image: ClusterImage;
   #bytesSinceSnapshot = 0;
   #newest: SlotCopy | undefined;
-  /** Reads and proposals take turns. */
+  readonly #reads: ReadQueue;
+  /** Callers of `reach`. Whatever brings the image to their slot ends their wait. */
+  readonly #waiters = new Set<{ readonly slot: number; readonly resolve: () => void }>();
   #turn: Promise<unknown> = Promise.resolve();
 
   private constructor(clusterId: string, dependencies: MetadataLogDependencies) {
     const { store, logger, crc32c } = dependencies;
     this.#deps = dependencies;
+    this.#reads = new ReadQueue(dependencies.clock);
     this.#floor = new Floor(store, crc32c);
     this.#writer = new SlotWriter({ ...dependencies, floor: this.#floor });
     this.snapshots = new Snapshots({ store, floor: this.#floor, logger, crc32c });
@@ -100,16 +106,23 @@ export class MetadataLog {
 
   /** Applies every slot that exists now. Rejects with a Trouble. */
   readToEnd(firstWindow = 1): Promise<void> {
-    return this.#inTurn(() => this.#readToEnd(firstWindow));
+    return this.#reads.run(() => this.#readToEnd(firstWindow));
   }
 
   /** Reads to the end if the image is below `slot`, which somebody has seen. */
   async reach(slot: number): Promise<void> {
-    // Without waiting for a proposal that may be in flight.
     if (this.#image.slot >= slot) return;
-    await this.#inTurn(async () => {
+    const { promise: reached, resolve } = Promise.withResolvers<void>();
+    const waiter = { slot, resolve };
+    this.#waiters.add(waiter);
+    const read = this.#reads.run(async () => {
       if (this.#image.slot < slot) await this.#readToEnd(1);
     });
+    try {
+      await Promise.race([read, reached]);
+    } finally {
+      this.#waiters.delete(waiter);
+    }
   }
 
   /** As `reach`, with a copy of the slot from a broker that has applied it, and so has checked the floor: if it is the next one here, nothing is read. */
@@ -117,23 +130,20 @@ export class MetadataLog {
     if (this.#image.slot >= slot) return;
     await this.#inTurn(async () => {
       if (this.#image.slot + 1 === slot) this.#applyBatch(bytes, slotKey(slot));
-      else if (this.#image.slot < slot) await this.#readToEnd(1);
     });
+    await this.reach(slot);
   }
 
   /** One request: is there a next slot? If so, reads on. */
-  pollSlot(): Promise<void> {
-    return this.#inTurn(async () => {
-      const next = await this.#deps.store.head(slotKey(this.#image.slot + 1));
-      if (next !== undefined) await this.#readToEnd(FIRST_READ_WINDOW);
-    });
+  async pollSlot(): Promise<void> {
+    const slot = this.#image.slot + 1;
+    const next = await this.#deps.store.head(slotKey(slot));
+    if (next !== undefined) await this.#readFrom(slot);
   }
 
   /** One request: has the floor passed us by, so that the next slot will never be seen? If so, reads on. */
-  pollFloor(): Promise<void> {
-    return this.#inTurn(async () => {
-      if ((await this.#floor.read()) > this.#image.slot + 1) await this.#readToEnd(FIRST_READ_WINDOW);
-    });
+  async pollFloor(): Promise<void> {
+    if ((await this.#floor.read()) > this.#image.slot + 1) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
   /**
@@ -177,15 +187,28 @@ export class MetadataLog {
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#deps.store.get(key)));
       // Read after the slots: what they held was live at this moment, or it is not applied.
-      if ((await this.#floor.read()) > first) {
-        await this.#reload();
+      const floor = await this.#floor.read();
+      if (floor > first) {
+        await this.#inTurn(async () => {
+          if (floor > this.#image.slot + 1) await this.#reload();
+        });
         continue;
       }
-      for (const [index, bytes] of found.entries()) {
-        if (bytes === undefined) return;
-        this.#applyBatch(bytes, keys[index]!);
+      const count = found.includes(undefined) ? found.indexOf(undefined) : window;
+      if (first + count - 1 > this.#image.slot) {
+        await this.#inTurn(async () => {
+          // A proposal, a copy or another read may have brought some of them meanwhile.
+          for (let index = this.#image.slot + 1 - first; index < count; index++) this.#applyBatch(found[index]!, keys[index]!);
+        });
       }
+      if (count < window) return;
     }
+  }
+
+  /** `slot` exists. It is often the one that this broker is writing, which needs no read. */
+  async #readFrom(slot: number): Promise<void> {
+    await this.#turn;
+    if (this.#image.slot < slot) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
   async #reload(): Promise<void> {
@@ -247,6 +270,7 @@ export class MetadataLog {
     assert(image.slot > this.#image.slot, `image of slot ${image.slot} after slot ${this.#image.slot}`);
     this.#image = image;
     for (const listener of this.#listeners) listener(image, changedTopicIds);
+    for (const { slot, resolve } of this.#waiters) if (slot <= image.slot) resolve();
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
