@@ -9,7 +9,7 @@ import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { hasSignedOff } from "../controller/registration.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
-import type { PeerNetwork, PeerRequestKind } from "../peer/peer-network.ts";
+import { isAnswering, type PeerNetwork, type PeerRequestKind } from "../peer/peer-network.ts";
 import type { AccessStance } from "./access-watch.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./move-queue.ts";
@@ -60,7 +60,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
   get controllerNodeId(): number {
     const { metadata, peers, nodeId } = this.#options;
     const { controllerNodeId } = metadata.image;
-    return peers.getState(controllerNodeId)?.isConnected === true ? controllerNodeId : nodeId;
+    return isAnswering(peers.getState(controllerNodeId)) ? controllerNodeId : nodeId;
   }
 
   async move(requests: readonly MoveRequest[], deadlineMs: number): Promise<readonly MoveOutcome[]> {

@@ -4,7 +4,7 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
+import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { listPeers } from "./membership.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
@@ -27,7 +27,7 @@ const MAX_ROUNDS = 10;
 
 /** False: this broker keeps what it has, because nobody else lives or the object store is away. Its registration has not ended then. */
 export async function depart({ metadata, peers, owned, nodeId, logger }: DepartureOptions): Promise<boolean> {
-  const hasOthers = (): boolean => listPeers(metadata.image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected === true);
+  const hasOthers = (): boolean => listPeers(metadata.image, nodeId).some((peer) => isAnswering(peers.getState(peer.nodeId)));
   try {
     for (let round = 0; round < MAX_ROUNDS && hasOthers(); round++) {
       const ids = [...owned.ownership.list()];

@@ -4,6 +4,8 @@
  *
  * The lock of the WAL is the proof of death, so it is taken first. A WAL is never created or formatted here, and nothing is done unless it is the one that the
  * metadata log names. Runs in a process of its own (`weir wal evacuate`): records that cannot be recovered end that process, and no serving broker.
+ *
+ * During an outage of the object store the WAL is released, because its broker may be started again. The evacuation then begins anew.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
@@ -11,6 +13,7 @@ import { LiveConfig } from "../config/live-config.ts";
 import { parseWal } from "../config/places.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { REGISTRATION_CHANGED } from "../controller/registration.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 import { readHeader } from "../storage/wal/header-store.ts";
@@ -18,6 +21,8 @@ import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
 import { handOverInWaves } from "./evacuation-waves.ts";
 import { refused, watchFence } from "./existing-cluster.ts";
+import { findRemoteWalTrouble } from "./network-file-system.ts";
+import { OutageWatch, STORE_STALLED } from "./outage-watch.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import { Standby } from "./standby.ts";
 import { StepTimes } from "./step-times.ts";
@@ -38,12 +43,33 @@ export interface EvacuationOptions {
   readonly standby?: Standby;
 }
 
+/** Between two attempts. A broker that waits for its WAL asks for the lock ten times in this time. */
+const ATTEMPT_PAUSE_MS = 1_000;
+
 /** `startConfig`: of any broker of the cluster. Rejects with a Trouble, "wal-device-busy" when the broker is alive. */
 export async function evacuate(
   startConfig: Config,
   world: World,
   nodeId: number,
   { onSlot = () => {}, standby = new Standby(world) }: EvacuationOptions = {},
+): Promise<EvacuationResult> {
+  for (let reader = standby; ; reader = new Standby(world)) {
+    try {
+      return await attempt(startConfig, world, nodeId, { onSlot, standby: reader });
+    } catch (error) {
+      if (!(error instanceof Trouble) || (error.code !== STORE_STALLED && error.code !== REGISTRATION_CHANGED)) throw error;
+      const message = `the WAL of broker ${nodeId} is released, and its takeover begins again: ${error.message}`;
+      world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
+    }
+    await world.clock.sleep(ATTEMPT_PAUSE_MS);
+  }
+}
+
+async function attempt(
+  startConfig: Config,
+  world: World,
+  nodeId: number,
+  { onSlot, standby }: Required<EvacuationOptions>,
 ): Promise<EvacuationResult> {
   const startedMs = world.clock.monotonicMs();
   const steps = new StepTimes(world.clock);
@@ -59,15 +85,17 @@ export async function evacuate(
     steps.done("readLogMs");
 
     const member = findMember(cluster, broker, world.describeProcess(config).machineId);
+    const remote = await findRemoteWalTrouble(nodeId, member, world);
+    if (remote !== undefined) throw remote;
     const device = await world.openWalDevice(parseWal(member.walPlace, `the registration of broker ${nodeId}`));
     const deviceUndo = undo.push(() => device.close());
     limitSizes(config, world, await readOwnHeader(device, world, broker, clusterId));
     const place = { ...world.describeProcess(config), walPlace: member.walPlace, peerHost: "", peerPort: 0, fingerprint: "" };
-    const isAbsent = ({ nodeId: id }: BrokerState): boolean => {
-      const other = cluster.image.getMember(id);
-      return other !== undefined && ["gone", "stopped"].includes(world.neighbours.look(other));
-    };
-    const metadata = await cluster.register({ walId: broker.walId, rack: broker.rack, listeners: [], member: place, isAbsent });
+    const outage = new OutageWatch(cluster.clusterStore, world);
+    undo.push(async () => outage.close());
+    // The lock proves the death of this registration only. The broker may have been started again with another WAL.
+    const { walId, rack, brokerEpoch: expectedEpoch } = broker;
+    const metadata = await cluster.register({ walId, rack, listeners: [], member: place, expectedEpoch, signal: outage.signal });
     undo.push(() => metadata.close());
     steps.done("registerMs");
     const fenced = watchFence(metadata);
@@ -87,9 +115,10 @@ export async function evacuate(
     undo.push(async () => partitions.close());
     for (const id of storage.getRecoveredStreams()) if (ownership.termOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);
 
-    const movedCount = await Promise.race([handOverInWaves([...ownership.list()], { handOver, storage }), fenced]);
+    const unlessEnded = <Value>(work: Promise<Value>): Promise<Value> => Promise.race([work, fenced, outage.stalled]);
+    const movedCount = await unlessEnded(handOverInWaves([...ownership.list()], { handOver, storage }));
     steps.done("handOverMs");
-    await storage.commitPosition();
+    await unlessEnded(storage.commitPosition());
     await leave(metadata, nodeId);
     steps.done("leaveMs");
     return { movedCount, tookMs: Math.round(world.clock.monotonicMs() - startedMs), steps: steps.fields };
@@ -126,7 +155,8 @@ async function leave(metadata: BrokerMetadata, nodeId: number): Promise<void> {
   throw new Trouble({
     code: "evacuation-incomplete",
     message: `broker ${nodeId} cannot be ended: ${reason}`,
-    remedy: "see the lines before this one; no record is lost, and the evacuation can be repeated",
+    remedy:
+      "check that another broker runs and answers, and see the lines before this one; no record is lost, and the evacuation can be repeated",
     retryable: true,
   });
 }

@@ -1,6 +1,6 @@
 /**
  * The child processes that evacuate dead brokers (`weir wal evacuate`). One of them may stand by: it has read the metadata log and waits for a node id, so that a
- * takeover waits neither for the start of a process nor for a log of any size. Each process evacuates once. One that stands by ends with its parent.
+ * takeover waits neither for the start of a process nor for a log of any size. Each process evacuates once. All of them end with their parent.
  *
  * Neighbours: `standby.ts` is the child's side; `peer-watch.ts` says when one is needed.
  */

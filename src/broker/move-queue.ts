@@ -162,6 +162,10 @@ export class MoveQueue {
       );
       const keptKeys = new Set(kept.map(streamKey));
       for (const move of batch) if (!keptKeys.has(streamKey(move))) this.#waiting.delete(streamKey(move));
+      if (kept.length > 0) {
+        const message = `partitions cannot be moved now: broker ${toNodeId} does not answer, or they are not recovered yet`;
+        logger.warn("partition.move-waits", message, { to: toNodeId, partitions: kept.length });
+      }
       return kept.length === 0;
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;

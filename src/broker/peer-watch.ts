@@ -19,12 +19,14 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "./membership.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "./neighbours.ts";
+import { findRemoteWalTrouble } from "./network-file-system.ts";
 import { StopWatch } from "./stop-watch.ts";
 
 export interface PeerWatchOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "newestSlot" | "onChange" | "reach">;
   readonly peers: Pick<PeerNetwork, "getState" | "onLost" | "tell" | "handle">;
   readonly neighbours: Neighbours;
+  readonly findNetworkFileSystem: (path: string) => Promise<string | undefined>;
   readonly nodeId: number;
   /** `takeover.standby.enable` */
   readonly hasStandby: boolean;
@@ -177,7 +179,7 @@ export class PeerWatch {
   }
 
   private act(broker: BrokerState, suspect: Suspect): void {
-    const { metadata, neighbours, clock, logger, onBug } = this.options;
+    const { metadata, neighbours, clock, onBug } = this.options;
     const { nodeId } = broker;
     const member = metadata.image.getMember(nodeId);
     if (member === undefined || !neighbours.isNear(member)) return;
@@ -188,16 +190,29 @@ export class PeerWatch {
       this.tellSilent(nodeId, suspect);
       return;
     }
-    if (condition === "stopped") {
-      if (this.stops.getStoppedMs(nodeId) < STOPPED_MS) return;
+    if (condition === "stopped" && this.stops.getStoppedMs(nodeId) < STOPPED_MS) return;
+    suspect.isRunning = true;
+    this.takeOverIfLocal(nodeId, member, suspect, condition === "stopped").catch(onBug);
+  }
+
+  private async takeOverIfLocal(nodeId: number, member: MemberInfo, suspect: Suspect, isStopped: boolean): Promise<void> {
+    const { neighbours, logger } = this.options;
+    const remote = await findRemoteWalTrouble(nodeId, member, this.options);
+    if (this.isClosed) return;
+    if (remote !== undefined) {
+      logger.error("takeover.refused", remote.message, { peer: nodeId, code: remote.code, remedy: remote.remedy });
+      suspect.isRunning = false;
+      suspect.nextTryMs = Number.POSITIVE_INFINITY;
+      return;
+    }
+    if (isStopped) {
       logger.warn("peer.killed", `broker ${nodeId} is stopped and does not answer; its process is ended`, {
         peer: nodeId,
         processId: member.processId,
       });
       neighbours.kill(member);
     }
-    suspect.isRunning = true;
-    this.takeOver(nodeId, suspect).catch(onBug);
+    await this.takeOver(nodeId, suspect);
   }
 
   /** Living brokers of the same machine that come first. */

@@ -19,10 +19,11 @@ type Holding = Map<string, number[]>;
 
 /**
  * The next batch, all of it from one broker. Empty: the newcomer has its share. A partition of a coordinator comes alone, since its groups or transactions have to
- * be loaded again. `hasBegun`: the share is filled up, however little is left.
+ * be loaded again. `hasBegun`: the share is filled up, however little is left. `silent`: brokers that neither give nor count.
  */
-export function planShare(image: ClusterImage, nodeId: number, hasBegun: boolean): readonly StreamId[] {
-  const holdings = new Map<number, Holding>(listServing(image).map((broker) => [broker.nodeId, new Map()]));
+export function planShare(image: ClusterImage, nodeId: number, hasBegun: boolean, silent: readonly number[] = []): readonly StreamId[] {
+  const answering = listServing(image).filter((broker) => !silent.includes(broker.nodeId));
+  const holdings = new Map<number, Holding>(answering.map((broker) => [broker.nodeId, new Map()]));
   const own = holdings.get(nodeId);
   if (own === undefined) return [];
   /** By their present owner: partitions that are assigned to the newcomer. */

@@ -6,6 +6,7 @@
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { PeerClusterAdmin } from "./cluster-admin.ts";
 import { listServing } from "./membership.ts";
@@ -15,6 +16,7 @@ import { planShare } from "./share-plan.ts";
 export interface ShareTakerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly admin: Pick<PeerClusterAdmin, "claimMoves" | "releaseMoves" | "move">;
+  readonly peers: Pick<PeerNetwork, "getState">;
   readonly moves: Pick<MoveQueue, "hasGiven">;
   readonly nodeId: number;
   readonly clock: Clock;
@@ -63,14 +65,22 @@ export class ShareTaker {
 
   /** True: this broker has its share, or somebody else has decided what it has. */
   async #look(): Promise<boolean> {
-    const { metadata, admin, moves, clock, nodeId, logger } = this.#options;
+    const { metadata, admin, peers, moves, clock, nodeId, logger } = this.#options;
     if (!this.#isSteady()) {
       admin.releaseMoves();
       return false;
     }
     if (moves.hasGiven) return true;
     if (!(await admin.claimMoves())) return false;
-    const batch = this.#isClosed ? [] : planShare(metadata.image, nodeId, this.#asked > 0);
+    const silent = listServing(metadata.image)
+      .map((broker) => broker.nodeId)
+      .filter((other) => other !== nodeId && !isAnswering(peers.getState(other)));
+    const batch = this.#isClosed ? [] : planShare(metadata.image, nodeId, this.#asked > 0, silent);
+    if (batch.length === 0 && silent.length > 0 && !this.#isClosed && planShare(metadata.image, nodeId, this.#asked > 0).length > 0) {
+      // The rest of the share has to come from a broker that does not answer now.
+      this.#steadySinceMs = clock.monotonicMs();
+      return false;
+    }
     if (batch.length === 0) {
       if (this.#asked > 0) logger.info("share.taken", "this broker has its share of the partitions", { asked: this.#asked });
       return true;

@@ -4,7 +4,7 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
-import { findCluster } from "./existing-cluster.ts";
+import { findCluster, getPatience } from "./existing-cluster.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
 
@@ -34,7 +34,9 @@ export class Standby {
   /** The cluster as it is now, once. Rejects with a Trouble. */
   async openAs(nodeId: number): Promise<OpenedCluster> {
     await this.#reading;
-    return this.#cluster?.reopenAs(nodeId) ?? this.#open(nodeId);
+    const cluster = this.#cluster;
+    if (cluster === undefined) return this.#open(nodeId);
+    return getPatience(this.#world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
   }
 
   close(): Promise<void> {

@@ -10,13 +10,14 @@
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import type { Trouble } from "../base/trouble.ts";
-import { EndlessRetry } from "../objectstore/endless-retry.ts";
+import { EndlessRetry, type RetryEvents } from "../objectstore/endless-retry.ts";
 import type { StoreTroubleCode } from "../objectstore/troubles.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 /** How long a store that has never answered may be unreachable before its endpoint is taken for a mistake. */
 const UNREACHABLE_PATIENCE_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
+const START_EVENTS: RetryEvents = { failing: "start.waiting", working: "start.resumed", effect: "the broker has not started yet" };
 
 const UNREACHABLE: StoreTroubleCode = "store-unreachable";
 const OUTAGES: ReadonlySet<string> = new Set<StoreTroubleCode>([
@@ -43,6 +44,8 @@ export interface PatienceOptions {
   readonly logger: Logger;
   /** The WAL belongs to a cluster. */
   readonly isWalClaimed: boolean;
+  /** Default: those of a start. */
+  readonly events?: RetryEvents;
 }
 
 export class StorePatience {
@@ -52,15 +55,10 @@ export class StorePatience {
   private readonly startedMs: number;
   private hasAnswered = false;
 
-  constructor({ clock, random, logger, isWalClaimed }: PatienceOptions) {
+  constructor({ clock, random, logger, isWalClaimed, events = START_EVENTS }: PatienceOptions) {
     this.clock = clock;
     this.isWalClaimed = isWalClaimed;
-    this.retry = new EndlessRetry(clock, random, logger, {
-      failing: "start.waiting",
-      working: "start.resumed",
-      effect: "the broker has not started yet",
-      repeatEveryMs: LOG_EVERY_MS,
-    });
+    this.retry = new EndlessRetry(clock, random, logger, { ...events, repeatEveryMs: LOG_EVERY_MS });
     this.startedMs = clock.monotonicMs();
   }
 

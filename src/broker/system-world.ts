@@ -21,6 +21,7 @@ import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { EvacuatorProcesses } from "./evacuator-process.ts";
 import { SystemNeighbours } from "./neighbours.ts";
+import { findNetworkFileSystem } from "./network-file-system.ts";
 import { describeThisProcess } from "./process-place.ts";
 import { KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
@@ -46,6 +47,7 @@ export function makeSystemWorld(
     reads: config.getNumber("cost.read.requests"),
     storage: config.getNumber("cost.storage"),
   });
+  const makePeerTransport = (): TlsTransport => new TlsTransport(addon.makeCertificate("weir"), clock, onBug);
   return {
     version: VERSION,
     clock,
@@ -75,6 +77,8 @@ export function makeSystemWorld(
     },
     describeProcess: ({ wal }) => describeThisProcess(wal),
     neighbours: new SystemNeighbours(new EvacuatorProcesses(configArguments, clock)),
+    findNetworkFileSystem,
+    makePeerTransport,
     restoreCommand: describeRestore(configArguments),
     openPeers: async (config) =>
       openPeers(config, {
@@ -83,7 +87,7 @@ export function makeSystemWorld(
         logger,
         metrics,
         onBug,
-        transport: new TlsTransport(addon.makeCertificate("weir"), clock, onBug),
+        transport: makePeerTransport(),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
     renderMetrics: () => metrics.render(),

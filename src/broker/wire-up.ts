@@ -465,7 +465,7 @@ function assemble(step: AssembleStep): BrokerParts {
   const admin = new PeerClusterAdmin({ ...shared, peers, moves, nodeId: config.nodeId, stance: readStance(config) });
   const access = watch && new AccessWatch({ ...world, askStances: (deadlineMs) => admin.listStances(deadlineMs) });
   const takesShare = watch !== undefined && config.getBoolean("auto.leader.rebalance.enable");
-  const shares = takesShare ? new ShareTaker({ ...shared, admin, moves, nodeId: config.nodeId }) : undefined;
+  const shares = takesShare ? new ShareTaker({ ...shared, admin, peers, moves, nodeId: config.nodeId }) : undefined;
   const authorizerSettings = readAuthorizerSettings(config);
   const authorizer = authorizerSettings === undefined ? ALLOW_ALL : new AclAuthorizer({ ...shared, settings: authorizerSettings });
   if (visitors !== undefined) letVisitorsIn(visitors, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });

@@ -12,6 +12,7 @@ import type { KeyTables } from "../native/addon.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { PeerTransport } from "../peer/peer-transport.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
@@ -49,6 +50,10 @@ export interface World {
   /** How other processes of this machine find this one and its WAL. */
   describeProcess(config: Config): ProcessPlace;
   readonly neighbours: Neighbours;
+  /** The kind of the network file system that holds the file, for example "NFS". undefined: it is a local one, or there is no such path. */
+  findNetworkFileSystem(path: string): Promise<string | undefined>;
+  /** For a process that has to find out whether a broker lives, and is no peer of it. */
+  makePeerTransport(): Pick<PeerTransport, "connect">;
   /** What an operator types here to continue without the machines that the cluster had. */
   readonly restoreCommand: string;
   /** Listens for other brokers. Rejects with a Trouble. */

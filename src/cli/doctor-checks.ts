@@ -91,6 +91,16 @@ export async function checkDevice(
   }
 }
 
+/** No row for a WAL on a local file system or a block device. */
+export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
+  if (wal.kind !== "file") return [];
+  // A file system that hangs is reported by `checkDevice`.
+  const kind = await inTime(world.findNetworkFileSystem(wal.path), world, `looking at ${wal.path}`).catch(() => undefined);
+  if (kind === undefined) return [];
+  const detail = `wal=file:${wal.path} is on ${kind}, where a free lock does not prove that a broker has ended; no other broker takes it over`;
+  return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
+}
+
 /** `path` is the device's; closes it. */
 async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
   const queue = readDeviceQueue(path);
@@ -105,14 +115,14 @@ async function measureOpen(place: string, path: string, device: WalDevice, confi
 }
 
 /** Rejects with a Trouble when the device hangs. `what` begins its message. */
-async function inTime(operation: Promise<void>, { clock }: World, what: string): Promise<void> {
+async function inTime<Value>(operation: Promise<Value>, { clock }: World, what: string): Promise<Value> {
   const late = Promise.withResolvers<never>();
   const timer = clock.schedule(HUNG_MS, () => {
     const message = `the device hangs: ${what} has not finished for ${HUNG_MS / 1000} s`;
     late.reject(new Trouble({ code: "wal-device-hung", message, remedy: HUNG_REMEDY, retryable: true }));
   });
   try {
-    await Promise.race([operation, late.promise]);
+    return await Promise.race([operation, late.promise]);
   } finally {
     timer.cancel();
   }

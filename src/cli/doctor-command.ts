@@ -6,7 +6,7 @@ import { loadAddon } from "../native/load-addon.ts";
 import { readLifecycleRules } from "../objectstore/s3-lifecycle.ts";
 import { StructuredLogger } from "../telemetry/logger.ts";
 import { printAll } from "./broker-session.ts";
-import { checkAdvertised, checkDevice, checkStore } from "./doctor-checks.ts";
+import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
 import { checkLifecycle } from "./doctor-lifecycle.ts";
 import { checkPorts } from "./doctor-ports.ts";
 import { type Check, failedBy, warning } from "./doctor-rows.ts";
@@ -38,7 +38,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
     const device = await checkDevice(own, world, addon);
     const ports = device.isRunning || own.wal.kind === "memory" ? [] : checkPorts(own, world.transport);
     const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });
-    rows.push(...device.rows.map(ofBroker));
+    rows.push(...[...device.rows, ...(await checkFileSystem(own, world))].map(ofBroker));
     const advertised = [
       ...(await checkAdvertised(own, world, device.isRunning)),
       ...(await checkTlsListeners(own, world, device.isRunning)),

@@ -3,15 +3,18 @@
  * Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
  *
  * With `--standby` the parent names the broker later (`broker/evacuator-process.ts`). Nothing is logged until then: the parent tells of the same object store.
+ *
+ * A process that a broker has started ends with that broker. An evacuation can be cut short at any step, and the next broker repeats it.
  */
 import { SystemClock } from "../base/system-clock.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
 import { evacuate } from "../broker/evacuation.ts";
 import type { EvacuationNews } from "../broker/evacuator-process.ts";
-import { refused } from "../broker/existing-cluster.ts";
+import { getPatience, refused } from "../broker/existing-cluster.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../broker/neighbours.ts";
 import { Standby, type StandbyOrder } from "../broker/standby.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
+import { dieWithParent } from "../server/libc.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
 import { readConfig, type StartOptions } from "./start-command.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
@@ -24,6 +27,12 @@ export interface EvacuationFlags {
 export async function runEvacuation({ node, isStandby }: EvacuationFlags, options: StartOptions): Promise<number> {
   if (isStandby ? process.send === undefined : !/^\d+$/.test(node ?? ""))
     throw refused("usage", "no broker is named", "give its node.id with --node; only brokers use --standby");
+  const isChild = process.send !== undefined;
+  if (isChild) {
+    // The signal also ends a process that is stopped or busy. The event covers a parent that has ended before this line.
+    dieWithParent(process.ppid);
+    process.on("disconnect", () => process.exit(1));
+  }
   const commonFields: { broker?: number } = {};
   const { config } = readConfig(options);
   const logger = new StructuredLogger({
@@ -41,15 +50,14 @@ export async function runEvacuation({ node, isStandby }: EvacuationFlags, option
     writeLine(2, renderEnd(error).line);
     process.exit(1);
   });
+  getPatience(world, isChild);
   const standby = new Standby(world);
   const nodeId = isStandby ? await awaitOrder(standby, world.onBug) : Number(node);
-  if (nodeId === undefined) return 0;
   commonFields.broker = nodeId;
   // The monotonic clock counts from the start of the process.
   const startMs = isStandby ? 0 : world.clock.monotonicMs();
   try {
     const onSlot = (slot: number): void => {
-      // The evacuation outlives its parent.
       if (process.connected) process.send?.({ slot } satisfies EvacuationNews);
     };
     const { movedCount, tookMs, steps } = await evacuate(config, world, nodeId, { onSlot, standby });
@@ -70,10 +78,9 @@ export async function runEvacuation({ node, isStandby }: EvacuationFlags, option
   }
 }
 
-/** The node id of the broker that has ended. undefined: the parent has. */
-function awaitOrder(standby: Standby, onBug: (error: unknown) => void): Promise<number | undefined> {
+/** The node id of the broker that has ended. */
+function awaitOrder(standby: Standby, onBug: (error: unknown) => void): Promise<number> {
   return new Promise((resolve) => {
-    process.on("disconnect", () => resolve(undefined));
     process.on("message", (order: StandbyOrder) => {
       if (order.kind === "evacuate") resolve(order.nodeId);
       else standby.follow(order.slot).catch(onBug);

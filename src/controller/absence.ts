@@ -1,18 +1,87 @@
-/** Who gets no partitions now, although the metadata log takes it for living: a broker that was killed, and is not evacuated yet. */
+/**
+ * Who gets no partitions now, although the metadata log takes it for living. The log learns of a death only when the WAL is evacuated, and
+ * that never happens for a lost machine. A lost machine also sends no reset, so an open connection proves nothing.
+ *
+ * Rule: a broker receives partitions only if it has shown a sign of life after the change was asked for. Unknown counts as absent.
+ *
+ * Neighbours: `controller.ts` asks before a batch that places partitions; `broker/outside-presence.ts` checks for processes without peers.
+ */
+import type { Clock } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
 import type { BrokerState } from "../metadata/entities.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
+import type { Change, Request } from "./changes.ts";
+import { isServing } from "./placement.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
 
+/** Whether the process of this registration lives. Resolves within PRESENCE_WITHIN_MS. */
+export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;
+
+/** Other changes wait meanwhile, once for each broker that falls silent. Half of what a broker waits for the controller's answer. */
+export const PRESENCE_WITHIN_MS = 1_500;
+/** A broker that has only just registered refuses a connection or two. */
+const PING_AGAIN_MS = 25;
+
+/** Asks all brokers that `requests` may give partitions to. undefined: there are none. `nodeId`: the controller, which is not asked. */
+export function findPresent(
+  requests: readonly Request[],
+  image: ClusterImage,
+  { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
+): Promise<IsAbsent> | undefined {
+  const mayReceiveAny = (broker: BrokerState): boolean =>
+    requests.some(
+      (request) =>
+        request.kind === "changes" && request.nodeId !== broker.nodeId && request.changes.some((change) => mayReceive(broker, change)),
+    );
+  const others = [...image.parts.brokersById.values()].filter((broker) => broker.nodeId !== nodeId && isServing(broker));
+  const candidates = others.filter(mayReceiveAny);
+  if (candidates.length === 0) return undefined;
+  return Promise.all(candidates.map((broker) => checkPresence(broker, image.getMember(broker.nodeId)))).then((answers) => {
+    const present = new Map(candidates.filter((_, index) => answers[index]).map((broker) => [broker.nodeId, broker.brokerEpoch]));
+    return (broker) => present.get(broker.nodeId) !== broker.brokerEpoch;
+  });
+}
+
+function mayReceive({ nodeId }: BrokerState, change: Change): boolean {
+  if (change.kind === "hand-over") return (change.toNodeId ?? nodeId) === nodeId;
+  return change.kind === "create-topic" || change.kind === "create-partitions";
+}
+
 /**
- * A broker whose connection was lost, until it is connected again or has registered again. One that was never reached may be starting, and is not absent.
- * `getEpoch`: of its present registration.
+ * A broker is present when it answers a ping. One that was lost, or has missed a ping, is not waited for again until its connection shows
+ * that it is back. `getEpoch`: of its present registration.
  */
-export function watchAbsence(peers: Pick<PeerNetwork, "onLost" | "getState">, getEpoch: (nodeId: number) => number | undefined): IsAbsent {
-  const lost = new Map<number, number | undefined>();
-  peers.onLost((nodeId) => lost.set(nodeId, getEpoch(nodeId)));
-  return ({ nodeId, brokerEpoch }) => {
-    if (peers.getState(nodeId)?.isConnected === true) lost.delete(nodeId);
-    return lost.get(nodeId) === brokerEpoch;
+export function checkByPing(
+  peers: Pick<PeerNetwork, "onLost" | "getState" | "request">,
+  clock: Pick<Clock, "monotonicMs" | "sleep">,
+  getEpoch: (nodeId: number) => number | undefined,
+): CheckPresence {
+  /** Node id -> epoch of the registration. A later one may be starting. */
+  const missed = new Map<number, number | undefined>();
+  peers.onLost((nodeId) => missed.set(nodeId, getEpoch(nodeId)));
+  const isWorthAsking = ({ nodeId, brokerEpoch }: BrokerState): boolean => {
+    const state = peers.getState(nodeId);
+    if (state === undefined) return false;
+    if (missed.get(nodeId) === brokerEpoch) return isAnswering(state);
+    return state.silentMs < PRESENCE_WITHIN_MS;
+  };
+  return async (broker) => {
+    const endMs = clock.monotonicMs() + PRESENCE_WITHIN_MS;
+    for (let leftMs = PRESENCE_WITHIN_MS; leftMs > 0 && isWorthAsking(broker); leftMs = endMs - clock.monotonicMs()) {
+      try {
+        await peers.request(broker.nodeId, "ping", { loopDelayMs: 0 }, leftMs);
+        missed.delete(broker.nodeId);
+        return true;
+      } catch (error) {
+        if (!(error instanceof Trouble)) throw error;
+        if (error.code === "peer-timeout") break;
+      }
+      await clock.sleep(PING_AGAIN_MS);
+    }
+    missed.set(broker.nodeId, broker.brokerEpoch);
+    return false;
   };
 }

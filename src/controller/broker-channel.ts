@@ -10,7 +10,7 @@ import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
 import { type Answer, type BrokerRegistration, type Change, type ChangeOutcome, estimateBytes, type Request } from "./changes.ts";
 import { takenTrouble } from "./node-id.ts";
-import { oldReleaseTrouble } from "./registration.ts";
+import { changedTrouble, oldReleaseTrouble } from "./registration.ts";
 import type { Occupation } from "./sole-broker.ts";
 
 /** Resolves when the answer is certain, whoever is controller meanwhile. It passes over "stale": that is the answer to a copy which nobody waits for. */
@@ -61,12 +61,16 @@ export class BrokerChannel {
     return this.#brokerEpoch;
   }
 
-  /** Once, before the first change. Answers why another broker's use of the cluster forbids it. Rejects with Trouble "broker-fenced", "node-id-taken" or "cluster-old-release". */
+  /**
+   * Once, before the first change. Answers why another broker's use of the cluster forbids it. Rejects with Trouble "broker-fenced",
+   * "node-id-taken", "registration-changed" or "cluster-old-release".
+   */
   async register(): Promise<Occupation | undefined> {
     const answer = await this.#link({ kind: "register", registration: this.#registration });
     if (answer.kind === "fenced") throw fencedTrouble(answer.message);
     if (answer.kind === "occupied") return answer.occupation;
     if (answer.kind === "taken") throw takenTrouble(this.#registration.nodeId);
+    if (answer.kind === "changed") throw changedTrouble(this.#registration.nodeId);
     if (answer.kind === "old-release") throw oldReleaseTrouble(answer.broker, this.#registration.nodeId);
     assert(answer.kind === "registered", `a registration was answered with ${answer.kind}`);
     await this.#reach(answer.slot, this.#abort.signal);

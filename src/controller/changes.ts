@@ -33,6 +33,11 @@ export interface BrokerRegistration {
   readonly nodeId: number;
   /** Not given by an operator (`node-id.ts`): "taken" when a broker with another WAL has it. */
   readonly isNodeIdChosen?: boolean;
+  /**
+   * Of a process that acts in the name of a broker which it has found dead: the epoch of that registration. "changed" when the broker has
+   * registered again since. It is neither stored nor sent, because each process writes its own registration.
+   */
+  readonly expectedEpoch?: number | undefined;
   /** Random per process life: a registration that is repeated after a lost reply is known by it. */
   readonly incarnation: string;
   readonly walId: string;
@@ -144,6 +149,7 @@ export type Verdict =
   /** `broker` may run a release that cannot read what the registration would write. */
   | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
+  | { readonly kind: "changed" }
   | { readonly kind: "signed-off" }
   /** A late copy of a request that was answered before. Nobody waits for it. */
   | { readonly kind: "stale" }

@@ -6,7 +6,7 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/metadata-log.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
+import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { ControllerLink } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import type { Answer, Request } from "./changes.ts";
@@ -23,8 +23,6 @@ type CopiedAnswer = Answer & { readonly copy?: SlotCopy };
 
 /** Longer than any slot takes while the object store is well. */
 const ANSWER_WITHIN_MS = 3_000;
-/** A controller that has not answered a ping for so long is too busy or cut off. Changes do not wait for it. */
-const SILENCE_MS = 1_000;
 
 export function linkToController({ log, controller, peers, nodeId }: ControllerLinkOptions): ControllerLink {
   peers.handle("controller", async (from, body) => {
@@ -38,16 +36,11 @@ export function linkToController({ log, controller, peers, nodeId }: ControllerL
     return { ...answer, copy: log.newestSlot };
   });
 
-  const answers = (other: number): boolean => {
-    const state = peers.getState(other);
-    return state?.isConnected === true && state.silentMs < SILENCE_MS;
-  };
-
   /** undefined: nobody else reigns, or it does not answer. */
   const askReigning = async (request: Request): Promise<Answer | undefined> => {
     for (;;) {
       const { controllerNodeId, slot } = log.image;
-      if (controllerNodeId === nodeId || !answers(controllerNodeId)) return undefined;
+      if (controllerNodeId === nodeId || !isAnswering(peers.getState(controllerNodeId))) return undefined;
       try {
         const { copy, ...answer } = (await peers.request(controllerNodeId, "controller", request, ANSWER_WITHIN_MS)) as CopiedAnswer;
         // If it cannot be applied, whoever waits for the slot reads it and finds out why.

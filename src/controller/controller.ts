@@ -17,7 +17,7 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
 import type { MetadataLog } from "../metadata/metadata-log.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import type { IsAbsent } from "./absence.ts";
+import { type CheckPresence, findPresent, type IsAbsent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
@@ -35,8 +35,8 @@ export interface ControllerDependencies {
   readonly allowSeveralBrokers?: boolean;
   /** Of a new cluster (`metadata/cluster-format.ts`). */
   readonly firstFormat: number;
-  /** Default: nobody is. */
-  readonly isAbsent?: IsAbsent;
+  /** Asked before another broker is given partitions. Default: no other broker is given any. */
+  readonly checkPresence?: CheckPresence;
 }
 
 interface Pending {
@@ -107,9 +107,14 @@ export class Controller {
   }
 
   /** Aborts what is in flight; its outcome stays unknown. */
-  async close(): Promise<void> {
+  abort(reason: unknown): void {
     this.#onFailed = undefined;
-    this.#fail(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
+    this.#fail(reason);
+  }
+
+  /** As `abort`, and waits for what is in flight. */
+  async close(): Promise<void> {
+    this.abort(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
     await this.#idle;
   }
 
@@ -126,11 +131,19 @@ export class Controller {
   }
 
   async #writeBatch(): Promise<void> {
-    const { log, nodeId } = this.#deps;
+    const { log, nodeId, allowSeveralBrokers = false, checkPresence = async () => false } = this.#deps;
     // The asker has seen later slots than we have: by our image we would take it for replaced.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
+    // Requests that come while brokers are asked may need others. They wait for the next batch.
+    const asked = new Set(this.#pending);
+    const requests = this.#pending.map(({ request }) => request);
+    const finding = allowSeveralBrokers ? findPresent(requests, log.image, { nodeId, checkPresence }) : undefined;
+    const isAbsent = finding === undefined ? (): boolean => true : await finding;
     if (log.image.controllerNodeId !== nodeId) this.#returnForwarded();
-    const { evaluation, verdicts } = this.#evaluate();
+    const { evaluation, verdicts } = this.#evaluate(
+      this.#pending.filter((pending) => asked.has(pending)),
+      (broker) => broker.nodeId !== nodeId && isAbsent(broker),
+    );
     if (evaluation.records.length > 0) {
       const proposal = { draft: evaluation.draft, records: evaluation.records, nodeId };
       const outcome = await log.propose(proposal, this.#abort.signal);
@@ -152,8 +165,8 @@ export class Controller {
   }
 
   /** Answers to the first requests in line, as the next slot would make them true. */
-  #evaluate(): { evaluation: Evaluation; verdicts: Verdict[] } {
-    const { log, nodeId, allowSeveralBrokers = false, isAbsent = () => false } = this.#deps;
+  #evaluate(line: readonly Pending[], isAbsent: IsAbsent): { evaluation: Evaluation; verdicts: Verdict[] } {
+    const { log, nodeId, allowSeveralBrokers = false } = this.#deps;
     const evaluation = new Evaluation(new ImageDraft(log.image), allowSeveralBrokers, isAbsent);
     if (!this.isReigning) {
       const epochBefore = log.image.controllerEpoch;
@@ -165,7 +178,7 @@ export class Controller {
     const recordsBefore = evaluation.records.length;
     const verdicts: Verdict[] = [];
     let bytes = 0;
-    for (const { request } of this.#pending) {
+    for (const { request } of line) {
       bytes += request.kind === "changes" ? request.changes.reduce((sum, change) => sum + estimateBytes(change), 0) : 512;
       if (verdicts.length > 0 && (bytes > TARGET_BATCH_BYTES || isSecondRegistration(evaluation.draft, request))) break;
       verdicts.push(this.#answer(evaluation, request));

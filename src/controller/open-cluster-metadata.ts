@@ -22,7 +22,7 @@ import { ScopedStore } from "../objectstore/scoped-store.ts";
 import { NoPeers } from "../peer/no-peers.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import { type IsAbsent, watchAbsence } from "./absence.ts";
+import { type CheckPresence, checkByPing } from "./absence.ts";
 import { BrokerChannel } from "./broker-channel.ts";
 import { BrokerMetadata } from "./broker-metadata.ts";
 import { catchUp } from "./catch-up.ts";
@@ -58,6 +58,8 @@ export interface OpenClusterOptions {
   readonly allowSeveralBrokers?: boolean;
   /** Of a new cluster. Tests begin with those of earlier releases; default: the newest. */
   readonly firstFormat?: number;
+  /** For a process without connections to other brokers. Default: they are pinged over `RegisterOptions.peers`. */
+  readonly checkPresence?: CheckPresence;
 }
 
 export interface RegisterOptions {
@@ -69,8 +71,10 @@ export interface RegisterOptions {
   readonly member?: Omit<MemberInfo, "formatLevel">;
   /** Default: nobody. */
   readonly peers?: PeerNetwork;
-  /** Default: whose connection in `peers` is lost. */
-  readonly isAbsent?: IsAbsent;
+  /** As in `BrokerRegistration`. */
+  readonly expectedEpoch?: number;
+  /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
+  readonly signal?: AbortSignal;
 }
 
 const UNKNOWN_MEMBER = { machineId: "", walPlace: "", processId: 0, processStart: "", peerHost: "", peerPort: 0, fingerprint: "" };
@@ -132,8 +136,8 @@ export class OpenedCluster {
   }
 
   /**
-   * Registers this process, replacing any former one with its node id. Rejects with Trouble "broker-fenced" when the WAL is another broker's, and with
-   * "cluster-occupied" when another node id uses the cluster.
+   * Registers this process, replacing any former one with its node id. Rejects with Trouble "broker-fenced" when the WAL is another broker's, with
+   * "cluster-occupied" when another node id uses the cluster, and with "registration-changed" when `expectedEpoch` is not the current one.
    */
   async register({
     walId,
@@ -141,24 +145,32 @@ export class OpenedCluster {
     listeners,
     member: place = UNKNOWN_MEMBER,
     peers = new NoPeers(),
-    isAbsent = watchAbsence(peers, (id) => this.#log.image.getBroker(id)?.brokerEpoch),
+    expectedEpoch,
+    signal,
   }: RegisterOptions): Promise<BrokerMetadata> {
     const { clock, random, logger, metrics, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
     const { nodeId } = this;
     const log = this.#log;
     const store = this.clusterStore;
-    const controller = new Controller({ log, nodeId, clock, random, logger, metrics, allowSeveralBrokers, firstFormat, isAbsent });
+    const checkPresence = this.#options.checkPresence ?? checkByPing(peers, clock, (id) => log.image.getBroker(id)?.brokerEpoch);
+    const controller = new Controller({ log, nodeId, clock, random, logger, metrics, allowSeveralBrokers, firstFormat, checkPresence });
     const incarnation = randomUuid(random);
     const member = { formatLevel: NEWEST_FORMAT, ...place };
     const isNodeIdChosen = typeof this.#options.nodeId !== "number";
-    const registration = { nodeId, isNodeIdChosen, incarnation, walId, rack, listeners, member };
+    const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member };
     const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp({ log, clock, logger }, signal, slot);
     const channel = new BrokerChannel(linkToController({ log, controller, peers, nodeId }), registration, reach);
+    signal?.throwIfAborted();
+    signal?.addEventListener("abort", () => {
+      channel.fail(signal.reason);
+      controller.abort(signal.reason);
+    });
     try {
       const occupation = await channel.register();
       if (occupation !== undefined) throw await occupiedTrouble(occupation, nodeId, store);
     } catch (error) {
-      await controller.close();
+      // `close` would wait for a read of the object store that hangs.
+      if (signal?.aborted !== true) await controller.close();
       throw error;
     }
     const graceMs = this.#options.garbageGraceMs ?? DEFAULT_GARBAGE_GRACE_MS;

@@ -2,7 +2,7 @@
  * Which living broker gets a partition: the one with the fewest. The partitions of one topic go round all of them, so that each shares its load.
  *
  * Living, as far as the log knows: registered with listeners, not ended, and with an open WAL. The log learns of a death only when the WAL of that broker is
- * evacuated. Until then the broker that writes the slot leaves out whom it cannot reach (`absence.ts`).
+ * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`absence.ts`).
  */
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";

@@ -20,10 +20,11 @@ import type { Evaluation } from "./evaluate.ts";
 
 export function register(evaluation: Evaluation, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
-  const { member, isNodeIdChosen: _, ...registered } = registration;
+  const { member, isNodeIdChosen: _, expectedEpoch, ...registered } = registration;
   const { nodeId, incarnation, walId } = registration;
   const current = draft.getBroker(nodeId);
   if (current?.incarnation === incarnation) return { kind: "registered", brokerEpoch: current.brokerEpoch };
+  if (expectedEpoch !== undefined && current?.brokerEpoch !== expectedEpoch) return { kind: "changed" };
   const wal = draft.getWal(walId);
   if (wal !== undefined && wal.nodeId !== nodeId) {
     return { kind: "fenced", message: `WAL ${walId} belongs to broker ${wal.nodeId}, not ${nodeId}` };
@@ -93,6 +94,17 @@ function raiseFormat(evaluation: Evaluation, level: number): void {
 /** It said at its end that it stops, or another broker has recovered what it left. */
 export function hasSignedOff({ listeners, isFenced }: Pick<BrokerState, "listeners" | "isFenced">): boolean {
   return listeners.length === 0 || isFenced;
+}
+
+export const REGISTRATION_CHANGED = "registration-changed";
+
+export function changedTrouble(nodeId: number): Trouble {
+  return new Trouble({
+    code: REGISTRATION_CHANGED,
+    message: `broker ${nodeId} has registered again since it was found dead; nothing was changed`,
+    remedy: "if the broker does not run, repeat the command",
+    retryable: true,
+  });
 }
 
 export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nodeId: number): Trouble {

@@ -40,6 +40,14 @@ export interface PeerState {
   readonly loopDelayMs: number;
 }
 
+/** A peer that has owed the answer to a ping for so long is too busy, cut off or lost with its machine. */
+const SILENCE_MS = 1_000;
+
+/** A connection alone proves nothing: a lost machine sends no reset. */
+export function isAnswering(state: PeerState | undefined): boolean {
+  return state?.isConnected === true && state.silentMs < SILENCE_MS;
+}
+
 export interface PeerNetwork {
   /** What this broker's registration says. */
   readonly local: Omit<PeerPlace, "nodeId">;

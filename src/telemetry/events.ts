@@ -22,6 +22,12 @@ export const EVENTS = {
   "takeover.started": "Another broker of this machine has ended. Its WAL is recovered, and its partitions go to the living brokers.",
   "takeover.done": "The partitions of a dead broker were handed over. The line says how many, and how long it took.",
   "takeover.failed": "The partitions of a dead broker could not be handed over. The line before it says why. It is tried again.",
+  "takeover.refused":
+    "A broker has ended or is stopped, and its WAL is a file on a network file system. Its partitions wait until it is started again.",
+  "takeover.interrupted":
+    "A takeover has released the WAL, because the object store is unavailable or the broker has registered again. It begins again by itself.",
+  "recovery.waiting": "A takeover or a recovery command waits for the object store.",
+  "recovery.resumed": "The object store answers again, and the takeover or recovery command continues.",
   "peer.silent": "Another broker does not answer, but its process lives. Nothing is moved.",
   "peer.killed":
     "The process of another broker was stopped (SIGSTOP) and did not answer. It was ended, so that others can serve its partitions.",
@@ -139,7 +145,8 @@ export const EVENTS = {
   "peer.lost": "The connection to another broker was lost, and the broker cannot be reached again at once. It has probably stopped.",
   "peer.unreachable":
     "Another broker of the cluster cannot be reached at its `peer.listener`. The line gives the reason. The connection is retried.",
-  "peer.refused": "A connection to `peer.listener` was refused, because it did not come from a broker of this cluster.",
+  "peer.refused":
+    "A connection to `peer.listener` was refused, because it did not come from a broker of this cluster. A takeover on another machine causes one when it checks that this broker lives.",
   "store.unavailable": "The object store does not answer or rejects requests. Requests are retried. Logged once a minute while it lasts.",
   "store.recovered": "The object store answers again. The line says how long it was unavailable.",
   "start.waiting": "The start waits for the object store. The line names the step.",

@@ -148,6 +148,8 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
       processStart: "",
     }),
     neighbours: machine?.neighbours ?? ALONE,
+    findNetworkFileSystem: async () => undefined,
+    makePeerTransport: () => new SimPeerTransport(network.transportOf(process), process.number.toString(16)),
     openPeers: async (config) =>
       openPeers(config, {
         clock: process.clock,

@@ -137,6 +137,8 @@ export async function startBroker({ process }: SimulatedTime, store: SparseStore
       evacuate: async () => 1,
     },
     restoreCommand: "weir restore",
+    findNetworkFileSystem: async () => undefined,
+    makePeerTransport: () => ({ connect: () => Promise.reject(new Error("there are no peers")) }),
     openPeers: async () => new NoPeers(),
     startHttpServer: undefined,
     renderMetrics: async () => "",

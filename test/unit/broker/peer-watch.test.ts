@@ -19,6 +19,7 @@ class Watching {
   condition: ProcessCondition = "running";
   switchCount = 0;
   exitCode = 0;
+  fileSystem: string | undefined;
   standbySlot: number | undefined;
   readonly killed: number[] = [];
   readonly evacuated: { readonly nodeId: number; readonly atMs: number }[] = [];
@@ -70,6 +71,7 @@ class Watching {
         },
       },
       neighbours,
+      findNetworkFileSystem: async () => this.fileSystem,
       hasStandby,
       nodeId,
       clock: this.clock,
@@ -102,10 +104,23 @@ class Watching {
   }
 }
 
+test.each(["gone", "stopped"] as const)("a broker that is %s with its WAL on NFS is neither killed nor evacuated", async (condition) => {
+  using first = new Watching(1, [1, 2]);
+  first.fileSystem = "NFS";
+  first.condition = condition;
+  first.lose(2);
+  await first.pass(40_000);
+  expect([first.killed, first.evacuated]).toEqual([[], []]);
+  expect(first.logger.events.filter(({ event }) => event === "takeover.refused").map(({ message }) => message)).toEqual([
+    expect.stringContaining("is on NFS"),
+  ]);
+});
+
 test("a broker whose process is gone is evacuated at once by the lowest living node id", async () => {
   using first = new Watching(1, [1, 2, 3]);
   first.condition = "gone";
   first.lose(2);
+  await first.clock.endTurn();
   await first.pass(2_000);
   expect(first.evacuated).toEqual([{ nodeId: 2, atMs: 0 }]);
 });

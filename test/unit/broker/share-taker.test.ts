@@ -16,6 +16,7 @@ class Stage {
   hasGiven = false;
   outcome: MoveOutcome = "accepted";
   asked = 0;
+  silent: readonly number[] = [];
   readonly taker: ShareTaker;
 
   constructor() {
@@ -31,6 +32,7 @@ class Stage {
         releaseMoves: () => undefined,
         move: async (requests) => requests.map((request) => this.#move(request)),
       },
+      peers: { getState: (id) => ({ isConnected: true, silentMs: this.silent.includes(id) ? 5_000 : 0, loopDelayMs: 0 }) },
       moves: {
         get hasGiven() {
           return stage.hasGiven;
@@ -46,6 +48,7 @@ class Stage {
 
   #move({ partition, toNodeId }: MoveRequest): MoveOutcome {
     this.asked += 1;
+    if (this.silent.includes(this.owners[partition]!)) return "unreachable";
     if (this.outcome === "accepted") this.owners[partition] = toNodeId!;
     return this.outcome;
   }
@@ -111,4 +114,17 @@ test("a broker that stops takes nothing more", async () => {
   stage.taker.close();
   await stage.pass(20);
   expect(stage.asked).toBe(0);
+});
+
+test("a silent broker with the most partitions does not keep the newcomer from taking some of the others", async () => {
+  const stage = new Stage();
+  stage.brokers = [1, 2, 3];
+  stage.owners.push(3, 3, 3, 3, 3);
+  stage.silent = [3];
+  await stage.pass(20);
+  expect(stage.owners).toEqual([1, 1, 2, 2, 3, 3, 3, 3, 3]);
+  stage.silent = [];
+  await stage.pass(10);
+  expect(stage.owners.filter((owner) => owner === 2)).toHaveLength(3);
+  expect(stage.logger.names()).toContain("share.taken");
 });

@@ -1,27 +1,85 @@
-/** A broker is absent from the loss of its connection until it is connected again. */
+/** A broker is present when it answers a ping now. An open connection, or one that was never made, proves nothing. */
 import { expect, test } from "bun:test";
-import { watchAbsence } from "../../../src/controller/absence.ts";
+import { Trouble } from "../../../src/base/trouble.ts";
+import { checkByPing, PRESENCE_WITHIN_MS } from "../../../src/controller/absence.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
+import { type PeerState, unreachable } from "../../../src/peer/peer-network.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 
-test("only a broker that was lost is absent, until it is back", () => {
-  let lose = (_nodeId: number): void => {};
-  const connected = new Set<number>();
-  const peers: Parameters<typeof watchAbsence>[0] = {
-    onLost: (listener) => {
-      lose = listener;
+const STEP_MS = 25;
+const WELL: PeerState = { isConnected: true, silentMs: 0, loopDelayMs: 0 };
+
+/** Broker 2 as the controller sees it. */
+class Peer {
+  readonly clock = new ManualClock();
+  state: PeerState | undefined = WELL;
+  behaviour: "answers" | "silent" | "refuses" = "answers";
+  brokerEpoch = 5;
+  lose = (_nodeId: number): void => {};
+  readonly #check = checkByPing(
+    {
+      onLost: (listener) => {
+        this.lose = listener;
+      },
+      getState: () => this.state,
+      request: async (nodeId, _kind, _body, deadlineMs) => {
+        if (this.behaviour === "refuses") throw unreachable(nodeId, "connection refused");
+        if (this.behaviour === "answers") return {};
+        await this.clock.sleep(deadlineMs);
+        throw new Trouble({ code: "peer-timeout", message: "no answer", retryable: true });
+      },
     },
-    getState: (nodeId) => ({ isConnected: connected.has(nodeId), silentMs: 0, loopDelayMs: 0 }),
-  };
-  const isAbsent = watchAbsence(peers, () => 5);
-  const second = { nodeId: 2, brokerEpoch: 5 } as BrokerState;
-  // It is starting, or we are.
-  expect(isAbsent(second)).toBe(false);
-  lose(2);
-  expect([isAbsent(second), isAbsent({ ...second, nodeId: 3 })]).toEqual([true, false]);
-  // It was started again, and is not connected yet.
-  expect(isAbsent({ ...second, brokerEpoch: 6 })).toBe(false);
-  connected.add(2);
-  expect(isAbsent(second)).toBe(false);
-  connected.delete(2);
-  expect(isAbsent(second)).toBe(false);
+    this.clock,
+    () => this.brokerEpoch,
+  );
+
+  /** Whether it is present, and how long the controller waited to know. */
+  async check(meanwhile = (_waitedMs: number): void => {}): Promise<readonly [boolean, number]> {
+    let answer: boolean | undefined;
+    void this.#check({ nodeId: 2, brokerEpoch: this.brokerEpoch } as BrokerState, undefined).then((isPresent) => {
+      answer = isPresent;
+    });
+    for (let waitedMs = 0; ; waitedMs += STEP_MS) {
+      await this.clock.endTurn();
+      if (answer !== undefined) return [answer, waitedMs];
+      meanwhile(waitedMs);
+      await this.clock.advance(STEP_MS);
+    }
+  }
+}
+
+test("a broker that has just fallen silent is absent, is waited for once, and is present again when it answers", async () => {
+  const peer = new Peer();
+  expect(await peer.check()).toEqual([true, 0]);
+  peer.behaviour = "silent";
+  expect(await peer.check()).toEqual([false, PRESENCE_WITHIN_MS]);
+  peer.state = { ...WELL, silentMs: 1_000 };
+  expect(await peer.check()).toEqual([false, 0]);
+  peer.state = WELL;
+  peer.behaviour = "answers";
+  expect(await peer.check()).toEqual([true, 0]);
+});
+
+test("a broker that was never reached is absent", async () => {
+  const peer = new Peer();
+  peer.state = { ...WELL, isConnected: false };
+  peer.behaviour = "refuses";
+  expect(await peer.check()).toEqual([false, PRESENCE_WITHIN_MS]);
+  expect(await peer.check()).toEqual([false, 0]);
+  peer.state = undefined;
+  peer.brokerEpoch = 6;
+  expect(await peer.check()).toEqual([false, 0]);
+});
+
+test("a broker that was lost is not waited for, but its next process is, while it starts", async () => {
+  const peer = new Peer();
+  peer.state = { ...WELL, isConnected: false };
+  peer.behaviour = "refuses";
+  peer.lose(2);
+  expect(await peer.check()).toEqual([false, 0]);
+  peer.brokerEpoch = 6;
+  const [isPresent] = await peer.check((waitedMs) => {
+    if (waitedMs >= 200) peer.behaviour = "answers";
+  });
+  expect(isPresent).toBe(true);
 });

@@ -52,6 +52,7 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
     crc32c: tableCrc32c,
     nodeId,
     allowSeveralBrokers,
+    checkPresence: async (broker) => options.isAbsent?.(broker) !== true,
     ...(firstFormat === undefined ? {} : { firstFormat }),
     ...(snapshotEverySlots === undefined ? {} : { snapshotEverySlots }),
     ...(garbageGraceMs === undefined ? {} : { garbageGraceMs }),
@@ -60,8 +61,8 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
 
 export async function startBroker(options: HarnessOptions): Promise<BrokerMetadata> {
   const opened = await openCluster(options);
-  const { walId = `wal-${options.nodeId ?? 1}`, isAbsent = () => false } = options;
-  const broker = await opened.register({ walId, rack: undefined, listeners: LISTENERS, isAbsent });
+  const { walId = `wal-${options.nodeId ?? 1}` } = options;
+  const broker = await opened.register({ walId, rack: undefined, listeners: LISTENERS });
   await broker.recordWalOpened(broker.wal.walEpoch + 1, broker.wal.committed.lsn);
   return broker;
 }

@@ -1,0 +1,59 @@
+/**
+ * A takeover rests on the lock of the WAL, which the kernel releases only when its process has ended. On a network file system the lock
+ * is a lease of a server, or is not shared between mounts at all. It can be free while its broker still writes, so such a WAL is never
+ * taken over. FUSE counts too, because nobody can tell what lies behind it.
+ */
+import { statfs } from "node:fs/promises";
+import { dirname } from "node:path";
+import { Trouble } from "../base/trouble.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+
+/** By `f_type`, as in statfs(2) and the file systems' own headers. */
+const NETWORK_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
+  [0x6969, "NFS"],
+  [0x517b, "SMB"],
+  [0xff534d42, "CIFS"],
+  [0xfe534d42, "SMB"],
+  [0x65735546, "FUSE"],
+  [0x01021997, "9p"],
+  [0x00c36400, "Ceph"],
+  [0x5346414f, "AFS"],
+  [0x6b414653, "AFS"],
+  [0x73757245, "Coda"],
+  [0x564c, "NCP"],
+  [0x0bd00bd0, "Lustre"],
+  [0x47504653, "GPFS"],
+  [0x01161970, "GFS2"],
+  [0x7461636f, "OCFS2"],
+  [0x19830326, "BeeGFS"],
+  [0x20030528, "OrangeFS"],
+  [0xaad7aaea, "PanFS"],
+  [0x786f4256, "vboxsf"],
+]);
+
+/** As in `World`. A file that does not exist yet will be on the file system of the nearest folder that does. */
+export async function findNetworkFileSystem(path: string): Promise<string | undefined> {
+  try {
+    // Some runtimes and architectures report the number with a sign.
+    return NETWORK_FILE_SYSTEMS.get((await statfs(path)).type >>> 0);
+  } catch {
+    return dirname(path) === path ? undefined : findNetworkFileSystem(dirname(path));
+  }
+}
+
+/** Why the WAL of the broker must not be taken over; undefined when it may. */
+export async function findRemoteWalTrouble(
+  nodeId: number,
+  { walPlace }: MemberInfo,
+  world: { readonly findNetworkFileSystem: typeof findNetworkFileSystem },
+): Promise<Trouble | undefined> {
+  const kind = walPlace.startsWith("file:") ? await world.findNetworkFileSystem(walPlace.slice("file:".length)) : undefined;
+  if (kind === undefined) return undefined;
+  return new Trouble({
+    code: "wal-network-file-system",
+    message: `broker ${nodeId} is not taken over: its WAL ${walPlace} is on ${kind}, where a free lock does not prove that it has ended`,
+    remedy: `start broker ${nodeId} again, its partitions wait for that; for takeovers, put the WAL on a local file system or a block device`,
+    retryable: false,
+    exitCode: 2,
+  });
+}

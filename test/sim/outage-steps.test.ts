@@ -1,0 +1,7 @@
+/** An outage of the object store at some requests of each operation. `test/long/outage-steps.test.ts` tries every request. */
+import { expect, test } from "bun:test";
+import { OPERATIONS, runWithOutages } from "./outage-steps.ts";
+
+test.each(Object.keys(OPERATIONS))("%s finishes after an outage", (name) => {
+  expect(runWithOutages(name, 7, 29)).toBeGreaterThan(0);
+});
