@@ -13,6 +13,7 @@ test("an append behind a large batch that waits for room does not spin, although
   spyOn(storage, "reserve").mockImplementation((...args) => (++asked > 100 ? Promise.reject(new Error("it spins")) : reserve(...args)));
   const outcome = shardLog.appendInTurn(100, () => "written");
   await settle();
+  expect(asked).toBeLessThan(2);
   shardLog.close();
   expect(await outcome).toBeUndefined();
 });
