@@ -169,7 +169,7 @@ export const SIM_MUTANTS: readonly SimMutant[] = [
     minutes: 2,
     harm: "batches are taken in any order",
     file: "src/partition/producer-state.ts",
-    find: "    if (isFromClient && !isInSequence(entry, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;\n",
+    find: "    if (isFromClient && !isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;\n",
     replace: "",
   },
   {

@@ -14,6 +14,7 @@ import type { Retention } from "../partition/retention.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { TokenExpiry } from "../security/token-expiry.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
+import type { Reconciliation } from "../transaction/reconciliation.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import { depart } from "./departure.ts";
@@ -40,6 +41,7 @@ export interface BrokerParts {
   readonly recovered: RecoveredOpening;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly reconciliation: Reconciliation;
   readonly waiters: FetchWaiters;
   readonly retention: Retention;
   readonly merging: Merging;
@@ -119,6 +121,7 @@ export class Broker {
       recovering: storage.getRecoveredStreams().length,
       ...facts.steps,
     });
+    this.parts.reconciliation.start();
     this.parts.shares?.start();
     this.parts.access?.start();
     // Groups and transactions of which nothing but a tail was there are found once that is open.
@@ -168,6 +171,7 @@ export class Broker {
     this.parts.moves.close();
     this.parts.tokenExpiry.close();
     this.parts.cleaning.close();
+    this.parts.reconciliation.close();
     const { config, world, server, owned, recovered, groups, transactions, waiters, retention, merging, metadata, peers, store, http } =
       this.parts;
     const { storage, partitions } = owned;

@@ -58,6 +58,7 @@ import { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
 import { ClusterGate } from "../transaction/cluster-gate.ts";
 import { ClusterMarkerWriter } from "../transaction/cluster-marker-writer.ts";
 import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
+import { Reconciliation } from "../transaction/reconciliation.ts";
 import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import { AccessWatch, readStance } from "./access-watch.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
@@ -444,6 +445,7 @@ function assemble(step: AssembleStep): BrokerParts {
     markers: new ClusterMarkerWriter({ local: markers, peers, metadata, nodeId: config.nodeId }),
   });
   const clusterGate = new ClusterGate({ local: transactions, metadata, peers, nodeId: config.nodeId });
+  const reconciliation = new Reconciliation({ ...shared, peers, transactions, markers, nodeId: config.nodeId });
   const recoveredOpening = new RecoveredOpening({
     ...world,
     metadata,
@@ -504,6 +506,7 @@ function assemble(step: AssembleStep): BrokerParts {
     recovered: recoveredOpening,
     groups,
     transactions,
+    reconciliation,
     waiters,
     retention,
     merging,

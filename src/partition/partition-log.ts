@@ -6,6 +6,7 @@
  *   and log always agree.
  * - Readers see only durable records. The high watermark is the stream's durable end. read_committed reads up to the last stable offset.
  * - A closed log (deleted, or owned under another term) appends nothing, wakes everything that waits on it, and is never opened again.
+ * - While a transaction is open at a gap, its producer and coordinator must retry. `transaction/reconciliation.ts` ends it.
  *
  * Neighbours: `partition-registry.ts` opens and closes logs, `fetch-waiters.ts` waits on them, `storage/` stores the bytes.
  */
@@ -19,8 +20,9 @@ import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } fro
 import { makeMarker, readMarker } from "./control-batch.ts";
 import type { FetchWaiter } from "./fetch-waiters.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
-import { NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerEntry, ProducerState } from "./producer-state.ts";
-import type { MarkerLog, MarkerOutcome, TransactionMarker } from "./transaction-ports.ts";
+import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
+import { getLastOffset, NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerEntry, ProducerState } from "./producer-state.ts";
+import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
 import { NO_GUARD, Verifications } from "./verification.ts";
 
@@ -172,7 +174,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** A batch or marker of it is remembered: which sequence is its next is certain. */
   knowsProducer(producerId: number): boolean {
-    return this.#producers.get(producerId) !== undefined;
+    return this.#producers.knowsSequence(producerId);
   }
 
   /** This broker opened the partition as its new owner. */
@@ -205,6 +207,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   restoreCheckpoint(checkpoint: PartitionCheckpoint, replayStart: number): void {
     for (const { epoch, startOffset } of checkpoint.leaderEpochs) this.#epochs.assign(epoch, startOffset);
+    this.#producers.noteGap(findGapEnd(checkpoint.leaderEpochs));
     if (replayStart > checkpoint.endOffset) return;
     const open: [number, number][] = [];
     for (const producer of checkpoint.producers) {
@@ -217,6 +220,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** A batch above the checkpoint, found in the stream at opening. `bytes` holds it. */
   replayBatch(batch: StoredBatch, bytes: Uint8Array, nowMs: number): void {
     if (batch.leaderEpoch >= (this.#epochs.latest ?? 0)) this.#epochs.assign(batch.leaderEpoch, batch.baseOffset);
+    if (isGapBatch(batch)) this.#producers.noteGap(batch.lastOffset + 1);
     if (batch.producerId >= 0) {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
@@ -243,7 +247,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** `ownedSinceMs`: since when this broker has owned the partition, in boot time. The log may be opened much later. */
   startServing(ownedSinceMs: number): void {
-    if (this.term > (this.#epochs.latest ?? 0)) this.#arrivedMs = ownedSinceMs;
+    // After a gap, a producer that is not known may have lost its first batches for good.
+    const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
+    if (this.term > (this.#epochs.latest ?? 0) && !endsWithGap) this.#arrivedMs = ownedSinceMs;
     this.#transactions.onDurable(this.highWatermark);
     this.#transactions.trimTo(this.#logStartOffset);
     this.#toldStableEnd = this.lastStableOffset;
@@ -264,6 +270,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
     const { producerId } = batch;
     if (producerId >= 0) {
+      if (this.#isOpenAtGap(producerId)) return NOT_OWNER;
       const verdict = this.#producers.check(batch, guard, this.#verifications.get(producerId), this.#isVerificationEnabled());
       if (verdict.kind !== "next") return verdict;
     }
@@ -307,6 +314,23 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return [...this.#producers.entries()].filter(({ transactionFirstOffset: first }) => first !== NO_OFFSET && first < forkedEnd);
   }
 
+  listOpenTransactions(): readonly OpenTransaction[] {
+    if (this.#transactions.openCount === 0) return [];
+    const open = [...this.#producers.entries()].filter(({ transactionFirstOffset }) => transactionFirstOffset !== NO_OFFSET);
+    return open.map((entry) => {
+      const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: firstOffset } = entry;
+      const hasRecordsBehindGap = getLastOffset(entry) - firstOffset >= SKIPPED_OFFSETS;
+      return { producerId, producerEpoch, coordinatorEpoch, firstOffset, isAtGap: this.#isOpenAtGap(producerId), hasRecordsBehindGap };
+    });
+  }
+
+  #isOpenAtGap(producerId: number): boolean {
+    const latestOffset = this.logEndOffset - SKIPPED_OFFSETS;
+    if (this.#transactions.firstUnstableOffset > latestOffset) return false;
+    const firstOffset = this.#producers.get(producerId)?.transactionFirstOffset ?? NO_OFFSET;
+    return firstOffset !== NO_OFFSET && firstOffset <= latestOffset;
+  }
+
   /** The producer's transaction is open here: its batches need no verification. */
   hasOpenTransaction(producerId: number, producerEpoch: number): boolean {
     return this.#producers.hasOpenTransaction(producerId, producerEpoch);
@@ -332,6 +356,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
     const { producerId, producerEpoch } = marker;
     const entry = this.#producers.get(producerId);
+    if (marker.onlyFirstOffset === undefined) {
+      if (this.#isOpenAtGap(producerId)) return NOT_OWNER;
+    } else if (marker.onlyFirstOffset !== entry?.transactionFirstOffset) return STALE_EPOCH;
     const lastEpoch = entry?.epoch ?? -1;
     if (producerEpoch < lastEpoch) return STALE_EPOCH;
     // The same epoch with nothing open is a marker that comes again, after a crash of its coordinator: it ends nothing a second time.

@@ -41,7 +41,7 @@ export interface PartitionRegistryOptions {
   readonly ownership: Ownership;
   /** Where committed data lies: what is kept below a log start for its producer state. */
   readonly ranges: CommittedRangesPort;
-  readonly metadata: ClusterMetadata;
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
   readonly config: Config;
   readonly topicRules: TopicRulesCache;
   readonly clock: Clock;
@@ -77,6 +77,7 @@ export class PartitionRegistry {
   /** By `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
   readonly #arrivals: Arrivals;
+  readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
   #expiryTimer: TimerHandle | undefined;
   #openCount = 0;
   #isClosed = false;
@@ -99,6 +100,31 @@ export class PartitionRegistry {
 
   get openCount(): number {
     return this.#openCount;
+  }
+
+  /** `listener` runs when a log begins to serve. */
+  onOpened(listener: (log: PartitionLog) => void): void {
+    this.#openedListeners.push(listener);
+  }
+
+  listOpen(): Iterable<PartitionLog> {
+    return this.#byStream.values();
+  }
+
+  /** False once the log is closed. A frozen log is still current. */
+  isCurrent(log: PartitionLog): boolean {
+    return this.#byStream.get(log.stream) === log;
+  }
+
+  /** Shows `look` what the bucket holds of any broker's partition, in a log that does not serve. Rejects with a Trouble. */
+  async inspect<Result>(id: StreamId, view: PartitionView, look: (log: PartitionLog) => Promise<Result>): Promise<Result> {
+    const { term, logStartOffset, committedEndOffset } = view;
+    const log = await this.#openOnce(id.topicId, id.partition, term, Math.min(logStartOffset, committedEndOffset), committedEndOffset);
+    try {
+      return await look(log);
+    } finally {
+      this.#options.storage.closeStream(id);
+    }
   }
 
   /** The log when it is open, why it cannot be served, or undefined: it has to be opened first (`open`). */
@@ -227,6 +253,7 @@ export class PartitionRegistry {
         if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);
+        for (const listener of this.#openedListeners) listener(log);
         return log;
       }
       room?.release();
@@ -246,8 +273,8 @@ export class PartitionRegistry {
 
   /** The first that a fork gets of its own. */
   #abortOrphans(log: PartitionLog, orphans: readonly ProducerEntry[], room: Reservation): void {
-    for (const { producerId, epoch: producerEpoch, coordinatorEpoch } of orphans) {
-      const marker = { producerId, producerEpoch, coordinatorEpoch, isCommit: false, transactionVersion: 0 } as const;
+    for (const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: onlyFirstOffset } of orphans) {
+      const marker = { producerId, producerEpoch, coordinatorEpoch, onlyFirstOffset, isCommit: false, transactionVersion: 0 } as const;
       const { kind } = log.appendMarker(marker, room, this.#options.clock.wallMs());
       assert(kind === "appended", `the marker of producer ${producerId} was answered with ${kind}`);
     }

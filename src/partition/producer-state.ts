@@ -21,6 +21,9 @@ const NO_EPOCH = -1;
 /** No transaction is open. */
 export const NO_OFFSET = -1;
 
+/** Half of all sequences. A greater distance means an old batch. */
+const MAX_LOST_SEQUENCES = 2 ** 30;
+
 const FIELDS = 4;
 const FIRST_SEQUENCE = 0;
 const LAST_SEQUENCE = 1;
@@ -80,6 +83,7 @@ function sequenceDistance(first: number, last: number): number {
 export class ProducerState {
   readonly #entries = new Map<number, ProducerEntry>();
   readonly #maxProducers: number;
+  #gapEndOffset = 0;
 
   constructor(maxProducers: number = MAX_PRODUCERS_PER_PARTITION) {
     this.#maxProducers = maxProducers;
@@ -95,6 +99,33 @@ export class ProducerState {
 
   get(producerId: number): ProducerEntry | undefined {
     return this.#entries.get(producerId);
+  }
+
+  /** Batches below `endOffset` may have been lost with a WAL (`offset-gap.ts`). */
+  noteGap(endOffset: number): void {
+    this.#gapEndOffset = Math.max(this.#gapEndOffset, endOffset);
+  }
+
+  /** The newest gap ends here; 0 if none is known. */
+  get gapEndOffset(): number {
+    return this.#gapEndOffset;
+  }
+
+  /** It is certain which sequence the producer must send next. */
+  knowsSequence(producerId: number): boolean {
+    const entry = this.#entries.get(producerId);
+    return entry !== undefined && !this.#isBeforeGap(entry);
+  }
+
+  #isBeforeGap(entry: ProducerEntry): boolean {
+    return entry.count > 0 && getLastOffset(entry) < this.#gapEndOffset;
+  }
+
+  /** The producer continues after acknowledged batches that were lost. It cannot send them again. */
+  #skipsLostBatches(entry: ProducerEntry, { producerEpoch, baseSequence }: ProducedBatch): boolean {
+    if (!this.#isBeforeGap(entry)) return false;
+    const distance = sequenceDistance(getLastSequence(entry), baseSequence);
+    return producerEpoch > entry.epoch || (distance > 0 && distance < MAX_LOST_SEQUENCES);
   }
 
   /** The producer's transaction is open here under this epoch. */
@@ -120,7 +151,8 @@ export class ProducerState {
     if (isTransactional && mustVerify && !this.hasOpenTransaction(batch.producerId, epoch)) {
       if (guard === NO_GUARD || verification?.guard !== guard) return INVALID_TRANSACTION_STATE;
     }
-    if (isFromClient && !isInSequence(entry, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;
+    const predecessor = entry !== undefined && this.#skipsLostBatches(entry, batch) ? undefined : entry;
+    if (isFromClient && !isInSequence(predecessor, epoch, batch.baseSequence, verification)) return OUT_OF_ORDER;
     if (entry !== undefined && entry.transactionFirstOffset !== NO_OFFSET && !isTransactional) return INVALID_TRANSACTION_STATE;
     return NEXT;
   }
@@ -262,6 +294,11 @@ function isInSequence(
 /** Sequence of the producer's last batch; NO_SEQUENCE when none is remembered. */
 export function getLastSequence(entry: ProducerEntry): number {
   return entry.count === 0 ? NO_SEQUENCE : (entry.rows[(entry.count - 1) * FIELDS + LAST_SEQUENCE] as number);
+}
+
+/** Last offset of the producer's last batch; NO_OFFSET when none is remembered. */
+export function getLastOffset(entry: ProducerEntry): number {
+  return entry.count === 0 ? NO_OFFSET : (entry.rows[(entry.count - 1) * FIELDS + LAST_OFFSET] as number);
 }
 
 /** The batches of an entry, oldest first. */

@@ -16,6 +16,20 @@ export interface TransactionMarker {
   readonly coordinatorEpoch: number;
   /** 2: markers carry the raised epoch, and one with the epoch of an open transaction's batches is refused (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;
+  /** Set by the partition's owner, never by a coordinator: the marker ends only the transaction that began at this offset. */
+  readonly onlyFirstOffset?: number;
+}
+
+/** A transaction that has records and no marker in a partition. */
+export interface OpenTransaction {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  /** Of the producer's last marker in the partition; -1 before the first. */
+  readonly coordinatorEpoch: number;
+  readonly firstOffset: number;
+  /** It began before a gap (`offset-gap.ts`), so its marker and some of its records may be lost. */
+  readonly isAtGap: boolean;
+  readonly hasRecordsBehindGap: boolean;
 }
 
 export type MarkerOutcome =

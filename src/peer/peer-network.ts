@@ -21,6 +21,7 @@ export const PEER_REQUEST_KINDS = [
   "controller",
   "markers",
   "verify",
+  "review",
   "moved",
   "reassign",
   "status",

@@ -127,6 +127,10 @@ export const EVENTS = {
   "transaction.marker-waits": "A transaction marker cannot be written to a partition now. The write is retried.",
   "transaction.marker-refused":
     "A partition rejected a transaction marker, because a newer producer epoch or coordinator epoch has written there.",
+  "transaction.reconciled":
+    "A transaction that a lost WAL had left open was committed or aborted. `outcome` says which. See [Transactions](restore.md#transactions).",
+  "transaction.in-doubt":
+    "A transaction that a lost WAL may have left open cannot be ended yet, usually because its coordinator is offline or runs an earlier release. Consumers with `read_committed` wait for it. It is retried.",
   "transaction.ids-expired": "Transactional ids were removed, because they were not used for `transactional.id.expiration.ms`.",
   "transaction.not-stored": "The state of a transaction is too large for one batch of `__transaction_state`. It was not written.",
   "coordinator.rewritten":

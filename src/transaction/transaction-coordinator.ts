@@ -16,6 +16,7 @@ import { readMaxBatchBytes } from "../coordinator/max-batch-bytes.ts";
 import type { ShardLog } from "../coordinator/shard-log.ts";
 import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
+import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { Decompress } from "../partition/batch-validation.ts";
 import type { Ownership } from "../partition/ownership.ts";
@@ -24,7 +25,7 @@ import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import { TRANSACTION_STATES, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
+import { partitionKey, TRANSACTION_STATES, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
 import { transactionErrorCode } from "./transaction-errors.ts";
 import { declareTransactionMetrics, type TransactionMetrics } from "./transaction-metrics.ts";
 import { type ProducerAnswer, TransactionShard, type TransactionShardSettings } from "./transaction-shard.ts";
@@ -34,6 +35,8 @@ import type {
   InitRequest,
   ListedTransaction,
   ListFilter,
+  ReviewAnswer,
+  ReviewRequest,
   TransactionDescription,
   TransactionError,
   TransactionListing,
@@ -226,6 +229,28 @@ export class TransactionCoordinator implements TransactionGate {
     };
     const result = mode === "add" ? await this.addPartitions(request) : await this.verifyPartitions(request);
     return partitions.map((_, index) => transactionErrorCode(Array.isArray(result) ? result[index] : result));
+  }
+
+  // --- after a lost WAL (`reconciliation.ts`) ---
+
+  /** Searches the partitions that this broker has loaded. Rejects with a Trouble. */
+  async review(request: ReviewRequest): Promise<ReviewAnswer> {
+    const length = this.#options.metadata.image.getTopic(TRANSACTIONS_TOPIC)?.partitionCount ?? 0;
+    const shards = await Promise.all(Array.from({ length }, (_, partition) => this.#shards.shardAt(partition)));
+    const searched: number[] = [];
+    for (const shard of shards) {
+      if (typeof shard === "string" || !shard.isServing) continue;
+      const review = await shard.review(request);
+      if (review !== undefined) return { review, searched };
+      searched.push(shard.partition);
+    }
+    return { review: null, searched };
+  }
+
+  /** Aborts the ongoing transactions that include a partition which has lost its newest records. */
+  abortUsing(lost: readonly TopicPartition[]): void {
+    const keys = new Set(lost.map(partitionKey));
+    for (const shard of this.#shards.all()) if (shard.state === "active") shard.abortUsing(keys);
   }
 
   // --- administration ---

@@ -8,6 +8,7 @@ import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { viewOf } from "../partition/batch-layout.ts";
 import type { CheckedBatch, Decompress } from "../partition/batch-validation.ts";
+import { isGapBatch } from "../partition/offset-gap.ts";
 import { forEachBatch } from "../partition/partition-log.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
@@ -147,6 +148,8 @@ export function buildTransactionBatch(
 export interface TransactionVisitor {
   /** undefined: forgotten. */
   onTransaction(transactionalId: string, fields: TransactionFields | undefined): void;
+  /** Records may have been lost here with a WAL. */
+  onGap?(): void;
   /** A record of another type, or of a Kafka to come: left alone. */
   onUnknown(recordType: number): void;
   /** A record that is not in Kafka's format, or that says what cannot be. */
@@ -156,6 +159,7 @@ export interface TransactionVisitor {
 /** Every record of whole batches, in order; those below `fromOffset` are left out. */
 export function replayTransactions(bytes: Uint8Array, fromOffset: number, decompress: Decompress, visitor: TransactionVisitor): void {
   forEachBatch(bytes, viewOf(bytes), (batch) => {
+    if (isGapBatch(batch)) visitor.onGap?.();
     if (batch.lastOffset < fromOffset || (batch.attributes & CONTROL_BIT) !== 0 || batch.recordCount === 0) return;
     const replay = (record: DecodedRecord): void => replayRecord(record, visitor);
     replayRecords(bytes, batch, { fromOffset, decompress, replay, setAside: visitor.onUnreadable });

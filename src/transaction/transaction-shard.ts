@@ -9,6 +9,8 @@
  * Invariants
  * - State = what the records in the log say. A change is made in memory when it is durable, and until then nothing else changes the id.
  * - A load ends at the log end as it was when it began (case M18).
+ * - At a gap in the log (a lost WAL) all ids are forgotten. Their state may be outdated: its markers could end later transactions, and its epochs could be
+ *   assigned twice. Each id continues with a new producer id, and `reconciliation.ts` ends the transactions of the old one.
  * - When an append fails, or the partition goes away, the whole shard ends: who waits is told "not-coordinator", and the next load reads the log.
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `transaction-rules.ts` (the decisions), `coordinator/marker-writer.ts`, `transaction-coordinator.ts`.
@@ -32,9 +34,11 @@ import {
   NO_PRODUCER_ID,
   NO_TIMEOUT_MS,
   newTransactionFields,
+  partitionKey,
   TransactionEntry,
   type TransactionFields,
 } from "./transaction-entry.ts";
+import { readHistories, TransactionHistory } from "./transaction-history.ts";
 import type { TransactionMetrics } from "./transaction-metrics.ts";
 import {
   buildTransactionBatch,
@@ -51,6 +55,8 @@ import type {
   EndRequest,
   InitRequest,
   ProducerIdentity,
+  ProducerReview,
+  ReviewRequest,
   TransactionError,
   TransactionVersion,
 } from "./transaction-types.ts";
@@ -85,6 +91,8 @@ export type ProducerAnswer = ProducerIdentity | TransactionError;
 
 /** Between two tries to write the markers that could not be written. */
 const MARKER_RETRY_MS = 100;
+/** Between two looks at whether a change of a transactional id is durable. */
+const PENDING_RETRY_MS = 2;
 
 export class TransactionShard implements LogShard {
   readonly partition: number;
@@ -94,6 +102,8 @@ export class TransactionShard implements LogShard {
   readonly #rewrite: LogRewrite<TransactionRecord>;
   /** Ids of which a record was given to the log that is not durable yet. */
   readonly #onTheirWay = new Set<string>();
+  /** Transactional ids that were forgotten at a gap, by the producer id that they had. */
+  readonly #forgotten = new Map<number, string>();
   #state: ShardState = "loading";
   readonly #answers: PendingAnswers;
   /** Of ids whose change or end somebody waits for. */
@@ -145,6 +155,7 @@ export class TransactionShard implements LogShard {
       replay: (bytes, fromOffset) =>
         replayTransactions(bytes, fromOffset, decompress, {
           onTransaction: (id, fields) => this.#replay(id, fields),
+          onGap: () => this.#forgetAll(),
           onUnreadable,
           onUnknown: (recordType) =>
             logger.warn("transaction.record-ignored", "a record has a type that this version does not know; it is ignored", {
@@ -186,6 +197,11 @@ export class TransactionShard implements LogShard {
   #replay(transactionalId: string, fields: TransactionFields | undefined): void {
     if (fields === undefined) this.#entries.delete(transactionalId);
     else this.#entries.set(transactionalId, new TransactionEntry(transactionalId, fields));
+  }
+
+  #forgetAll(): void {
+    for (const { transactionalId, fields } of this.#entries.values()) this.#forgotten.set(fields.producerId, transactionalId);
+    this.#entries.clear();
   }
 
   // --- requests ---
@@ -329,6 +345,58 @@ export class TransactionShard implements LogShard {
     const { transactionalId, fields } = entry;
     const message = `a transaction marker was rejected (${why}): a newer producer epoch or coordinator epoch has written to the partition`;
     this.#options.logger.error("transaction.marker-refused", message, { transactionalId, producerId: fields.producerId, topic, partition });
+  }
+
+  // --- after a lost WAL ---
+
+  /** Undefined: the producer is not known here. Rejects with a Trouble if the question must be repeated. */
+  async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
+    const { producerId, isAtGap, abortsOngoing } = request;
+    const entry = this.#entries.values().find(({ fields }) => fields.producerId === producerId || fields.previousProducerId === producerId);
+    const transactionalId = entry?.transactionalId ?? this.#forgotten.get(producerId);
+    if (transactionalId === undefined) return undefined;
+    const isActive = (): boolean => entry?.fields.producerId === producerId && entry.fields.partitions.has(partitionKey(request));
+    if (isActive() && !isAtGap) return { transactionalId, isActive: true, endings: [] };
+    if (entry !== undefined && abortsOngoing && isActive()) await this.#abortAfterLoss(entry, isActive);
+    const history = new TransactionHistory(request);
+    await readHistories(this.#log.log, [history], this.#options.decompress);
+    if (this.#isClosed() || !this.isServing)
+      throw new Trouble({ code: "coordinator-closed", message: "the transaction coordinator was closed", retryable: true });
+    return { transactionalId, isActive: isActive(), endings: history.endings };
+  }
+
+  /** Aborts the ongoing transactions that include one of these partitions, by `partitionKey`. Their records there may be lost. */
+  abortUsing(lost: ReadonlySet<string>): void {
+    for (const entry of this.#entries.values()) {
+      const { state, startTimestampMs, partitions } = entry.fields;
+      if (state !== "Ongoing" || !partitions.keys().some((key) => lost.has(key))) continue;
+      this.#abortAfterLoss(entry, () => entry.fields.startTimestampMs === startTimestampMs).catch((error) => {
+        if (!(error instanceof Trouble)) throw error;
+        this.#options.logger.warn("transaction.in-doubt", error.message, { transactionalId: entry.transactionalId });
+      });
+    }
+  }
+
+  /** Resolves when the transaction is no longer ongoing, durably. Rejects with a Trouble. */
+  async #abortAfterLoss(entry: TransactionEntry, isAffected: () => boolean): Promise<void> {
+    const isOngoing = (): boolean => entry.fields.state === "Ongoing" && isAffected();
+    while (isOngoing()) {
+      if (entry.isPending && !this.#isClosed()) {
+        await this.#options.clock.sleep(PENDING_RETRY_MS);
+        continue;
+      }
+      const { transactionalId } = entry;
+      const { producerId, producerEpoch } = entry.fields;
+      const decide = (context: RuleContext): Decision =>
+        isOngoing() && !entry.isPending ? decideFence(entry, this.#options.serverVersion(), context) : { kind: "done" };
+      const decided = this.#isClosed() ? "not-coordinator" : await this.#decide(decide);
+      if (typeof decided !== "string" && decided.kind !== "abort-first") continue;
+      const ended = typeof decided === "string" ? decided : await this.#end(entry, decided.next);
+      if (typeof ended === "string")
+        throw new Trouble({ code: "transaction-in-doubt", message: `its coordinator cannot abort it now (${ended})`, retryable: true });
+      const message = "an ongoing transaction was aborted, because some of its records may have been lost with a WAL";
+      this.#options.logger.warn("transaction.reconciled", message, { transactionalId, producerId, producerEpoch, outcome: "abort" });
+    }
   }
 
   // --- housekeeping ---

@@ -70,6 +70,30 @@ export interface TransactionDescription extends ProducerIdentity {
   readonly partitions: readonly TopicPartition[];
 }
 
+/** The owner of a partition asks about a transaction that is open there (`reconciliation.ts`). */
+export interface ReviewRequest extends ProducerIdentity, TopicPartition {
+  readonly isAtGap: boolean;
+  /** An ongoing transaction of the producer that includes the partition is aborted before the answer. */
+  readonly abortsOngoing: boolean;
+}
+
+/** "unknown" stands for any number of transactions in a part of the coordinator's log that was lost or rewritten. */
+export type Ending = "commit" | "abort" | "ongoing" | "unknown";
+
+export interface ProducerReview {
+  readonly transactionalId: string;
+  /** The coordinator will send a marker of the producer to the partition. */
+  readonly isActive: boolean;
+  /** Of the producer's transactions under that epoch in that partition, in order. Not read for an active transaction that is not at a gap. */
+  readonly endings: readonly Ending[];
+}
+
+export interface ReviewAnswer {
+  readonly review: ProducerReview | null;
+  /** The partitions of __transaction_state that do not know the producer. */
+  readonly searched: readonly number[];
+}
+
 export interface ListFilter {
   readonly producerIds: ReadonlySet<number>;
   /** By Kafka's names; those that nobody knows are told, and match nothing. */

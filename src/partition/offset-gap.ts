@@ -1,0 +1,21 @@
+/**
+ * Gaps: the offsets that a partition skips after its WAL was lost (`broker/abandonment.ts`). Consumers may have read lost records, so their offsets are never
+ * assigned again. A gap is stored as batches without records, under a leader epoch of its own. It has no other trace in the bucket.
+ */
+import type { StoredBatch } from "./batch-layout.ts";
+import { MAX_EMPTY_OFFSETS } from "./empty-batch.ts";
+import type { LeaderEpochStart } from "./leader-epochs.ts";
+
+/** The length of a gap. It is more than a WAL can hold of one partition, and more than a partition grows during one transaction. */
+export const SKIPPED_OFFSETS = 2 ** 32;
+
+export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: StoredBatch): boolean {
+  return recordCount === 0 && producerId < 0 && lastOffset - baseOffset + 1 === MAX_EMPTY_OFFSETS;
+}
+
+/** The end of the newest gap that the leader epochs show, or 0. */
+export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
+  const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean =>
+    index > 0 && startOffset - epochs[index - 1]!.startOffset === SKIPPED_OFFSETS;
+  return epochs.findLast(isBehindGap)?.startOffset ?? 0;
+}

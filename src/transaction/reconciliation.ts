@@ -1,0 +1,241 @@
+/**
+ * Ends the transactions that a lost WAL has left open in partitions of this broker. `weir restore` and `weir wal abandon` cannot do that, because the
+ * coordinator's newest records may be in the WAL of a running broker. There are two cases:
+ *
+ * - The partition has a gap behind the transaction's first record, so its marker may be lost. The partition accepts nothing from the producer or its
+ *   coordinator until the transaction is ended here. Otherwise the marker of a later transaction would decide about it.
+ * - The coordinator's log has a gap. The coordinator has forgotten its producers then (`transaction-shard.ts`), and will not end their transactions.
+ *
+ * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` has the rules for the verdict. Nothing is stored but the
+ * marker: after a restart or a move, the next owner finds the same open transactions.
+ */
+import { longestPauseMs } from "../base/backoff.ts";
+import type { Clock, TimerHandle } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { MarkerWriter } from "../coordinator/marker-writer.ts";
+import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
+import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
+import type { Ownership } from "../partition/ownership.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
+import type { PartitionRegistry } from "../partition/partition-registry.ts";
+import type { OpenTransaction } from "../partition/transaction-ports.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { CommittedRangesPort } from "../storage/ports.ts";
+import { type StreamId, streamKey } from "../storage/types.ts";
+import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
+import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import { findCandidates, isProvenCommit } from "./transaction-history.ts";
+import type { ProducerReview, ReviewAnswer, ReviewRequest } from "./transaction-types.ts";
+
+export interface ReconciliationOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
+  readonly ownership: Ownership;
+  readonly partitions: PartitionRegistry;
+  readonly ranges: CommittedRangesPort;
+  readonly peers: PeerNetwork;
+  readonly transactions: TransactionCoordinator;
+  /** For partitions of this broker. */
+  readonly markers: MarkerWriter;
+  readonly onBug: (error: unknown) => void;
+}
+
+interface Doubt {
+  readonly log: PartitionLog;
+  readonly firstOffset: number;
+  failures: number;
+}
+
+const ANSWER_WITHIN_MS = 10_000;
+const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
+/** After a start, coordinators need a moment to load. That is not worth a warning. */
+const QUIET_FAILURES = 10;
+
+export class Reconciliation {
+  readonly #options: ReconciliationOptions;
+  readonly #closing = new AbortController();
+  /** By partition and first offset. */
+  readonly #doubts = new Map<string, Doubt>();
+  readonly #ended: Readonly<Record<"commit" | "abort", Counter>>;
+  #image: ImageView;
+  #timer: TimerHandle | undefined;
+
+  constructor(options: ReconciliationOptions) {
+    const { metadata, metrics, ownership, partitions, peers, transactions, onBug } = options;
+    this.#options = options;
+    this.#image = metadata.image;
+    const help = "Transactions that a lost WAL had left open in a partition, and that this broker has ended there.";
+    const count = (outcome: string): Counter => metrics.counter("weir_transactions_reconciled_total", help, { outcome });
+    this.#ended = { commit: count("commit"), abort: count("abort") };
+    metrics.observedGauge(
+      "weir_transactions_in_doubt",
+      "Transactions that a lost WAL may have left open in partitions of this broker, and that wait for an answer of their coordinator.",
+      () => this.#doubts.size,
+    );
+    peers.handle("review", (_from, body) => transactions.review(body as ReviewRequest));
+    partitions.onOpened((log) => this.#findDoubts(log));
+    ownership.onChange(({ gained }) => void this.#openBehindGaps(gained).catch(onBug));
+    metadata.onChange((topicIds) => this.#followGaps(topicIds));
+  }
+
+  start(): void {
+    this.#openBehindGaps([...this.#options.ownership.list()]).catch(this.#options.onBug);
+  }
+
+  close(): void {
+    this.#closing.abort(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
+    this.#timer?.cancel();
+  }
+
+  /** These partitions do not wait for a client, because the coordinator's log loses its history when it is rewritten. */
+  async #openBehindGaps(ids: readonly StreamId[]): Promise<void> {
+    const { metadata, partitions, ranges } = this.#options;
+    if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
+    for (const id of ids) {
+      if (this.#closing.signal.aborted) return;
+      const committedEnd = ranges.getCommittedEnd(id);
+      if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
+      const newest = ranges.findRange(id, committedEnd - 1);
+      if (newest === undefined || committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
+      await partitions.open(id.topicId, id.partition).catch((error) => {
+        // The first request tries again, and says why it fails.
+        if (!(error instanceof Trouble)) throw error;
+      });
+    }
+  }
+
+  /** Notices a WAL that is abandoned while this broker runs. */
+  #followGaps(topicIds: ReadonlySet<string>): void {
+    const { metadata, partitions, transactions } = this.#options;
+    const before = this.#image;
+    const { image } = metadata;
+    this.#image = image;
+    if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
+    const lost: TopicPartition[] = [];
+    for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
+      const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
+      for (let partition = 0; partition < partitionCount; partition++) {
+        const grownBy = this.#options.ranges.getCommittedEnd({ topicId, partition }) - getEnd(before.getPartition(topicId, partition));
+        if (grownBy >= SKIPPED_OFFSETS / 2) lost.push({ topic, partition });
+      }
+    }
+    if (lost.length === 0) return;
+    transactions.abortUsing(lost);
+    if (lost.some(({ topic }) => topic === TRANSACTIONS_TOPIC)) for (const log of partitions.listOpen()) this.#findDoubts(log);
+  }
+
+  #findDoubts(log: PartitionLog): void {
+    const open = log.listOpenTransactions();
+    if (open.length === 0) return;
+    const hasCoordinatorGap = this.#listCoordinators().some((view) => getEnd(view) >= SKIPPED_OFFSETS);
+    for (const { firstOffset, isAtGap } of open) {
+      if (isAtGap || hasCoordinatorGap) this.#doubts.set(`${streamKey(log)}/${firstOffset}`, { log, firstOffset, failures: 0 });
+    }
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#timer !== undefined || this.#doubts.size === 0 || this.#closing.signal.aborted) return;
+    const failures = [...this.#doubts.values()].reduce((least, doubt) => Math.min(least, doubt.failures), Number.POSITIVE_INFINITY);
+    this.#timer = this.#options.clock.schedule(failures === 0 ? 0 : longestPauseMs(RETRIES, failures), () => {
+      this.#resolveAll().then(() => {
+        this.#timer = undefined;
+        this.#schedule();
+      }, this.#options.onBug);
+    });
+  }
+
+  /** A transaction that has to wait does not hold up the others. */
+  async #resolveAll(): Promise<void> {
+    for (const [key, doubt] of [...this.#doubts]) {
+      if (this.#closing.signal.aborted) return;
+      try {
+        await this.#resolve(doubt);
+        if (this.#doubts.get(key) === doubt) this.#doubts.delete(key);
+      } catch (error) {
+        if (!(error instanceof Trouble)) throw error;
+        doubt.failures += 1;
+        if (doubt.failures <= QUIET_FAILURES) continue;
+        const { log, firstOffset } = doubt;
+        const fields = { topic: this.#image.getTopicById(log.topicId)?.name ?? "", partition: log.partition, firstOffset };
+        const message = `a transaction that a lost WAL may have left open cannot be ended yet: ${error.message}`;
+        this.#options.logger.warn("transaction.in-doubt", message, fields);
+      }
+    }
+  }
+
+  /** Rejects with a Trouble if it must be tried again. */
+  async #resolve({ log, firstOffset }: Doubt): Promise<void> {
+    const { partitions, ranges } = this.#options;
+    const { topicId, partition } = log;
+    const topic = this.#image.getTopicById(topicId)?.name;
+    const open = log.listOpenTransactions().find((each) => each.firstOffset === firstOffset);
+    if (topic === undefined || open === undefined || !partitions.isCurrent(log)) return;
+    const { producerId, producerEpoch, isAtGap, hasRecordsBehindGap } = open;
+    const place = { producerId, producerEpoch, topic, partition };
+    let review = await this.#ask({ ...place, isAtGap, abortsOngoing: hasRecordsBehindGap });
+    if (review?.isActive === true && !isAtGap) return;
+    const step = { log, open, ranges, isCleaned: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
+    let candidates = await findCandidates(review?.endings ?? [], step);
+    if (candidates.includes("ongoing")) {
+      // Its producer must not commit what is left of it.
+      review = await this.#ask({ ...place, isAtGap, abortsOngoing: true });
+      candidates = await findCandidates(review?.endings ?? [], step);
+    }
+    await this.#end({ topic, partition }, open, isProvenCommit(candidates, open), review?.transactionalId);
+  }
+
+  async #end(place: TopicPartition, open: OpenTransaction, isCommit: boolean, transactionalId: string | undefined): Promise<void> {
+    const { markers, logger } = this.#options;
+    const { producerId, producerEpoch, coordinatorEpoch, firstOffset } = open;
+    const marker = { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion: 0, onlyFirstOffset: firstOffset } as const;
+    const [result] = await markers.write(marker, [place], this.#closing.signal);
+    if (result !== "written") throw notYet(`its marker was not written (${result})`);
+    const outcome = isCommit ? "commit" : "abort";
+    this.#ended[outcome].add(1);
+    const reason = isCommit ? "committed, as its coordinator had decided" : "aborted, because its coordinator has no proof of a commit";
+    const fields = { ...place, firstOffset, transactionalId: transactionalId ?? "", producerId, producerEpoch, outcome };
+    logger.warn("transaction.reconciled", `a transaction that a lost WAL had left open was ${reason}`, fields);
+  }
+
+  /** Undefined: no coordinator knows the producer. Rejects with a Trouble if one that may know it has not answered. */
+  async #ask(request: ReviewRequest): Promise<ProducerReview | undefined> {
+    const { nodeId, peers, transactions } = this.#options;
+    const coordinators = this.#listCoordinators();
+    const owners = new Set(coordinators.map((view) => view?.ownerNodeId ?? -1).filter((owner) => owner >= 0));
+    let reason = "they are offline or being loaded";
+    const askOne = async (owner: number): Promise<ReviewAnswer> => {
+      try {
+        if (owner === nodeId) return await transactions.review(request);
+        return (await peers.request(owner, "review", request, ANSWER_WITHIN_MS)) as ReviewAnswer;
+      } catch (error) {
+        if (!(error instanceof Trouble)) throw error;
+        reason = error.message;
+        return { review: null, searched: [] };
+      }
+    };
+    const answers = await Promise.all(Array.from(owners, askOne));
+    for (const { review } of answers) if (review !== null) return review;
+    const missingCount = coordinators.length - new Set(answers.flatMap(({ searched }) => searched)).size;
+    if (missingCount > 0) throw notYet(`${missingCount} partitions of ${TRANSACTIONS_TOPIC} have not answered: ${reason}`);
+    return undefined;
+  }
+
+  #listCoordinators(): readonly (PartitionView | undefined)[] {
+    const { image } = this.#options.metadata;
+    const { topicId = "", partitionCount = 0 } = image.getTopic(TRANSACTIONS_TOPIC) ?? {};
+    return Array.from({ length: partitionCount }, (_, partition) => image.getPartition(topicId, partition));
+  }
+}
+
+function getEnd(view: PartitionView | undefined): number {
+  return view?.committedEndOffset ?? 0;
+}
+
+function notYet(message: string): Trouble {
+  return new Trouble({ code: "transaction-in-doubt", message, retryable: true });
+}
