@@ -1,38 +1,37 @@
 /**
  * Opens the partitions of a WAL that is lost for good again: `weir wal abandon`. What was acknowledged and not uploaded is lost with it. Consumers may have read
- * some of that, so no offset of it may come again: each partition goes on SKIPPED_OFFSETS behind its committed end. Batches without records cover the offsets
- * between, so nothing that reads a partition meets a gap.
+ * some of that, so each partition continues behind a gap (`partition/offset-gap.ts`). The partitions' next owners end the transactions that are open there.
  *
- * This process registers as the WAL's broker, which must not run, with a WAL in memory. Once the empty batches are in the object store, nothing depends on that WAL
- * any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they depend on
- * its WAL instead of the lost one, and that one is abandoned in the same way.
+ * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object store, nothing depends on
+ * that WAL any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they
+ * depend on its WAL instead of the lost one. The repeated command abandons that one too.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
-import { parseWal } from "../config/places.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import { hasSignedOff } from "../controller/registration.ts";
-import { readMemberNote } from "../metadata/cluster-format.ts";
-import type { BrokerState, WalState } from "../metadata/entities.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
+import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import { findWalPlace } from "../metadata/wal-places.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/empty-batch.ts";
+import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
-import type { StreamId } from "../storage/types.ts";
-import { readHeader } from "../storage/wal/header-store.ts";
+import { type StreamId, streamKey } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
 import { BATCH_PARTITIONS } from "./departure.ts";
 import { findCluster, refused, watchFence } from "./existing-cluster.ts";
+import { Liveness } from "./liveness.ts";
 import { listServing } from "./membership.ts";
+import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "./owned-partitions.ts";
-import { refuseLivingPeer } from "./peer-check.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
 
-/** More than a WAL can hold of one partition. */
-export const SKIPPED_OFFSETS = 2 ** 32;
+export { SKIPPED_OFFSETS };
 
 export interface LostPartition extends StreamId {
   readonly topic: string;
@@ -43,49 +42,90 @@ export interface LostPartition extends StreamId {
 export interface Loss {
   readonly nodeId: number;
   readonly partitions: readonly LostPartition[];
+  readonly transactions: readonly TransactionAtGap[];
 }
 
 export interface AbandonRequest {
   readonly walId: string;
   /** Asked before anything is changed; false: nothing is. */
   readonly accept: (loss: Loss) => boolean;
-  /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
-  readonly isClusterLost?: boolean;
+  /** As in `LivenessOptions`. Default false. */
+  readonly isForced?: boolean;
 }
 
 /** Rejects with a Trouble. */
-export async function abandonWal(startConfig: Config, world: World, request: AbandonRequest): Promise<void> {
-  const { walId, accept, isClusterLost = false } = request;
-  const config = new LiveConfig(startConfig);
+export async function abandonWal(config: Config, world: World, { walId, accept, isForced = false }: AbandonRequest): Promise<void> {
   const undo = new Undo();
   try {
-    const open = await findCluster(world, undo);
-    const { nodeId } = findWal((await open(config.nodeId)).image, walId);
-    const cluster = await open(nodeId);
-    const { clusterId } = cluster.image;
-    if (cluster.previous !== undefined) await refuseLiving({ clusterId, image: cluster.image, broker: cluster.previous, walId, world });
-    const partitions = listPartitions(cluster.image, walId);
-    if (!accept({ nodeId, partitions }) || (partitions.length === 0 && !isClusterLost)) return;
+    const cluster = await (await findCluster(world, undo))(config.nodeId);
+    const { image } = cluster;
+    const { nodeId } = findWal(image, walId);
+    const broker = image.getBroker(nodeId);
+    const liveness = new Liveness({ config, world, cluster, isForced, remedy: "stop it first, and start it again afterwards" });
+    if (broker !== undefined) await liveness.refuseRunning(broker);
+    if (broker?.walId === walId || image.hasPartitionsOf(walId)) await liveness.refusePresent(walId, nodeId);
+    const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
+    const partitions = walIds.flatMap((id) => listPartitions(image, id));
+    const transactions = await listOpenTransactions({ config, world, cluster, walIds });
+    if (!accept({ nodeId, partitions, transactions }) || partitions.length === 0) return;
+    await liveness.refuseWriting();
+    const expectedEpoch = broker?.brokerEpoch;
+    await continueWithout({ config, world, cluster: await cluster.reopenAs(nodeId), walIds, expectedEpoch, isClusterLost: false });
+  } finally {
+    await undo.run();
+  }
+}
 
-    const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
-    const header = await formatWal(device, world.crc32c, world.random);
-    limitSizes(config, world, header);
-    const place = { ...world.describeProcess(config), walPlace: "memory:", peerHost: "", peerPort: 0, fingerprint: "" };
-    const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member: place });
+/** The WALs of earlier attempts that were interrupted. They were in memory, so they ended with their process. */
+function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
+  const broker = image.getBroker(nodeId);
+  const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
+  const walIds = [...image.parts.wals.values()].filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
+  return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && findWalPlace(image, walId) === "memory:");
+}
+
+export interface ContinueStep {
+  readonly config: Config;
+  readonly world: World;
+  /** Opened as the broker whose WALs are lost. */
+  readonly cluster: OpenedCluster;
+  readonly walIds: readonly string[];
+  /** Of the registration that was checked. A broker that has started since is not fenced. */
+  readonly expectedEpoch: number | undefined;
+  /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
+  readonly isClusterLost: boolean;
+}
+
+/** Makes the change, without any check. Rejects with a Trouble. */
+export async function continueWithout(step: ContinueStep): Promise<void> {
+  const { world, cluster, walIds, expectedEpoch, isClusterLost } = step;
+  const { nodeId, clusterStore } = cluster;
+  if (cluster.previous?.brokerEpoch !== expectedEpoch) throw refused("broker-alive", `broker ${nodeId} has started since it was checked`);
+  const config = new LiveConfig(step.config);
+  const listLost = (): readonly StreamId[] => walIds.flatMap((walId) => listPartitions(cluster.image, walId));
+  const lostBefore = listLost();
+  const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
+  const header = await formatWal(device, world.crc32c, world.random);
+  limitSizes(config, world, header);
+  const member = { ...world.describeProcess(config), walPlace: "memory:", peerHost: "", peerPort: 0, fingerprint: "" };
+  const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member });
+  const undo = new Undo();
+  try {
     const fenced = watchFence(metadata);
     let isWalEmpty = false;
     undo.push(() => metadata.close({ signOff: true, isWalEmpty }));
+    // Until the registration, running brokers may have placed new partitions on the lost WAL.
+    const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
     const owned = { config, world, nodeId, metadata, wasKnown: false };
     const opened = await openOwnWal({ ...owned, device });
     // `skipOffsets` opens the partitions.
-    const step = { ...owned, clusterStore: cluster.clusterStore, opened, hasClients: false };
-    const { storage, partitions: registry, ownership, handOver } = ownPartitions(step);
+    const { storage, partitions, ownership, handOver } = ownPartitions({ ...owned, clusterStore, opened, hasClients: false });
     undo.push(() => storage.close());
-    undo.push(async () => registry.close());
+    undo.push(async () => partitions.close());
 
     const work = async (): Promise<void> => {
-      await metadata.abandonWal(walId);
-      for (const partition of partitions) await skipOffsets(partition, metadata, storage, world);
+      for (const walId of walIds) await metadata.abandonWal(walId);
+      for (const id of lost.values()) await skipOffsets(id, metadata, storage, world);
       await storage.flushToObjects();
       const ids = [...ownership.list()];
       if (!isClusterLost && listServing(metadata.image).length > 0) {
@@ -99,6 +139,13 @@ export async function abandonWal(startConfig: Config, world: World, request: Aba
   } finally {
     await undo.run();
   }
+  if (!listUnfinished(metadata.image, nodeId).includes(header.walId)) return;
+  throw new Trouble({
+    code: "abandon-incomplete",
+    message: `the last step could not be recorded in the object store, so partitions of broker ${nodeId} are still offline`,
+    remedy: "repeat the command",
+    retryable: true,
+  });
 }
 
 function findWal(image: ClusterImage, walId: string): WalState {
@@ -118,51 +165,6 @@ export function listPartitions(image: ClusterImage, walId: string): readonly Los
 /** Also such as depend on another WAL of the broker. */
 function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
   return [...image.parts.topicsById.values()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
-}
-
-interface LivingStep {
-  readonly clusterId: string;
-  readonly image: ClusterImage;
-  readonly broker: BrokerState;
-  readonly walId: string;
-  readonly world: World;
-}
-
-/** The registration would end the broker. And a WAL that is there is better recovered. */
-export async function refuseLiving({ clusterId, image, broker, walId, world }: LivingStep): Promise<void> {
-  const { nodeId, listeners } = broker;
-  const member = image.getMember(nodeId) ?? readMemberNote(image, nodeId)?.member;
-  const isNear = member !== undefined && world.neighbours.isNear(member);
-  const condition = isNear && !hasSignedOff(broker) ? world.neighbours.look(member) : "unknown";
-  if (condition === "running" || condition === "stopped")
-    throw refused(
-      "broker-alive",
-      `broker ${nodeId}, to which WAL ${walId} belongs, is running`,
-      "stop it first, and start it again afterwards",
-    );
-  await refuseLivingPeer({ clusterId, nodeId, listeners }, world.transport, world.clock);
-  if (isNear && broker.walId === walId && (await isWalThere(member.walPlace, walId, world)))
-    throw refused(
-      "wal-present",
-      `WAL ${walId} is not lost: it is at ${member.walPlace}`,
-      `start broker ${nodeId} with it, or move it away if it cannot be used`,
-    );
-}
-
-async function isWalThere(walPlace: string, walId: string, world: World): Promise<boolean> {
-  try {
-    const device = await world.openWalDevice(parseWal(walPlace, "the broker's registration"));
-    try {
-      const read = await readHeader(device, world.crc32c);
-      return read.kind === "valid" && read.header.walId === walId;
-    } finally {
-      await device.close();
-    }
-  } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
-    // Somebody has it open.
-    return error.code === "wal-device-busy";
-  }
 }
 
 /** Nobody else may have appended: the partition has a term of its own here. */

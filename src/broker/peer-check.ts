@@ -1,73 +1,139 @@
 /**
- * Is another process alive under our node id? Asked before this one registers and thereby fences it: two machines configured alike would
- * otherwise fence each other for ever. The old address gets an ApiVersions v5 with cluster and node id (KIP-1242), which only the same node accepts.
+ * Asks the addresses of a registration whether its process is alive. Each listener gets an ApiVersions v5 with cluster and node id (KIP-1242), which only the
+ * same node accepts. The request needs no login.
+ *
+ * A start asks before it registers and thereby fences that process: two machines configured alike would otherwise fence each other for ever. The recovery
+ * commands ask before they give a WAL up (`liveness.ts`).
  */
 import type { Clock } from "../base/clock.ts";
 import type { ClientTls, ConnectionEvents, Transport } from "../base/transport.ts";
-import { Trouble } from "../base/trouble.ts";
+import { messageOf, Trouble } from "../base/trouble.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
 import { Reader } from "../protocol/reader.ts";
 import { Writer } from "../protocol/writer.ts";
 
+export interface PeerAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface PeerIdentity {
   readonly clusterId: string;
   readonly nodeId: number;
-  readonly listeners: readonly { readonly host: string; readonly port: number; readonly securityProtocol: string }[];
+  readonly listeners: readonly (PeerAddress & { readonly securityProtocol: string })[];
+}
+
+export type AddressState =
+  | "same-node"
+  | "other-node"
+  /** No connection was made. */
+  | "unreachable"
+  /** A TLS server has ended the connection, as a broker does that requires a client certificate. */
+  | "tls-rejected"
+  /** Something accepts connections and does not say what it is, for example a stopped process or a proxy. */
+  | "unidentified";
+
+export interface AddressFinding extends PeerAddress {
+  readonly state: AddressState;
+}
+
+export interface Asker {
+  readonly transport: Transport;
+  readonly clock: Clock;
 }
 
 /** A living broker answers far sooner; a dead machine must not hold up the start. */
-const ANSWER_WITHIN_MS = 1500;
+const START_WAITS_MS = 1500;
 const API_VERSIONS_VERSION = 5;
 const CORRELATION_ID = 1;
 const MAX_ANSWER_BYTES = 64 * 1024;
+/** How the runtime reports a handshake that the server has refused. */
+const TLS_ALERT = /alert/i;
 
-/** Rejects with Trouble "broker-alive". Silence, refusal and nonsense mean that it is gone. */
-export async function refuseLivingPeer(peer: PeerIdentity, transport: Transport, clock: Clock): Promise<void> {
-  for (const { host, port, securityProtocol } of peer.listeners) {
-    // Whose certificate it is does not matter: only the same node accepts the question.
-    const tls: ClientTls | undefined = securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined;
-    if (!(await answersAs(peer, { host, port, tls }, transport, clock))) continue;
+/**
+ * Rejects with Trouble "broker-alive". A start replaces a process that does not answer, because its WAL stays untouched. `holdsWal`: this process has locked
+ * the WAL of that registration, so a server that does not identify itself is something else.
+ */
+export async function refuseLivingPeer(peer: PeerIdentity, asker: Asker, holdsWal: boolean): Promise<void> {
+  for (const { host, port, state } of await askListeners(peer, asker, START_WAITS_MS)) {
+    if (state !== "same-node" && (state !== "tls-rejected" || holdsWal)) continue;
+    const found =
+      state === "same-node"
+        ? `a broker of cluster ${peer.clusterId} with it is alive at ${host}:${port}`
+        : `its registered address ${host}:${port} has a TLS server that accepts no client without a certificate`;
     throw new Trouble({
       code: "broker-alive",
-      message: `node.id=${peer.nodeId} is taken: a broker of cluster ${peer.clusterId} with it is alive at ${host}:${port}`,
+      message: `node.id=${peer.nodeId} is taken: ${found}`,
       remedy: "stop that broker, or give this one another node.id",
       retryable: false,
     });
   }
 }
 
-interface AskedPlace {
-  readonly host: string;
-  readonly port: number;
+export function askListeners(peer: PeerIdentity, asker: Asker, withinMs: number): Promise<readonly AddressFinding[]> {
+  const askOne = async ({ host, port, securityProtocol }: PeerIdentity["listeners"][number]): Promise<AddressFinding> => {
+    // Whose certificate it is does not matter: only the same node accepts the question.
+    const tls: ClientTls | undefined = securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined;
+    return { host, port, state: await ask(peer, { host, port, tls }, asker, withinMs) };
+  };
+  return Promise.all(peer.listeners.map(askOne));
+}
+
+/** Whether a TCP connection can be made. Nothing is sent. */
+export async function acceptsConnections({ host, port }: PeerAddress, { transport, clock }: Asker, withinMs: number): Promise<boolean> {
+  const accepted = Promise.withResolvers<boolean>();
+  const timer = clock.schedule(withinMs, () => accepted.resolve(false));
+  transport.connect(host, port, { data: () => {}, drained: () => {}, ended: () => {} }).then(
+    (connection) => {
+      connection.terminate();
+      accepted.resolve(true);
+    },
+    () => accepted.resolve(false),
+  );
+  return accepted.promise.finally(() => timer.cancel());
+}
+
+interface AskedPlace extends PeerAddress {
   readonly tls: ClientTls | undefined;
 }
 
-async function answersAs(peer: PeerIdentity, { host, port, tls }: AskedPlace, transport: Transport, clock: Clock): Promise<boolean> {
-  const frame = Promise.withResolvers<Uint8Array | undefined>();
+async function ask(peer: PeerIdentity, { host, port, tls }: AskedPlace, asker: Asker, withinMs: number): Promise<AddressState> {
+  const { promise, resolve } = Promise.withResolvers<AddressState>();
+  // A stopped process does not complete a TLS handshake, but its kernel accepts the connection.
+  const isAccepting = tls === undefined ? undefined : acceptsConnections({ host, port }, asker, withinMs);
+  let isConnected = false;
   let received = Buffer.alloc(0);
-  const timer = clock.schedule(ANSWER_WITHIN_MS, () => frame.resolve(undefined));
+  const timer = asker.clock.schedule(withinMs, () => resolve(isConnected ? "unidentified" : "unreachable"));
   const events: ConnectionEvents = {
     data: (chunk) => {
       received = Buffer.concat([received, chunk]);
-      if (received.length > MAX_ANSWER_BYTES) frame.resolve(undefined);
-      else if (received.length >= 4 && received.length >= 4 + received.readInt32BE(0)) frame.resolve(received.subarray(4));
+      if (received.length > MAX_ANSWER_BYTES) resolve("unidentified");
+      else if (received.length >= 4 && received.length >= 4 + received.readInt32BE(0)) resolve(judgeAnswer(received.subarray(4)));
     },
     drained: () => {},
-    ended: () => frame.resolve(undefined),
+    ended: () => {
+      connecting.then(
+        () => resolve(tls === undefined ? "unidentified" : "tls-rejected"),
+        () => {},
+      );
+    },
   };
-  const connecting = transport.connect(host, port, events, tls);
+  const connecting = asker.transport.connect(host, port, events, tls);
   connecting.then(
-    (connection) => connection.write(encodeRequest(peer)),
-    () => frame.resolve(undefined),
+    (connection) => {
+      isConnected = true;
+      connection.write(encodeRequest(peer));
+    },
+    (error) => resolve(tls !== undefined && TLS_ALERT.test(messageOf(error)) ? "tls-rejected" : "unreachable"),
   );
-  const answer = await frame.promise;
+  const state = await promise;
   timer.cancel();
   connecting.then(
     (connection) => connection.terminate(),
     () => {},
   );
-  return answer !== undefined && isAccepted(answer);
+  return state === "unreachable" && (await isAccepting) === true ? "unidentified" : state;
 }
 
 function encodeRequest({ clusterId, nodeId }: PeerIdentity): Uint8Array {
@@ -83,11 +149,14 @@ function encodeRequest({ clusterId, nodeId }: PeerIdentity): Uint8Array {
   return writer.toBytes();
 }
 
-function isAccepted(answer: Uint8Array): boolean {
+function judgeAnswer(answer: Uint8Array): AddressState {
   try {
     const reader = new Reader(answer);
-    return reader.readInt32() === CORRELATION_ID && apiVersionsApi.readResponse(reader, API_VERSIONS_VERSION).errorCode === ErrorCodes.NONE;
+    if (reader.readInt32() !== CORRELATION_ID) return "unidentified";
+    const { errorCode } = apiVersionsApi.readResponse(reader, API_VERSIONS_VERSION);
+    if (errorCode === ErrorCodes.NONE) return "same-node";
+    return errorCode === ErrorCodes.REBOOTSTRAP_REQUIRED ? "other-node" : "unidentified";
   } catch {
-    return false;
+    return "unidentified";
   }
 }

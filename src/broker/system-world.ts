@@ -64,7 +64,7 @@ export function makeSystemWorld(
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     openObjectStore: () => openObjectStore(config.objectStore, { clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage }),
     hasWal: () => config.wal.kind === "block" || (config.wal.kind === "file" && existsSync(config.wal.path)),
-    openWalDevice: async (existing) => {
+    openWalDevice: async (existing, options) => {
       const wal = existing ?? config.wal;
       if (wal.kind !== "memory") await awaitWalDevice(addon, wal.path);
       if (existing === undefined || existing.kind === "memory") return openConfiguredWalDevice(config);
@@ -73,6 +73,7 @@ export function makeSystemWorld(
         kind: existing.kind,
         writeDepth: WAL_WRITE_DEPTH,
         writeMethod: config.walWriteMethod,
+        readOnly: options?.isReadOnly ?? false,
       });
     },
     describeProcess: ({ wal }) => describeThisProcess(wal),

@@ -286,7 +286,8 @@ async function openCluster({ config, world, store, header, found }: ClusterStep)
   refuseBucketBehind(cluster, header, store);
   const { clusterId } = cluster.image;
   if (cluster.previous !== undefined) {
-    await refuseLivingPeer({ clusterId, nodeId: cluster.nodeId, listeners: cluster.previous.listeners }, world.transport, world.clock);
+    const { listeners, walId } = cluster.previous;
+    await refuseLivingPeer({ clusterId, nodeId: cluster.nodeId, listeners }, world, walId === header.walId);
   }
   return cluster;
 }

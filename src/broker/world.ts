@@ -44,9 +44,9 @@ export interface World {
   hasWal(): boolean;
   /**
    * Locked for this process. Rejects with a Trouble. The event loop goes on while the device hangs. `existing`: another broker's instead of the configured one;
-   * it is never created.
+   * it is never created. `isReadOnly`, with `existing`: it is not locked, and may be in use.
    */
-  openWalDevice(existing?: WalConfig): Promise<WalDevice>;
+  openWalDevice(existing?: WalConfig, options?: { readonly isReadOnly: boolean }): Promise<WalDevice>;
   /** How other processes of this machine find this one and its WAL. */
   describeProcess(config: Config): ProcessPlace;
   readonly neighbours: Neighbours;

@@ -195,14 +195,15 @@ export function buildProgram(finish: (exitCode: number) => void): Command {
     .command("abandon <id>")
     .description("open the partitions of a lost write-ahead log again, without the records that only it had")
     .option("--accept-data-loss", "do it; without this, only what is lost is shown", false)
+    .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table")
-    .action(async (walId: string, flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean }) => {
+    .action(async (walId: string, flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
       const { runAbandon } = await import("./abandon-command.ts");
       const output = parseOutput(flags.output);
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      finish(await runAbandon({ ...start, walId, isLossAccepted: flags.acceptDataLoss, output }));
+      finish(await runAbandon({ ...start, walId, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output }));
     });
   wal
     .command("evacuate", { hidden: true })
@@ -253,14 +254,17 @@ export function buildProgram(finish: (exitCode: number) => void): Command {
     .command("restore")
     .description("give a cluster back from its bucket after its machines were lost")
     .option("--accept-data-loss", "do it; without this, only what is lost is shown", false)
+    .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
     .option("--config <file>", "the properties file of the new broker")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table")
     .addHelpText("after", RESTORE_EXAMPLES)
-    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean }) => {
+    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
       const { runRestore } = await import("./restore-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      finish(await runRestore({ ...start, isLossAccepted: flags.acceptDataLoss, output: parseOutput(flags.output) }));
+      finish(
+        await runRestore({ ...start, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output: parseOutput(flags.output) }),
+      );
     });
   program
     .command("audit")

@@ -13,6 +13,7 @@ import type { CommittedRangeRecord, ReplacementRecord } from "../metadata/record
 import type { MetadataRecord } from "../metadata/records.ts";
 import { assignmentRecords, orphanRemovals } from "../metadata/replica-assignments.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
+import { readWalPlaceNote, walPlaceNote } from "../metadata/wal-places.ts";
 import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
 import type { IsAbsent } from "./absence.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeKind, UncleanedRelease } from "./changes.ts";
@@ -310,7 +311,12 @@ export class Evaluation {
     if (lost?.nodeId !== nodeId || lostWalId === walId)
       return refused("wal-not-lost", `WAL ${lostWalId} is no former WAL of broker ${nodeId}`);
     this.moveToWal(lostWalId, nodeId, walId);
+    this.forgetWalPlace(lostWalId);
     return { kind: "done" };
+  }
+
+  forgetWalPlace(walId: string): void {
+    if (readWalPlaceNote(this.draft, walId) !== undefined) this.add(walPlaceNote(walId, undefined));
   }
 
   /** Every partition that depends on `fromWalId`: it begins anew at its committed end, under the next term. */

@@ -15,6 +15,7 @@ import {
 import { endedEpochNote } from "../metadata/ended-epochs.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
+import { walPlaceNote } from "../metadata/wal-places.ts";
 import type { Request, Verdict } from "./changes.ts";
 import type { Evaluation } from "./evaluate.ts";
 
@@ -42,6 +43,8 @@ export function register(evaluation: Evaluation, { registration }: Extract<Reque
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   // Nobody writes under the epoch of a sign-off.
   if (current !== undefined && !current.isFenced && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
+  if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
+  evaluation.forgetWalPlace(walId);
   evaluation.add({ type: "broker-registered", ...registered });
   if (hasEmptyWalNote(draft, nodeId)) evaluation.add(emptyWalNote(nodeId, undefined));
   // Nothing of its partitions lies in the old WAL alone.
@@ -51,6 +54,14 @@ export function register(evaluation: Evaluation, { registration }: Extract<Reque
     adoptPartitions(evaluation, nodeId, walId);
   } else evaluation.add(memberNote(nodeId, { nodeId, brokerEpoch, member }));
   return { kind: "registered", brokerEpoch };
+}
+
+/** The next registration replaces the only record of where this WAL is. */
+function noteFormerWal(evaluation: Evaluation, { nodeId, walId }: BrokerState): void {
+  const { draft } = evaluation;
+  const place = (draft.getMember(nodeId) ?? readMemberNote(draft, nodeId))?.member.walPlace;
+  const isNeeded = [...draft.topics()].some(({ partitions }) => partitions.some(({ ownerWalId }) => ownerWalId === walId));
+  if (place && isNeeded) evaluation.add(walPlaceNote(walId, place));
 }
 
 /** The broker that stopped last had nobody to give its partitions to. They are in the object store, for whoever starts next. */

@@ -7,9 +7,9 @@ import type { RangeEntry, SegmentObject } from "./range-run.ts";
 import { findCheckpointEnd, findForkedEnd, findSourceId } from "./topic-fork.ts";
 
 export class ImageCommittedRanges implements CommittedRangesPort {
-  readonly #log: MetadataLog;
+  readonly #log: Pick<MetadataLog, "image">;
 
-  constructor(log: MetadataLog) {
+  constructor(log: Pick<MetadataLog, "image">) {
     this.#log = log;
   }
 

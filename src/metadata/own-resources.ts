@@ -17,4 +17,6 @@ export const OwnResourceType = {
   ENDED_EPOCHS: 205,
   /** By topic id and chunk of partitions: the replica lists that clients have assigned (`replica-assignments.ts`). */
   REPLICA_ASSIGNMENT: 206,
+  /** By WAL id: where a WAL was that its broker no longer uses (`wal-places.ts`). */
+  FORMER_WAL: 207,
 } as const;
