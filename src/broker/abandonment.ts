@@ -100,7 +100,6 @@ export interface ContinueStep {
 export async function continueWithout(step: ContinueStep): Promise<void> {
   const { world, cluster, walIds, expectedEpoch, isClusterLost } = step;
   const { nodeId, clusterStore } = cluster;
-  if (cluster.previous?.brokerEpoch !== expectedEpoch) throw refused("broker-alive", `broker ${nodeId} has started since it was checked`);
   const config = new LiveConfig(step.config);
   const listLost = (): readonly StreamId[] => walIds.flatMap((walId) => listPartitions(cluster.image, walId));
   const lostBefore = listLost();
@@ -108,7 +107,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   const header = await formatWal(device, world.crc32c, world.random);
   limitSizes(config, world, header);
   const member = { ...world.describeProcess(config), walPlace: "memory:", peerHost: "", peerPort: 0, fingerprint: "" };
-  const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member });
+  const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch });
   const undo = new Undo();
   try {
     const fenced = watchFence(metadata);

@@ -72,7 +72,7 @@ export interface RegisterOptions {
   /** Default: nobody. */
   readonly peers?: PeerNetwork;
   /** As in `BrokerRegistration`. */
-  readonly expectedEpoch?: number;
+  readonly expectedEpoch?: number | undefined;
   /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
   readonly signal?: AbortSignal;
 }
