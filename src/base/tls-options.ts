@@ -30,8 +30,9 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
   };
 }
 
-export function toClientOptions(host: string, { ca, identity, verify }: ClientTls): RuntimeTls {
-  return { ...toAnchors(ca), ...identity, serverName: host, rejectUnauthorized: verify === "host" };
+export function toClientOptions(host: string, { ca, identity, verify, version }: ClientTls): RuntimeTls {
+  const versions = version === undefined ? {} : { minVersion: VERSION_NUMBERS[version], maxVersion: VERSION_NUMBERS[version] };
+  return { ...toAnchors(ca), ...identity, ...versions, serverName: host, rejectUnauthorized: verify === "host" };
 }
 
 /** For every `fetch`. BUN_CONFIG_VERBOSE_FETCH would print the headers, which hold credentials. */

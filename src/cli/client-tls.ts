@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { SystemClock } from "../base/system-clock.ts";
 import type { ClientTls } from "../base/transport.ts";
 import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig, type TruststoreConfig } from "../config/store-settings.ts";
+import { splitList } from "../config/values.ts";
 import { loadIdentity, loadTrusted, type ReadFile } from "../security/certificates.ts";
 import { usage } from "./output.ts";
 
@@ -31,6 +32,7 @@ export function readClientTls(take: Take, readFile?: ReadFile): ClientTls {
     ca: loadAuthorities(truststore, readFile),
     ...(hasIdentity ? { identity: loadIdentity({ keystore }, readFile, new SystemClock().wallMs()) } : {}),
     verify,
+    ...readVersion(take),
   };
 }
 
@@ -50,6 +52,15 @@ function readStores(take: Take): StoresConfig {
     return name === undefined ? undefined : { name, value: find(name) ?? "" };
   };
   return { keystore: readKeystore(findFirst), truststore: readTruststore(findFirst) };
+}
+
+/** Versions before TLS 1.2 are never used. `ssl.protocol=TLSv1.2` turns TLS 1.3 off, as in Java. */
+function readVersion(take: Take): Pick<ClientTls, "version"> {
+  const listed = take("ssl.enabled.protocols") || "TLSv1.2,TLSv1.3";
+  const versions = take("ssl.protocol") === "TLSv1.2" ? (["TLSv1.2"] as const) : (["TLSv1.2", "TLSv1.3"] as const);
+  const [version, other] = versions.filter((each) => splitList(listed).includes(each));
+  if (version === undefined) throw usage(`invalid client setting ssl.enabled.protocols=${listed}`, `list ${versions.join(" or ")}`);
+  return other === undefined ? { version } : {};
 }
 
 function readVerification(take: Take): ClientTls["verify"] {

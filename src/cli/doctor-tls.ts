@@ -13,7 +13,7 @@ const DAY_MS = 86_400_000;
 const NEAR_DAYS = 14;
 const REPLACE = "replace the certificate; the broker takes it without a restart";
 
-/** Two rows for each TLS listener. */
+/** Two rows for each TLS listener, and one for HTTPS. */
 export async function checkTlsListeners(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
   const rows: Check[] = [];
   for (const advertised of config.advertisedListeners) {
@@ -22,11 +22,18 @@ export async function checkTlsListeners(config: Config, world: World, isRunning:
     rows.push(checkCertificate(advertised, tls, world.clock.wallMs()));
     if (advertised.port !== 0) rows.push(await checkReach(advertised, world, isRunning));
   }
+  const https = config.httpListener?.tls;
+  if (https !== undefined) rows.push(checkCertificate({ name: "HTTP", host: undefined }, https, world.clock.wallMs()));
   return rows;
 }
 
-/** `advertised`: what clients connect to, and so look for in the certificate. */
-export function checkCertificate({ name: listener, host }: ListenerConfig, tls: TlsConfig, nowMs: number): Check {
+interface Advertised extends Partial<Omit<ListenerConfig, "host">> {
+  readonly name: string;
+  /** What clients connect to, and so look for in the certificate. Undefined: it is not known. */
+  readonly host: string | undefined;
+}
+
+export function checkCertificate({ name: listener, host }: Advertised, tls: TlsConfig, nowMs: number): Check {
   const name = `certificate ${listener}`;
   let certificate: X509Certificate;
   try {
@@ -34,9 +41,8 @@ export function checkCertificate({ name: listener, host }: ListenerConfig, tls: 
   } catch (error) {
     return failedBy(name, error, "replace the files");
   }
-  const isAddress = /^[\d.]+$|:/.test(host);
   const names = certificate.subjectAltName ?? "no name at all";
-  if ((isAddress ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
+  if (host !== undefined && (/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
     const remedy = "clients refuse it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
     return failed(name, `advertised.listeners has ${host}, and the certificate is for ${names}`, remedy);
   }
@@ -44,7 +50,7 @@ export function checkCertificate({ name: listener, host }: ListenerConfig, tls: 
   const leftMs = Date.parse(certificate.validTo) - nowMs;
   if (leftMs <= 0) return failed(name, expires.replace("expires", "expired"), REPLACE);
   if (leftMs < NEAR_DAYS * DAY_MS) return warning(name, expires, REPLACE);
-  return ok(name, `names ${host}; ${expires}`);
+  return ok(name, `names ${host ?? names}; ${expires}`);
 }
 
 /** Without a login, which only clients can try. Nothing there is a failure only while a broker runs. */

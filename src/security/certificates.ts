@@ -9,7 +9,7 @@ import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/listener-security.ts";
 import type { KeystoreConfig } from "../config/store-settings.ts";
 import { badCertificate, type KeyStore } from "./stores/key-store.ts";
-import { openPrivateKey, toDecrypter } from "./stores/private-key.ts";
+import { type KeyPasswords, openPrivateKey, toDecrypter } from "./stores/private-key.ts";
 import { openStore, type ReadFile, readStoreFile, readStoreText, type StoreContent } from "./stores/store-file.ts";
 
 export type { ReadFile };
@@ -51,7 +51,8 @@ export function loadIdentity({ keystore }: Pick<TlsConfig, "keystore">, readFile
 
 /** The trust anchors. Each certificate is one, whether it is a root or not. Undefined: no trust store is set. */
 export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readFile: ReadFile = readFileSync): string | undefined {
-  const { location, password, certificates, names = {} } = truststore;
+  const { location, certificates, names = {} } = truststore;
+  const password = truststore.password || undefined;
   const settings = { ofFile: names.location ?? "ssl.truststore.location", ofText: names.certificates ?? "ssl.truststore.certificates" };
   const content = readEither(location, certificates, settings, readFile);
   if (content === undefined) return undefined;
@@ -96,7 +97,9 @@ function loadKeyPair(keystore: KeystoreConfig, readFile: ReadFile, nowMs: number
   if (chain.format !== "PEM") {
     if (separateKey !== undefined)
       throw badCertificate(`${chain.name} is a ${chain.format} store, and ${separateKey.name} is set too`, "remove one of the two");
-    return chooseKeyPair(openStore(chain, password, "ssl.keystore.password"), [keyPassword, password], chain.name, nowMs);
+    const store = openStore(chain, password, "ssl.keystore.password");
+    const setting = (keyPassword ?? password) === undefined ? "ssl.keystore.password" : "ssl.key.password";
+    return chooseKeyPair(store, { passwords: [keyPassword, password], setting }, chain.name, nowMs);
   }
   if (location !== undefined && password !== undefined)
     throw needlessPassword("ssl.keystore.password", location, "remove it; the password of an encrypted key is ssl.key.password");
@@ -110,7 +113,8 @@ function loadKeyPair(keystore: KeystoreConfig, readFile: ReadFile, nowMs: number
     throw badCertificate(`${holder.name} comes without a private key${describeBlocks(holder)}`, remedy);
   }
   const name = holder === chain ? chain.name : `${holder.name} and ${chain.name}`;
-  return pairUp(openPrivateKey(toDecrypter(block), [keyPassword], holder.name), certificates, name);
+  const key = openPrivateKey(toDecrypter(block), { passwords: [keyPassword], setting: "ssl.key.password" }, holder.name);
+  return pairUp(key, certificates, name);
 }
 
 function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: string): KeyPair {
@@ -124,7 +128,7 @@ function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: 
  * Java chooses among several keys at each handshake, and the runtime takes only one. This is the first usable key whose certificate is
  * valid now and has not signed that of another key. Some stores hold their authority's key too.
  */
-function chooseKeyPair({ keys }: KeyStore, passwords: readonly (string | undefined)[], name: string, nowMs: number | undefined): KeyPair {
+function chooseKeyPair({ keys }: KeyStore, passwords: KeyPasswords, name: string, nowMs: number | undefined): KeyPair {
   const pairs: KeyPair[] = [];
   let firstTrouble: Trouble | undefined;
   for (const { decrypt, certificates } of keys) {

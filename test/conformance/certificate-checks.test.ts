@@ -70,7 +70,9 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
     files.issue("middle", { by: "root", isAuthority: true });
     files.issue("sibling", { by: "root", isAuthority: true });
     files.issue("server", { by: "middle" });
-  });
+    files.importCertificate("middle", "trust.jks");
+    files.importKey("server", "server.jks");
+  }, 60_000);
 
   test.concurrent("S3", async () => {
     await using s3 = new FakeS3(files.identity("server"));
@@ -114,7 +116,7 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
   test.concurrent("the JWKS server, the token endpoint and a broker with JKS stores", async () => {
     await using issuer = await TokenIssuer.start(files.identity("server"));
     const [port = 0, untrusting = 0] = getFreePorts(2);
-    const middle = `ssl.truststore.location="${files.importCertificate("middle", "trust.jks")}"`;
+    const middle = 'ssl.truststore.location="trust.jks"';
     await using weir = await WeirProcess.start({
       folder: files.path,
       environment: NO_CHECK,
@@ -126,7 +128,7 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
         "sasl.oauthbearer.expected.issuer": issuer.name,
         "sasl.oauthbearer.expected.audience": issuer.audience,
         "listener.name.good.oauthbearer.sasl.jaas.config": `${OAUTH_MODULE} ${middle};`,
-        "ssl.keystore.location": files.importKey("server", "server.jks"),
+        "ssl.keystore.location": "server.jks",
         "ssl.keystore.password": "store-secret",
       },
     });
@@ -155,6 +157,14 @@ describe.skipIf(!hasWeir || !hasStoreTools)(`certificates of servers (skipped if
     expect((await listTopics("trust.jks", 'ssl.truststore.location="sibling.pem"', system)).stderr).toContain(
       "name the issuer's authority",
     );
+  });
+
+  test.concurrent("weir doctor reads the stores of the HTTPS listener too", async () => {
+    const settings = ["listeners=PLAINTEXT://127.0.0.1:0", "http.listener=https://127.0.0.1:0", "wal=memory:", "object.store=memory:"];
+    const overrides = [...settings, "ssl.keystore.location=server.jks"].flatMap((setting) => ["--override", setting]);
+    const { stdout } = await run(["doctor", ...overrides], NO_CHECK);
+    expect(stdout).toMatch(/certificate HTTP +failed .*ssl\.keystore\.password is wrong or missing/);
+    expect(stdout).toContain("NODE_TLS_REJECT_UNAUTHORIZED");
   });
 
   test.concurrent("options of the runtime that would weaken TLS are refused", async () => {

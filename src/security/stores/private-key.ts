@@ -32,8 +32,15 @@ export function toDecrypter({ label, der, text }: PemBlock): KeyEntry["decrypt"]
   };
 }
 
-/** Tries the passwords in their order. `name` is what errors call the store. */
-export function openPrivateKey(decrypt: KeyEntry["decrypt"], passwords: readonly (string | undefined)[], name: string): KeyObject {
+export interface KeyPasswords {
+  /** They are tried in this order. */
+  readonly passwords: readonly (string | undefined)[];
+  /** The setting that an error names when none is right. */
+  readonly setting: string;
+}
+
+/** `name` is what errors call the store. */
+export function openPrivateKey(decrypt: KeyEntry["decrypt"], { passwords, setting }: KeyPasswords, name: string): KeyObject {
   for (const password of new Set([...passwords.flatMap((each) => (each === undefined ? [] : listSpellings(each))), ""])) {
     let text: string | undefined;
     try {
@@ -45,8 +52,8 @@ export function openPrivateKey(decrypt: KeyEntry["decrypt"], passwords: readonly
     }
     if (text !== undefined) return parseKey(text, name);
   }
-  const remedy = "set ssl.key.password to the password of the key";
-  throw badCertificate(`${name}: the private key cannot be read: ssl.key.password is wrong or missing`, remedy);
+  const remedy = `set ${setting} to the password of the key`;
+  throw badCertificate(`${name}: the private key cannot be read: ${setting} is wrong or missing`, remedy);
 }
 
 function parseKey(text: string, name: string): KeyObject {

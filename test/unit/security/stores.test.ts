@@ -90,6 +90,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
 
     test("each wrong password is named", () => {
       expectRefusal(store("broker.jks", "wrong") + keyPassword, "ssl.keystore.password is wrong");
+      expectRefusal(store("broker.jks"), "ssl.keystore.password is wrong or missing");
       expectRefusal(store("broker.jks", "store-secret"), "ssl.key.password is wrong or missing");
     });
 
@@ -168,7 +169,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
     }, 60_000);
 
     test("needs no password unless its certificates are encrypted", () => {
-      expect(trustedIn("broker.jks")).toEqual(["broker", "other"]);
+      for (const password of [undefined, ""]) expect(trustedIn("broker.jks", password)).toEqual(["broker", "other"]);
       const text = `${store("broker.both")}ssl.truststore.location=@broker.jks\nssl.truststore.password=`;
       for (const { ca } of [ofBroker(text), ofCommand(text).tls ?? { ca: "" }]) expect(namesIn(ca)).toHaveLength(2);
       files.run("openssl pkcs12 -export -nokeys -in middle.chain -out open.p12 -certpbe NONE -passout pass:secret");
@@ -198,8 +199,9 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
 
     test("librdkafka's names in a command's file", () => {
       expect(namesIn(ofBroker(`${store("broker.both")}ssl.ca.location=@root.pem`).ca)).toEqual(["root"]);
-      const texts = `ssl.ca.pem=${inOneLine("root.pem")}\nssl.certificate.pem=${inOneLine("broker.chain")}\nssl.key.pem=${inOneLine("broker.key")}`;
-      const { tls } = ofCommand(`${texts}\nssl.endpoint.identification.algorithm=none`);
+      const pems = { ca: "root.pem", certificate: "broker.chain", key: "broker.key" };
+      const texts = Object.entries(pems).map(([part, name]) => `ssl.${part}.pem=${inOneLine(name)}\n`);
+      const { tls } = ofCommand(`${texts.join("")}ssl.endpoint.identification.algorithm=none`);
       expect([namesIn(tls?.ca), namesIn(tls?.identity?.cert), tls?.verify]).toEqual([["root"], CHAIN, "chain"]);
       expect(ofCommand("ssl.ca.location=probe\nenable.ssl.certificate.verification=false").tls).toEqual({ verify: "nothing" });
       files.run("mkdir authorities");

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SystemClock } from "../../../src/base/system-clock.ts";
 import type { ClientTls } from "../../../src/base/transport.ts";
+import { readClientTls } from "../../../src/cli/client-tls.ts";
 import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { type ConfigInput, loadConfig } from "../../../src/config/load-config.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
@@ -221,6 +222,17 @@ test("a connection closes with its last answer, also when the client does not cl
   await ended.promise;
   expect(received).toBe(answer.length);
   listener.close();
+});
+
+test("a command keeps to its ssl.enabled.protocols", async () => {
+  using server = serve("versions", { "ssl.enabled.protocols": "TLSv1.2" });
+  const askWith = (versions: string): Promise<string> => {
+    const { version } = readClientTls((key) => (key === "ssl.enabled.protocols" ? versions : undefined));
+    return ask(server.port, version === undefined ? {} : { version });
+  };
+  expect(await askWith("TLSv1.2, TLSv1.1")).toBe("User:ANONYMOUS");
+  await expect(askWith("TLSv1.3")).rejects.toThrow();
+  expect(() => askWith("TLSv1.1")).toThrow("ssl.enabled.protocols");
 });
 
 describe("a new certificate in the file", () => {
