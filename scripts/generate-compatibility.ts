@@ -74,6 +74,7 @@ const evidence = `## What the tests run against
 - Features: levels of \`kraft.version\`, \`eligible.leader.replicas.version\`, \`share.version\` and \`streams.version\` can be changed and are stored, but they have no
   effect, and ApiVersions does not name them.
 - Passwords and keys (\`ssl.keystore.password\`, \`sasl.jaas.config\`) cannot be changed at run time, because no secret is stored in the metadata log.
+- Placeholders of \`config.providers\` are resolved only at the start, and one that cannot be resolved is an error ([security.md](security.md#secrets-outside-the-configuration)).
 - AddRaftVoter and RemoveRaftVoter are refused as by Kafka with a fixed quorum, and UnregisterController for every broker: each can become the controller.
 - Delegation tokens: clients can log in with one without the SCRAM extension \`tokenauth=true\`, which librdkafka cannot send. The tokens of a user are removed with the
   user's last credential. One user can ask for 10,000 tokens.

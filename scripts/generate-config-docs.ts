@@ -22,6 +22,9 @@ A broker takes its configuration from, later wins:
    \`WEIR_NUM_PARTITIONS\`. WEIR_ wins over KAFKA_CFG_, which wins over KAFKA_. \`_\` stands for a dot, \`__\` for an underscore, \`___\` for a dash.
 3. \`--override KEY=VALUE\`, repeated; \`--memory\` keeps write-ahead log and objects in memory
 
+[security.md](security.md#settings-from-a-kafka-installation) describes placeholders for secrets (\`config.providers\`), JAAS files, and the security
+variables of container images.
+
 Names are Kafka's wherever Kafka has one, and so are the defaults of Kafka 4.4.0, except those marked **differs** below.
 
 ## Settings and variables without effect
@@ -30,11 +33,13 @@ A \`server.properties\` of an older Kafka version, or one with the keys of plug-
 \`config.warning\` line when the broker starts. Only a mistyped key is an error: one that differs from a known key by a letter, or by two in a long key. The error
 names the known key.
 
-Other programs write \`KAFKA_*\` and \`WEIR_*\` variables too, so a variable that is not a setting never stops a start. Such variables are listed in
+Other programs write \`KAFKA_*\` and \`WEIR_*\` variables too, so a variable that is not a setting stops a start only if it is a mistyped security
+setting. The others are listed in
 one more \`config.warning\` line, which also says what a mistyped one should be. These are ignored silently:
 
 - the variables that Kubernetes sets for services, such as \`KAFKA_UI_PORT\` and \`KAFKA_SERVICE_HOST\`
-- \`KAFKA_HEAP_OPTS\`, \`KAFKA_OPTS\`, \`KAFKA_JVM_PERFORMANCE_OPTS\`, \`KAFKA_GC_LOG_OPTS\`, \`KAFKA_LOG4J_*\` and \`KAFKA_JMX_*\`
+- \`KAFKA_HEAP_OPTS\`, \`KAFKA_JVM_PERFORMANCE_OPTS\`, \`KAFKA_GC_LOG_OPTS\`, \`KAFKA_LOG4J_*\` and \`KAFKA_JMX_*\`
+- \`KAFKA_OPTS\`, except for its JAAS file and its restrictions of TLS
 
 An invalid value of a known setting is an error, whatever source it has. The exceptions are \`KAFKA_*\` variables whose setting has no effect, or that clients have
 too, such as \`KAFKA_COMPRESSION_TYPE=none\`. They are ignored with the others.

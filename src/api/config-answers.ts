@@ -1,8 +1,9 @@
 /** Effective configurations as CreateTopics and DescribeConfigs answer them: value, where it comes from, and the values it hides (ConfigHelper of Kafka). */
+import { hasCredentials } from "../base/hide-secrets.ts";
 import { getListenerSetting } from "../config/accept-limits.ts";
 import { CLIENT_METRICS_SETTINGS, type ClientMetricsSetting } from "../config/client-metrics-settings.ts";
 import type { Config } from "../config/config.ts";
-import type { GroupSetting } from "../config/setting.ts";
+import type { GroupSetting, Setting } from "../config/setting.ts";
 import { rewriteSetting } from "../config/setting-checks.ts";
 import { getEffectiveGroupSetting, groupSettings, isFixedAtStart, isRunTimeOnly, valueType } from "../config/setting-errors.ts";
 import { SETTINGS } from "../config/settings.ts";
@@ -165,7 +166,7 @@ function describeBrokerSetting(config: Config, name: string): ConfigFields {
   const ofListener = getListenerSetting(name);
   const setting = SETTINGS.get(name) ?? ofListener;
   const isKnown = setting !== undefined || isRunTimeOnly(name);
-  const isSensitive = !isKnown || setting?.type === "password";
+  const isSensitive = !isKnown || (setting !== undefined && holdsSecret(config, name, setting));
   const names = ofListener === undefined ? listSynonyms(name) : [name, ofListener.name];
   const synonyms = describeBrokerSynonyms(config, names).map((one) => (isSensitive ? { ...one, value: null } : one));
   const hasValue =
@@ -180,6 +181,16 @@ function describeBrokerSetting(config: Config, name: string): ConfigFields {
     isSensitive,
     doc: setting?.doc ?? null,
   };
+}
+
+/** Every client learns these from Metadata. */
+const PUBLIC_SETTINGS: ReadonlySet<string> = new Set(["listeners", "advertised.listeners", "broker.rack"]);
+
+/** A password, a URL with credentials, or free text from a provider. A number or one of a few allowed words cannot be a secret. */
+function holdsSecret(config: Config, name: string, { type, limits }: Setting): boolean {
+  if (type === "password" || hasCredentials(config.getStatic(name) ?? "")) return true;
+  const isFreeText = (type === "string" || type === "list" || type === "class") && limits.values === undefined;
+  return isFreeText && config.isIndirect(name) && !PUBLIC_SETTINGS.has(name);
 }
 
 /** A group's settings in order of name; internal ones only where they, or the broker's that give their defaults, are set. */

@@ -6,10 +6,11 @@ import { SystemClock } from "../base/system-clock.ts";
 import { SystemRandom } from "../base/system-random.ts";
 import { VERSION } from "../broker/version.ts";
 import { KafkaClient } from "../client/kafka-client.ts";
+import { readProcessEnvironment } from "../config/environment.ts";
 import { BunTransport } from "../server/bun-transport.ts";
 import { readClientSettings } from "./client-settings.ts";
 import { type OutputForm, parseOutput } from "./output.ts";
-import { readPropertiesFile } from "./properties-file.ts";
+import { readPropertiesFile, SYSTEM_FILES } from "./properties-file.ts";
 import { renderEnd, writeLine } from "./terminal.ts";
 
 export interface BrokerFlags {
@@ -34,6 +35,7 @@ export async function withBroker(flags: BrokerFlags, body: (session: BrokerSessi
     bootstrapServer: flags.bootstrapServer,
     properties: flags.commandProperty,
     file: flags.commandConfig === undefined ? undefined : readPropertiesFile("--command-config", flags.commandConfig),
+    world: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
   });
   if (settings.warning !== undefined) warn(settings.warning);
   const client = new KafkaClient({

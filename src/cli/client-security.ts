@@ -1,4 +1,5 @@
 /** Kafka's client settings for TLS and SASL, from `--command-config`: how a verb proves who it is, and whom it believes. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import type { ClientTls } from "../base/transport.ts";
 import type { ClientLogin } from "../client/client-login.ts";
 import type { ReadFile } from "../security/certificates.ts";
@@ -25,7 +26,8 @@ const MECHANISMS = Object.values(LOGIN_MODULES).flat();
 export function readClientSecurity(take: (key: string) => string | undefined, readFile?: ReadFile): ClientSecurity {
   const named = take("security.protocol") ?? "PLAINTEXT";
   const protocol = named.toUpperCase();
-  if (!PROTOCOLS.includes(protocol)) throw usage(`invalid client setting security.protocol=${named}`, `use one of ${PROTOCOLS.join(", ")}`);
+  if (!PROTOCOLS.includes(protocol))
+    throw usage(`invalid client setting security.protocol=${hideSecrets(named)}`, `use one of ${PROTOCOLS.join(", ")}`);
   return {
     ...(protocol.endsWith("SSL") ? { tls: readClientTls(take, readFile) } : {}),
     ...(protocol.startsWith("SASL") ? { login: readLogin(take, readFile) } : {}),
@@ -40,7 +42,7 @@ function readLogin(take: (key: string) => string | undefined, readFile?: ReadFil
   const example = `org.apache.kafka.common.security.scram.ScramLoginModule required username="USER" password="PASSWORD";`;
   if (mechanism === undefined || !MECHANISMS.includes(mechanism)) {
     throw usage(
-      mechanism === undefined ? "sasl.mechanism is not set" : `Weir's client does not support sasl.mechanism=${mechanism}`,
+      mechanism === undefined ? "sasl.mechanism is not set" : `Weir's client does not support sasl.mechanism=${hideSecrets(mechanism)}`,
       `use one of ${MECHANISMS.join(", ")}`,
     );
   }

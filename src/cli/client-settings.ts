@@ -1,7 +1,14 @@
-/** `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the certificates that the settings name. */
+/** `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the files that the settings name. */
+
+import { hideSecrets } from "../base/hide-secrets.ts";
 import type { Place } from "../client/client-connection.ts";
-import { parseProperties } from "../config/properties.ts";
+import { NO_FILES } from "../config/config-files.ts";
+import { findMistypedKey } from "../config/nearest-key.ts";
+import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "../config/providers.ts";
+import { SETTINGS } from "../config/settings.ts";
+import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "../config/sources.ts";
 import type { ReadFile } from "../security/certificates.ts";
+import { type Take, withDialects } from "./client-dialects.ts";
 import { type ClientSecurity, readClientSecurity } from "./client-security.ts";
 import { invalidValue, usage } from "./output.ts";
 
@@ -15,7 +22,7 @@ export interface ClientSettings extends ClientSecurity {
   readonly requestTimeoutMs: number;
   readonly retries: number;
   readonly retryBackoffMs: number;
-  /** One line for all keys without effect. */
+  /** One line for all keys without effect, and for placeholders that were not resolved. */
   readonly warning: string | undefined;
 }
 
@@ -24,9 +31,11 @@ export interface ClientSettingsInput {
   readonly bootstrapServer: string | undefined;
   /** "KEY=VALUE" each; win over the file. */
   readonly properties: readonly string[];
-  readonly file: { readonly path: string; readonly text: string } | undefined;
+  readonly file: PropertiesFile | undefined;
   /** For the certificates that the settings name. */
   readonly readFile?: ReadFile;
+  /** For providers and for the JAAS file of KAFKA_OPTS. Default: no variables and no files. */
+  readonly world?: ProviderWorld;
 }
 
 /** "HOST[:PORT][,...]", "[::1]:9092". Throws Trouble "usage". */
@@ -52,28 +61,48 @@ function trimValue(key: string, value: string): string {
   return /^ssl\..*\.password$/.test(key) && value.trim() !== "" ? value : value.trim();
 }
 
-/** Throws Trouble "usage" (exit code 2) for an invalid value, and "tls-bad-certificate". */
-export function readClientSettings({ bootstrapServer, properties, file, readFile }: ClientSettingsInput): ClientSettings {
-  const values = new Map<string, string>();
-  for (const { key, value } of file === undefined ? [] : parseProperties(file.text, file.path)) values.set(key, trimValue(key, value));
-  for (const property of properties) {
-    const equals = property.indexOf("=");
-    if (equals <= 0) throw invalidValue("--command-property", property, "write KEY=VALUE");
-    const key = property.slice(0, equals).trim();
-    values.set(key, trimValue(key, property.slice(equals + 1)));
-  }
-  const take = (key: string): string | undefined => {
-    const value = values.get(key);
-    values.delete(key);
-    return value;
+/** Throws a Trouble with exit code 2 for an invalid setting, and "tls-bad-certificate". */
+export function readClientSettings(input: ClientSettingsInput): ClientSettings {
+  const { world = { environment: {}, files: NO_FILES } } = input;
+  const given = [...readClientFile(input.file), ...readArgumentSettings("--command-property", input.properties, "usage")];
+  const providers = new ConfigProviders(given, world);
+  const unused = new Map(given.filter(({ key }) => !isProviderKey(key)).map((each) => [each.key, each]));
+  const missing = new Set<string>();
+  const take: Take = (key) => {
+    const set = unused.get(key);
+    if (!given.some((each) => each.key === key)) missing.add(key);
+    unused.delete(key);
+    return set === undefined ? undefined : trimValue(key, providers.resolve(key, set).value);
   };
+  let settings: Omit<ClientSettings, "warning">;
+  try {
+    settings = providers.hidingValues(() => takeSettings(withDialects(take, world), input));
+  } finally {
+    // A mistyped key is also the better explanation of an error about the missing one.
+    refuseMistypedSecurity(unused.values(), missing);
+  }
+  const warnings = [
+    ["client settings without effect", [...unused.values()].map(({ shownKey }) => shownKey).sort()],
+    [LITERAL_WARNING, providers.literalKeys],
+  ] as const;
+  const lines = warnings.filter(([, keys]) => keys.length > 0).map(([message, keys]) => `${message}: ${keys.join(", ")}`);
+  return { ...settings, warning: lines.length === 0 ? undefined : lines.join("; ") };
+}
+
+/** Only librdkafka's tools have `sasl.password`, and they know no escapes. */
+function readClientFile(file: PropertiesFile | undefined): readonly GivenValue[] {
+  const text = file?.text.replace(/^[ \t]*sasl\.(username|password)[ \t]*=.*$/gm, (line) => line.replaceAll("\\", "\\\\")) ?? "";
+  return readFileSettings(file && { path: file.path, text });
+}
+
+function takeSettings(take: Take, { bootstrapServer, readFile }: ClientSettingsInput): Omit<ClientSettings, "warning"> {
   const takeNumber = (key: keyof typeof NUMBERS): number => {
     const text = take(key) ?? String(NUMBERS[key]);
     if (/^\d{1,10}$/.test(text)) return Math.min(Number(text), 2 ** 31 - 1);
-    throw usage(`invalid client setting ${key}=${text}`, "use an integer of at least 0");
+    throw usage(`invalid client setting ${key}=${hideSecrets(text)}`, "use an integer of at least 0");
   };
   const named = take("bootstrap.servers");
-  const settings = {
+  return {
     ...readClientSecurity(take, readFile),
     bootstrap:
       bootstrapServer === undefined && named !== undefined
@@ -85,7 +114,13 @@ export function readClientSettings({ bootstrapServer, properties, file, readFile
     retries: takeNumber("retries"),
     retryBackoffMs: takeNumber("retry.backoff.ms"),
   };
-  const unused = [...values.keys()].sort();
-  const warning = unused.length === 0 ? undefined : `client settings without effect: ${unused.join(", ")}`;
-  return { ...settings, warning };
+}
+
+/** `missing`: the keys that were looked for and are not set. Without `security.protocol`, for example, a command would use no TLS. */
+function refuseMistypedSecurity(unused: Iterable<GivenValue>, missing: ReadonlySet<string>): void {
+  const candidates = [...missing].filter((key) => /^(security|ssl|sasl)\./.test(key));
+  for (const { key, source } of unused) {
+    const meant = SETTINGS.has(key) ? undefined : findMistypedKey(key, candidates);
+    if (meant !== undefined) throw usage(`${key} (${source}) is not a known client setting`, `did you mean ${meant}?`);
+  }
 }

@@ -1,4 +1,5 @@
 /** `weir config`: what is set for a topic, a broker or a group, and changing it while everything runs. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { expectNone } from "../client/client-troubles.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -81,7 +82,7 @@ export async function describeConfig(session: BrokerSession, kind: string, name:
 export async function setConfigs(session: BrokerSession, kind: string, name: string, settings: readonly string[]): Promise<number> {
   const operations = settings.map((setting) => {
     const equals = setting.indexOf("=");
-    if (equals <= 0) throw usage(`invalid setting: "${setting}"`, "write KEY=VALUE");
+    if (equals <= 0) throw usage(`invalid setting: "${hideSecrets(setting)}"`, "write KEY=VALUE");
     return { key: setting.slice(0, equals).trim(), value: setting.slice(equals + 1) };
   });
   return alter(session, findResource(kind, name), operations);

@@ -13,14 +13,14 @@ import { type Check, failedBy, warning } from "./doctor-rows.ts";
 import { checkTlsListeners } from "./doctor-tls.ts";
 import { checkTokenKeys } from "./doctor-tokens.ts";
 import { type OutputForm, renderJson, renderTable } from "./output.ts";
-import { listBrokers, readConfig, type StartOptions } from "./start-command.ts";
+import { listBrokers, readBrokerConfig, type StartOptions } from "./start-command.ts";
 import { renderEnd, writeLine } from "./terminal.ts";
 
 const LONGEST_RUN_MS = 10 * 60_000;
 
 /** Resolves with the exit code; rejects with a Trouble for a configuration that is wrong. */
 export async function runDoctor(options: StartOptions, output: OutputForm): Promise<number> {
-  const { config, warnings } = readConfig(options);
+  const { config, warnings } = readBrokerConfig(options);
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "error", format: "text", write: (line) => writeLine(2, line) });
   const world = makeSystemWorld(config, logger, (error) => {
@@ -69,5 +69,5 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
 /** Of each broker that `weir start` would run; undefined: the only one. */
 function listConfigs(config: BrokerConfig, options: StartOptions): readonly (readonly [number | undefined, BrokerConfig])[] {
   const brokers = [...listBrokers(config, options)];
-  return brokers.length === 0 ? [[undefined, config]] : brokers.map(([nodeId, own]) => [nodeId, readConfig(own).config]);
+  return brokers.length === 0 ? [[undefined, config]] : brokers.map(([nodeId, own]) => [nodeId, readBrokerConfig(own).config]);
 }

@@ -16,7 +16,7 @@ export async function checkTokenKeys(config: Pick<Config, "listeners">, { askWeb
     const name = `token keys ${listener}`;
     try {
       const { keys } = (await readKeySet(oauth, askWeb)).jwks();
-      rows.push(ok(name, `${keys.length} from ${oauth.keysUrl}`));
+      rows.push(ok(name, `${keys.length} from ${oauth.shownKeysUrl}`));
     } catch (error) {
       rows.push(failedBy(name, error, REMEDY));
     }

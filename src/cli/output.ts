@@ -1,4 +1,5 @@
 /** What verbs print: a table for people, JSON for programs. One form of both for all of them. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { Trouble } from "../base/trouble.ts";
 
 export type OutputForm = "table" | "json";
@@ -10,7 +11,7 @@ export function usage(message: string, remedy: string): Trouble {
 
 /** `option`: an option or an argument, as the user sees it. */
 export function invalidValue(option: string, value: string, remedy: string): Trouble {
-  return usage(`invalid value for ${option}: "${value}"`, remedy);
+  return usage(`invalid value for ${option}: "${hideSecrets(value)}"`, remedy);
 }
 
 export function noSuchPartition(partition: number, topic: string, count: number): Trouble {

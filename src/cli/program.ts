@@ -11,6 +11,7 @@ import { refuseUnsafeRuntimeOptions } from "../config/tls-environment.ts";
 import { addBrokerVerbs } from "./broker-verbs.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import { parseOutput, usage } from "./output.ts";
+import { hideSecretArguments } from "./secret-arguments.ts";
 import { renderEnd, writeLine } from "./terminal.ts";
 import type { WalCommandArguments } from "./wal-command.ts";
 
@@ -112,8 +113,8 @@ function describeOption(option: Option): string {
   return isNothing ? description : new Help().optionDescription(option);
 }
 
-/** `finish` gets the exit code of the command that ran. */
-export function buildProgram(finish: (exitCode: number) => void): Command {
+/** `finish` gets the exit code of the command that ran. `args`: the command line, whose secrets errors must not repeat. */
+export function buildProgram(finish: (exitCode: number) => void, args: readonly string[] = []): Command {
   const program = new Command("weir")
     .description("A Kafka-compatible streaming server in one executable. Its data lives in an object store.")
     .version(describeVersion(), "-v, --version", "show the version")
@@ -124,7 +125,7 @@ export function buildProgram(finish: (exitCode: number) => void): Command {
     .configureOutput({
       outputError: (text, write) =>
         write(
-          `weir: ${text
+          `weir: ${hideSecretArguments(text, args)
             .replace(/^error: /, "")
             .trim()
             .replaceAll("\n", " ")} (usage)\n`,
@@ -326,7 +327,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
   let exitCode = 0;
   const program = buildProgram((code) => {
     exitCode = code;
-  });
+  }, argv);
   try {
     hideNoCheckVariable();
     refuseUnsafeRuntimeOptions(process.execArgv);
@@ -337,7 +338,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
       exitCode = error.exitCode === 0 ? 0 : 2;
     } else {
       const end = renderEnd(error);
-      writeLine(2, end.line);
+      writeLine(2, hideSecretArguments(end.line, argv));
       exitCode = end.exitCode;
     }
   }

@@ -1,7 +1,11 @@
-/** The properties files that `--config` and `--command-config` name. */
-import { readFileSync } from "node:fs";
+/** The properties files that `--config` and `--command-config` name, and the files that their settings point to. */
+import { readFileSync, realpathSync } from "node:fs";
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import type { ConfigFiles } from "../config/config-files.ts";
 import { decodeProperties } from "../config/properties.ts";
+
+export const SYSTEM_FILES: ConfigFiles = { read: (path) => readFileSync(path), getRealPath: (path) => realpathSync(path) };
 
 /** Throws Trouble "config-file-unreadable" (exit code 2), which names the option. */
 export function readPropertiesFile(option: string, path: string): { readonly path: string; readonly text: string } {
@@ -10,7 +14,7 @@ export function readPropertiesFile(option: string, path: string): { readonly pat
   } catch (cause) {
     throw new Trouble({
       code: "config-file-unreadable",
-      message: `cannot read ${option} ${path}: ${(cause as { code?: string }).code ?? messageOf(cause)}`,
+      message: `cannot read ${option} ${hideSecrets(path)}: ${(cause as { code?: string }).code ?? messageOf(cause)}`,
       remedy: "name a properties file that this user may read",
       retryable: false,
       exitCode: 2,

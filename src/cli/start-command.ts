@@ -13,14 +13,14 @@ import { makeSystemWorld } from "../broker/system-world.ts";
 import { type Broker, buildBroker } from "../broker/wire-up.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { readProcessEnvironment } from "../config/environment.ts";
-import { type LoadedConfig, loadConfig } from "../config/load-config.ts";
+import { type ConfigInput, type LoadedConfig, loadConfig, readCommandLine } from "../config/load-config.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
 import { shareAmongBrokers } from "../config/several-brokers.ts";
-import { readFirstUser } from "../security/first-users.ts";
+import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
 import { dieWithParent } from "../server/libc.ts";
 import { openAuditFile } from "../telemetry/audit-file.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
-import { readPropertiesFile } from "./properties-file.ts";
+import { readPropertiesFile, SYSTEM_FILES } from "./properties-file.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
 /** The system's monotonic clock counts from the start of the process. */
@@ -44,16 +44,28 @@ function tryReadText(path: string): string | undefined {
   }
 }
 
-/** Throws a Trouble with exit code 2. */
+/** For commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
 export function readConfig(options: StartOptions): LoadedConfig {
-  return loadConfig({
+  return loadConfig({ ...readInput(options), opensNoListener: true });
+}
+
+/** As a broker reads it, with all checks of its security. Throws a Trouble with exit code 2. */
+export function readBrokerConfig(options: StartOptions): LoadedConfig {
+  return loadConfig(readInput(options));
+}
+
+function readInput(options: StartOptions): ConfigInput {
+  // After `--override KEY VALUE`, the value is taken for the file, whose name an error would show.
+  readCommandLine(options);
+  return {
     ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
     environment: readProcessEnvironment(),
+    files: SYSTEM_FILES,
     overrides: options.overrides,
     inMemory: options.inMemory,
     memoryLimitBytes: readMemoryLimitBytes(tryReadText),
     hostName: hostname(),
-  });
+  };
 }
 
 /** `brokers=N`: what each broker is started with, by node id. Empty for a single one, which takes the configuration as it is. Throws a Trouble with exit code 2. */
@@ -67,9 +79,11 @@ export function listBrokers(config: BrokerConfig, options: StartOptions): Readon
 export async function runStart(options: StartOptions): Promise<number> {
   const isChild = options.parentId !== undefined;
   if (isChild && !dieWithParent(options.parentId)) return 1;
-  const { config, warnings } = readConfig(options);
+  const { config, warnings, users } = readBrokerConfig(options);
   const random = new SystemRandom();
-  const firstUsers = await Promise.all((options.firstUsers ?? []).map((text) => readFirstUser(text, random)));
+  const named = await Promise.all((options.firstUsers ?? []).map((text) => readFirstUser(text, random)));
+  const others = users.filter(({ user }) => !named.some((each) => each.user === user));
+  const firstUsers = [...named, ...(await Promise.all(others.map((user) => makeFirstUser(user, random))))];
   const writeOut = (line: string): void => writeLine(1, line);
   const auditPath = config.get("audit.log");
   const onFailure = (reason: string): void =>

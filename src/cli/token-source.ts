@@ -1,4 +1,5 @@
 /** Where a verb gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC 6749, 4.4). */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { askWeb } from "../base/system-web.ts";
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
@@ -26,7 +27,7 @@ export function readTokenSource(
   const scope = take("sasl.oauthbearer.scope") ?? jaas.get("scope");
   const url = take(URL_KEY) ?? "";
   if (!/^(https?|file):/i.test(url) || !URL.canParse(url)) {
-    const problem = url === "" ? `${URL_KEY} is not set` : `invalid client setting ${URL_KEY}=${url}`;
+    const problem = url === "" ? `${URL_KEY} is not set` : `invalid client setting ${URL_KEY}=${hideSecrets(url)}`;
     throw usage(problem, "set it to the issuer's address for tokens, or to file:///PATH of a file that holds a token");
   }
   const isFile = /^file:/i.test(url);
@@ -47,7 +48,12 @@ export function readTokenSource(
     } catch (error) {
       const general = isFile ? "check the file" : `check ${URL_KEY}, and the client's id and secret`;
       const remedy = isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : general;
-      throw new Trouble({ code: "no-token", message: `there is no token from ${url}: ${messageOf(error)}`, remedy, retryable: false });
+      throw new Trouble({
+        code: "no-token",
+        message: `there is no token from ${hideSecrets(url)}: ${messageOf(error).replaceAll(url, hideSecrets(url))}`,
+        remedy,
+        retryable: false,
+      });
     }
   };
 }

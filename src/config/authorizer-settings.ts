@@ -1,4 +1,5 @@
 /** Which authorizer checks what clients do, and its settings. Weir has the rules of Kafka's StandardAuthorizer and no other. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "./config.ts";
 
@@ -23,7 +24,7 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
   if (className === "") return undefined;
   if (className !== STANDARD_AUTHORIZER) {
     const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}, which checks ACLs with Kafka's rules, or leave it empty to give every client full access`;
-    throw refuse(`Weir cannot run the authorizer ${CLASS_NAME}=${className}`, remedy);
+    throw refuse(`Weir cannot run the authorizer ${CLASS_NAME}=${hideSecrets(className)}`, remedy);
   }
   return {
     superUsers: new Set(listSuperUsers(config.get(SUPER_USERS))),
@@ -45,7 +46,10 @@ function listSuperUsers(text: string): readonly string[] {
     .filter((name) => name !== "");
   const wrong = names.find((name) => !/^[^:]+:./.test(name));
   if (wrong !== undefined)
-    throw refuse(`${SUPER_USERS} names ${JSON.stringify(wrong)}`, "write each as TYPE:NAME, for example User:admin;User:operator");
+    throw refuse(
+      `${SUPER_USERS} names ${JSON.stringify(hideSecrets(wrong))}`,
+      "write each as TYPE:NAME, for example User:admin;User:operator",
+    );
   return names;
 }
 

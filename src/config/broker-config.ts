@@ -6,11 +6,10 @@ import { findGroupMistake } from "./group-checks.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { readListenerSecurity, readTls, type SettingReader } from "./listener-security.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
-import type { SetValue } from "./load-config.ts";
 import { parseObjectStore, parseWal, splitWal } from "./places.ts";
 import { SETTINGS } from "./settings.ts";
 import { parseBrokerCount } from "./several-brokers.ts";
-import { badValue, splitList } from "./values.ts";
+import { badValue, type SetValue, splitList } from "./values.ts";
 
 const HTTP_SCHEME = /^https?:\/\//i;
 const NOTHING_DYNAMIC = { own: undefined, forAll: undefined } as const;
@@ -138,6 +137,7 @@ export class BrokerConfig implements Config {
       isOwn,
       isSet: (key) => isOwn(key) || this.isSet(key),
       find: (key) => this.find(isOwn(key) ? own(key) : key),
+      isIndirect: (key) => this.isIndirect(isOwn(key) ? own(key) : key),
       sourceOf: (key) => this.sourceOf(isOwn(key) ? own(key) : key),
     };
   }
@@ -184,6 +184,10 @@ export class BrokerConfig implements Config {
 
   getStatic(name: string): string | undefined {
     return this.values.get(name)?.value;
+  }
+
+  isIndirect(name: string): boolean {
+    return this.values.get(name)?.isIndirect === true;
   }
 
   /** "default", or the file's line, the environment variable or the option that set it. */

@@ -61,6 +61,8 @@ export interface Config {
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
   /** What file, environment or override set. */
   getStatic(name: string): string | undefined;
+  /** Whether that value was read from a provider or from a file of secrets. */
+  isIndirect(name: string): boolean;
 
   readonly nodeId: number;
   readonly rack: string | undefined;

@@ -2,9 +2,11 @@
  * Settings in the environment. `WEIR_X_Y` sets x.y. `KAFKA_X_Y` does so as Apache Kafka's container image maps names (`_` is a dot, `__` an
  * underscore, `___` a dash), and `KAFKA_CFG_X_Y` as Bitnami's. WEIR_ wins over KAFKA_CFG_, which wins over KAFKA_.
  *
- * Other programs write variables with these prefixes too. Whether a name is a setting at all is decided in `load-config.ts`.
+ * Other programs write variables with these prefixes too. Whether a name is a setting at all is decided in `sort-variables.ts`.
  */
 import { NO_CHECK_VARIABLE } from "./tls-environment.ts";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface EnvironmentSetting {
   readonly key: string;
@@ -35,7 +37,7 @@ const NOT_CONFIGURATION_PREFIXES = ["KAFKA_JMX_", "KAFKA_LOG4J_", "KAFKA_TOOLS_L
 const SERVICE_LINK = /^(KAFKA|WEIR)_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?)$/;
 
 /** What may be a setting, the strongest last. */
-export function readEnvironment(variables: Readonly<Record<string, string | undefined>>): readonly EnvironmentSetting[] {
+export function readEnvironment(variables: Environment): readonly EnvironmentSetting[] {
   const settings = Object.entries(variables)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .flatMap(([variable, value]) => {
@@ -45,6 +47,8 @@ export function readEnvironment(variables: Readonly<Record<string, string | unde
     });
   return PREFIXES.flatMap((prefix) => settings.filter((setting) => setting.prefix === prefix));
 }
+
+export const sourceOfVariable = (variable: string): string => `environment variable ${variable}`;
 
 /** Kafka's image reads CLUSTER_ID without a prefix. */
 function findPrefix(variable: string): (typeof PREFIXES)[number] | undefined {
@@ -70,6 +74,6 @@ export function hideNoCheckVariable(): void {
 }
 
 /** The variables of this process. The only place that reads them. */
-export function readProcessEnvironment(): Readonly<Record<string, string | undefined>> {
+export function readProcessEnvironment(): Environment {
   return { ...process.env, ...hidden };
 }

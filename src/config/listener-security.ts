@@ -34,6 +34,8 @@ export interface SettingReader {
   isSet(key: string): boolean;
   /** Set for this listener alone. */
   isOwn(key: string): boolean;
+  /** Read from a provider, and so not to be shown. */
+  isIndirect(key: string): boolean;
   sourceOf(key: string): string;
 }
 

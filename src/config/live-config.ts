@@ -60,6 +60,10 @@ export class LiveConfig implements Config {
     return this.#fixed.getStatic(name);
   }
 
+  isIndirect(name: string): boolean {
+    return this.#fixed.isIndirect(name);
+  }
+
   get(name: string): string {
     if (name === "node.id" && this.#nodeId !== undefined) return String(this.#nodeId);
     return this.#own.get(name) ?? this.#forAll.get(name) ?? this.#fixed.get(name);

@@ -1,218 +1,202 @@
 /**
  * Joins the properties file, the environment and the overrides into a frozen Config. The strongest source of a key wins before its value is checked.
- * Keys and variables that are no settings are listed in warnings, because Kafka's files hold the keys of plug-ins and of older versions, and other programs
- * write variables with our prefixes. Only a mistyped key is an error. Reads nothing itself: all input is given, so that tests and the simulator can give theirs.
+ * Keys and variables that are no settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing itself: all input is
+ * given, so that tests and the simulator can give theirs.
  */
 import { Trouble } from "../base/trouble.ts";
-import { findListenerSetting } from "./accept-limits.ts";
-import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./authorizer-settings.ts";
+import { readAuthorizerSettings } from "./authorizer-settings.ts";
 import { BrokerConfig } from "./broker-config.ts";
-import { type EnvironmentSetting, readEnvironment } from "./environment.ts";
-import type { ListenerSecurity } from "./listener-security.ts";
+import { type CompletedSecurity, completeSecurity } from "./complete-security.ts";
+import { type ConfigFiles, NO_FILES } from "./config-files.ts";
+import { type ConfigWarning, listSecurityWarnings } from "./config-warnings.ts";
+import { type Environment, type EnvironmentSetting, readEnvironment, sourceOfVariable } from "./environment.ts";
+import type { ImageUser } from "./image-variables.ts";
+import { checkJaasEntries } from "./jaas-settings.ts";
+import { ListenerPlan } from "./listener-plan.ts";
 import { findMistypedKey } from "./nearest-key.ts";
-import { parseProperties } from "./properties.ts";
-import { refuseIgnoredSecurity, SECURITY_SETTINGS } from "./security-settings.ts";
-import type { Setting } from "./setting.ts";
+import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "./providers.ts";
+import { isSecurityKey, refuseIgnoredSecurity } from "./security-settings.ts";
 import { hasFreePart, SETTINGS } from "./settings.ts";
+import { deriveListeners, findSetting, type SortedVariables, sortVariables } from "./sort-variables.ts";
+import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "./sources.ts";
 import { warnOfNoCheckVariable } from "./tls-environment.ts";
-import { badValue, isLoopbackHost, normaliseValue } from "./values.ts";
+import { refuseMistypedKey, refuseUnknownSecurityKey, type UnknownKey } from "./unknown-keys.ts";
+import { badValue, normaliseValue, type SetValue } from "./values.ts";
 
 export interface ConfigInput {
-  readonly file?: { readonly path: string; readonly text: string };
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly file?: PropertiesFile;
+  readonly environment: Environment;
   /** "KEY=VALUE" each, in order. */
   readonly overrides: readonly string[];
   /** `--memory`: WAL and object store in memory, above every other source. */
   readonly inMemory: boolean;
   readonly memoryLimitBytes: number;
   readonly hostName: string;
-}
-
-export interface ConfigWarning {
-  readonly message: string;
-  /** What it is about: settings or variables. */
-  readonly names: readonly string[];
+  /** The files that settings point to. Default: there are none. */
+  readonly files?: ConfigFiles;
+  /** For a command that serves no clients. A takeover or a restore must not fail because a secret of a listener is out of its reach. */
+  readonly opensNoListener?: boolean;
 }
 
 export interface LoadedConfig {
   readonly config: BrokerConfig;
   readonly warnings: readonly ConfigWarning[];
-}
-
-/** A value and where it came from. */
-export interface SetValue {
-  readonly value: string;
-  readonly source: string;
-}
-
-/** Throws Trouble "config-unknown-key", "config-bad-value", "config-bad-syntax" or "config-security-ignored", all with exit code 2. */
-export function loadConfig(input: ConfigInput): LoadedConfig {
-  const environment = sortVariables(readEnvironment(input.environment));
-  const derived = deriveListeners(environment.settings);
-  const given = new Map<string, SetValue>();
-  for (const { key, ...from } of [...derived, ...readFile(input), ...environment.settings, ...readCommandLine(input)]) given.set(key, from);
-  const openedAsAdvertised = derived.filter(({ value }) => given.get("listeners")?.value === value).map(({ value }) => value);
-
-  const values = new Map<string, SetValue>();
-  const withoutEffect: string[] = [];
-  for (const [key, { value: raw, source }] of given) {
-    const setting = findSetting(key);
-    if (setting === undefined) {
-      if (!hasFreePart(key)) refuseMistypedKey(key, source);
-      withoutEffect.push(key);
-      continue;
-    }
-    // An empty value of a setting without a default (KAFKA_X= in a compose file) is the same as none.
-    if (raw.trim() === "" && setting.default === null && setting.type !== "string") continue;
-    values.set(key, { value: normaliseValue(setting, raw, source), source });
-    if (setting.meaning !== "used") withoutEffect.push(key);
-  }
-  const config = new BrokerConfig(values, input.memoryLimitBytes, input.hostName);
-  if (config.listeners.some(({ security }) => security !== undefined)) refuseForeignSecurity(environment.foreign);
-  const opened = [...config.listeners.map(({ name }) => name), ...(config.httpListener?.tls === undefined ? [] : ["HTTP"])];
-  refuseIgnoredSecurity(given, { opened, skipped: config.skippedListeners });
-  readAuthorizerSettings(config);
-  const namesWhere = (isMeant: (security: ListenerSecurity) => boolean): readonly string[] =>
-    config.listeners.filter(({ security }) => security !== undefined && isMeant(security)).map(({ name }) => name);
-  const isSecret = (key: string): boolean => findSetting(key)?.type === "password";
-  const shown = [...given].filter(([key, { source }]) => source === COMMAND_LINE && isSecret(key)).map(([key]) => key);
-  const warnings = [
-    {
-      message: "everybody on this machine can read these secrets in the list of processes: set them in the file of --config",
-      names: shown,
-    },
-    {
-      message: "these listeners accept PLAIN without TLS: passwords can be read on the network",
-      names: namesWhere(({ tls, sasl }) => tls === undefined && sasl?.mechanisms.includes("PLAIN") === true),
-    },
-    {
-      message: "these listeners accept OAUTHBEARER without TLS: tokens can be read on the network",
-      names: namesWhere(({ tls, sasl }) => tls === undefined && sasl?.oauth !== undefined),
-    },
-    {
-      message: "these listeners read the keys for OAUTHBEARER without TLS: use http: in sasl.oauthbearer.jwks.endpoint.url only for tests",
-      names: namesWhere(({ sasl }) => sasl?.oauth?.keysUrl.toLowerCase().startsWith("http:") === true),
-    },
-    {
-      message: "users log in to read /metrics, and this listener has no TLS: passwords can be read on the network (use https://)",
-      names: isOpenToEavesdroppers(config) ? ["http.listener"] : [],
-    },
-    warnOfNoCheckVariable(input.environment),
-    { message: "these settings have no effect in Weir", names: withoutEffect.sort() },
-    { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
-    { message: "listeners is not set: the advertised ports are open on all interfaces", names: openedAsAdvertised },
-    { message: "these environment variables are not settings of Weir and are ignored", names: environment.ignored },
-    { message: "these listeners are not opened, because Weir has no KRaft controller", names: config.skippedListeners },
-  ];
-  return { config, warnings: warnings.filter(({ names }) => names.length > 0) };
-}
-
-function isOpenToEavesdroppers(config: BrokerConfig): boolean {
-  const { httpListener: http } = config;
-  return !isLoopbackHost(http?.host ?? "localhost") && http?.tls === undefined && readAuthorizerSettings(config) !== undefined;
+  /** From the variables of Bitnami's image. They hold passwords. */
+  readonly users: readonly ImageUser[];
 }
 
 const COMMAND_LINE = "--override";
 
-interface GivenValue extends SetValue {
-  readonly key: string;
+type Given = Map<string, SetValue & { readonly shownKey?: string }>;
+
+/** Throws a Trouble with exit code 2 whose code begins with "config-". */
+export function loadConfig(input: ConfigInput): LoadedConfig {
+  const world = { environment: input.environment, files: input.files ?? NO_FILES };
+  const [ofFile, variables, ofCommandLine] = [readFileSettings(input.file), readEnvironment(input.environment), readCommandLine(input)];
+  const providers = new ConfigProviders([...ofFile, ...variables, ...ofCommandLine], world);
+  const environment = sortVariables(variables, providers);
+  const settings = [...ofFile, ...environment.settings, ...ofCommandLine];
+  return providers.hidingValues(() => build(input, { settings, environment, providers, world }));
 }
 
-function readFile({ file }: ConfigInput): readonly GivenValue[] {
-  if (file === undefined) return [];
-  return parseProperties(file.text, file.path).map(({ key, value, line }) => ({ key, value, source: `${file.path} line ${line}` }));
-}
-
-function readCommandLine({ overrides, inMemory }: ConfigInput): readonly GivenValue[] {
-  const given = overrides.map((override) => {
-    const equals = override.indexOf("=");
-    if (equals <= 0) throw badValue("--override", override, "KEY=VALUE", "command line");
-    return { key: override.slice(0, equals).trim(), value: override.slice(equals + 1), source: COMMAND_LINE };
-  });
+/** Throws Trouble "config-bad-value". */
+export function readCommandLine({ overrides, inMemory }: Pick<ConfigInput, "overrides" | "inMemory">): readonly GivenValue[] {
   const places = inMemory ? ["wal", "object.store"] : [];
-  return [...given, ...places.map((key) => ({ key, value: "memory:", source: "--memory" }))];
+  return [
+    ...readArgumentSettings(COMMAND_LINE, overrides, "config-bad-value"),
+    ...places.map((key) => ({ key, shownKey: key, value: "memory:", source: "--memory" })),
+  ];
 }
 
-const findSetting = (key: string): Setting | undefined => SETTINGS.get(key) ?? findListenerSetting(key);
-
-/** An address of this machine alone, perhaps the near end of a tunnel to the listener that is open by default: nothing is opened to the network for it. */
-const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
-
-/**
- * Kafka's container images open what is advertised, on all interfaces, when `listeners` is not set anywhere. Most compose files for Confluent's image rely
- * on it. Only for variables that such files have.
- */
-function deriveListeners(settings: readonly GivenValue[]): readonly GivenValue[] {
-  const advertised = settings.findLast(({ key }) => key === "advertised.listeners");
-  if (advertised === undefined || !advertised.source.includes(" KAFKA_") || advertised.value.trim() === "") return [];
-  if (LOOPBACK_ADDRESS.test(advertised.value)) return [];
-  return [{ ...advertised, key: "listeners", value: advertised.value.replace(/:\/\/[^,]*:/g, "://0.0.0.0:") }];
-}
-
-interface SortedVariables {
+interface Sources {
+  /** The strongest last. */
   readonly settings: readonly GivenValue[];
-  /** Names of variables. */
-  readonly ignored: string[];
-  /** Known settings whose values are wrong for a broker. */
-  readonly foreign: readonly GivenValue[];
+  readonly environment: SortedVariables;
+  readonly providers: ConfigProviders;
+  readonly world: ProviderWorld;
 }
 
-/** Variables that set something, and the names of the others; a mistyped name comes with what was meant. */
-function sortVariables(variables: readonly EnvironmentSetting[]): SortedVariables {
-  const settings: GivenValue[] = [];
-  const foreign: GivenValue[] = [];
-  const ignored: string[] = [];
-  for (const { key, value, variable } of variables) {
-    const setting = findSetting(key);
-    const source = `environment variable ${variable}`;
-    const isForeign = setting !== undefined && variable.startsWith("KAFKA_") && isOfAnotherProgram(setting, value, source);
-    if (hasFreePart(key) || (setting !== undefined && !isForeign)) settings.push({ key, value, source });
-    else {
-      const meant = setting === undefined ? findMistypedKey(key, SETTINGS.keys()) : undefined;
-      if (isForeign) foreign.push({ key, value, source });
-      ignored.push(meant === undefined ? variable : `${variable} (did you mean ${meant}?)`);
+function build(input: ConfigInput, sources: Sources): LoadedConfig {
+  const { settings, environment, providers, world } = sources;
+  /** Runs a step that only matters to listeners. */
+  const forListeners = <T>(step: () => T): T | undefined => {
+    try {
+      return step();
+    } catch (error) {
+      if (input.opensNoListener === true && error instanceof Trouble) return undefined;
+      throw error;
+    }
+  };
+  const given: Given = new Map();
+  const add = (list: readonly GivenValue[], isResolved: (key: string) => boolean): void => {
+    for (const [key, set] of new Map(list.map((each) => [each.key, each]))) {
+      const resolve = (): SetValue => (findSetting(key) !== undefined && isResolved(key) ? providers.resolve(key, set) : set);
+      const resolved = isSecurityKey(key) ? forListeners(resolve) : resolve();
+      if (resolved !== undefined) given.set(key, resolved);
+    }
+  };
+
+  // The settings of single listeners can be read only when the listeners are known.
+  const isOfListener = ({ key }: GivenValue): boolean => key.startsWith("listener.name.");
+  const derived = settings.some(({ key }) => key === "listeners") ? undefined : deriveListeners(environment, providers);
+  add([...(derived === undefined ? [] : [derived]), ...settings.filter((each) => !isOfListener(each))], () => true);
+  const unknown = listUnknownKeys(given);
+  for (const each of unknown) refuseMistypedKey(each);
+  const plan = new ListenerPlan(given);
+  add(
+    settings.filter(isOfListener).map((each) => {
+      const key = each.source.startsWith(sourceOfVariable("")) ? plan.correctKey(each.key) : each.key;
+      return key === each.key ? each : { ...each, key, shownKey: key };
+    }),
+    (key) => !plan.isOfController(key),
+  );
+  const completed: CompletedSecurity | undefined = forListeners(() => completeSecurity(given, plan, world));
+  const ignored = environment.ignored.filter(({ variable }) => completed?.usedVariables.has(variable) !== true);
+
+  const { values, withoutEffect } = normaliseAll(given, plan);
+  const config = new BrokerConfig(values, input.memoryLimitBytes, input.hostName);
+  const idleEntries = forListeners(() => {
+    refuseSecurityVariables(ignored, plan);
+    if (plan.hasTls || plan.hasSasl) for (const each of unknown) refuseUnknownSecurityKey(each);
+    refuseIgnoredSecurity(given, plan);
+    readAuthorizerSettings(config);
+    return checkJaasEntries(values, plan.listSaslListeners(values));
+  });
+  const isVisible = ({ key, value, source }: GivenValue): boolean =>
+    source === COMMAND_LINE && findSetting(key)?.type === "password" && !providers.hasPlaceholder(value);
+  const warnings = [
+    {
+      message: "everybody on this machine can read these secrets in the list of processes: set them in the file of --config",
+      names: [...new Set(settings.filter(isVisible).map(({ key }) => key))],
+    },
+    { message: LITERAL_WARNING, names: providers.literalKeys },
+    ...(forListeners(() => listSecurityWarnings(config)) ?? []),
+    ...(completed?.warnings ?? []),
+    warnOfNoCheckVariable(input.environment),
+    {
+      message:
+        "these JAAS entries are not used, or only in part: Weir reads user_NAME for PLAIN and ssl.truststore.* for OAUTHBEARER, " +
+        "and users of SCRAM come from --add-scram",
+      names: idleEntries ?? [],
+    },
+    { message: "these settings have no effect in Weir", names: withoutEffect.sort() },
+    {
+      message: "listeners is not set: the advertised ports are open on all interfaces",
+      names: derived === undefined ? [] : [derived.value],
+    },
+    { message: "these environment variables are not settings of Weir and are ignored", names: ignored.map(describeIgnored) },
+    { message: "these listeners are not opened, because Weir has no KRaft controller", names: config.skippedListeners },
+  ];
+  return { config, warnings: warnings.filter(({ names }) => names.length > 0), users: completed?.users ?? [] };
+}
+
+function listUnknownKeys(given: Given): readonly UnknownKey[] {
+  return [...given]
+    .filter(([key]) => findSetting(key) === undefined && !hasFreePart(key))
+    .map(([key, { value, source, shownKey }]) => {
+      const isShown = shownKey === key || findMistypedKey(key, SETTINGS.keys()) !== undefined;
+      return { key, value, subject: isShown ? `${key} (${source})` : `the key of ${shownKey}`, isVariable: false };
+    });
+}
+
+function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<string, SetValue>; withoutEffect: string[] } {
+  const values = new Map<string, SetValue>();
+  const withoutEffect: string[] = [];
+  for (const [key, { value: raw, source, shownKey = key, isIndirect = false }] of given) {
+    const setting = plan.isOfController(key) ? undefined : findSetting(key);
+    if (setting === undefined) {
+      if (!isProviderKey(key)) withoutEffect.push(shownKey);
+      continue;
+    }
+    // An empty value of a setting without a default (KAFKA_X= in a compose file) is the same as none.
+    if (raw.trim() === "" && setting.default === null && setting.type !== "string") continue;
+    // Clients can read every setting that is not a password.
+    if (setting.type !== "password" && raw.includes("PRIVATE KEY-----")) {
+      throw badValue(key, raw, "a path or a name, not PEM text; the text of a key belongs in ssl.keystore.key", source);
+    }
+    values.set(key, { value: normaliseValue(setting, raw, source), source, isIndirect });
+    if (setting.meaning !== "used") withoutEffect.push(key);
+  }
+  return { values, withoutEffect };
+}
+
+/** A variable is not taken for another program's where it may be meant to guard a listener. */
+function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: ListenerPlan): void {
+  const isGuarded = plan.hasTls || plan.hasSasl;
+  for (const { key, value, variable } of ignored) {
+    const setting = SETTINGS.get(key);
+    const unknown = { key, value, subject: sourceOfVariable(variable), isVariable: true };
+    if (setting !== undefined) {
+      if (isGuarded && isSecurityKey(key)) normaliseValue(setting, value, unknown.subject);
+    } else if (!/^KAFKA_TLS_(.+_)?CLIENT_AUTH(_FILE)?$/.test(variable) && !isSecurityKey(key.replace(/\.file$/, ""))) {
+      refuseMistypedKey(unknown);
+      if (isGuarded && /^(KAFKA_CFG|WEIR)_/.test(variable)) refuseUnknownSecurityKey(unknown);
     }
   }
-  return { settings, ignored, foreign };
 }
 
-/** A wrong value is not taken for another program's where it may be meant to guard a listener. */
-function refuseForeignSecurity(foreign: readonly GivenValue[]): void {
-  for (const { key, value, source } of foreign) {
-    const setting = SETTINGS.get(key);
-    if (setting !== undefined && key in SECURITY_SETTINGS) normaliseValue(setting, value, source);
-  }
-}
-
-/** Settings that clients have under the same name, with other values: KAFKA_COMPRESSION_TYPE=none is an application's. */
-const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
-  "compression.type",
-  "connections.max.idle.ms",
-  "fetch.max.bytes",
-  "request.timeout.ms",
-]);
-
-/** A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must not be ignored. */
-function isOfAnotherProgram(setting: Setting, value: string, source: string): boolean {
-  // KAFKA_BROKERS=host:9092 tells an application where Kafka is.
-  if (setting.name === "brokers") return true;
-  if (setting.meaning === "used" && !SETTINGS_OF_CLIENTS_TOO.has(setting.name) && !setting.name.startsWith("ssl.")) return false;
-  try {
-    normaliseValue(setting, value, source);
-    return false;
-  } catch {
-    return true;
-  }
-}
-
-function refuseMistypedKey(key: string, source: string): void {
-  const meant = findMistypedKey(key, SETTINGS.keys());
-  if (meant === undefined) return;
-  throw new Trouble({
-    code: "config-unknown-key",
-    message: `${key} (${source}) is not a known setting`,
-    remedy: `did you mean ${meant}?`,
-    retryable: false,
-    exitCode: 2,
-  });
+/** A mistyped name comes with what was meant. */
+function describeIgnored({ key, variable }: EnvironmentSetting): string {
+  const meant = SETTINGS.has(key) ? undefined : findMistypedKey(key, SETTINGS.keys());
+  return meant === undefined ? variable : `${variable} (did you mean ${meant}?)`;
 }

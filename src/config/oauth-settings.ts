@@ -1,4 +1,5 @@
 /** `sasl.oauthbearer.*`: whose tokens a listener with OAUTHBEARER accepts, and where the keys come from that have signed them. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { SettingReader } from "./listener-security.ts";
 import { badValue, isLoopbackHost, splitList } from "./values.ts";
@@ -6,6 +7,8 @@ import { badValue, isLoopbackHost, splitList } from "./values.ts";
 export interface OAuthConfig {
   /** `https:`, `file:`, or `http:` on this machine. */
   readonly keysUrl: string;
+  /** For messages: without credentials, and without what a provider has given. */
+  readonly shownKeysUrl: string;
   /** Undefined: any. */
   readonly issuer: string | undefined;
   /** Empty: any. */
@@ -56,6 +59,7 @@ export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   };
   return {
     keysUrl,
+    shownKeysUrl: settings.isIndirect(KEYS_URL) ? KEYS_URL : hideSecrets(keysUrl),
     issuer: issuer === "" ? undefined : issuer,
     audiences,
     userClaim: find("sub.claim.name"),

@@ -19,11 +19,6 @@ function splitOptions(text: string): Place {
   return { path: text.slice(0, mark), options: new Map(new URLSearchParams(text.slice(mark + 1))) };
 }
 
-/** A URL may carry a user's name and password, which must not come back in a message. */
-function withoutCredentials(text: string): string {
-  return text.replace(/\/\/[^/]*@/g, "//***@");
-}
-
 /** The first option that is not among `known`. */
 function findUnknownOption(place: Place, known: readonly string[]): string | undefined {
   return [...place.options.keys()].find((name) => !known.includes(name));
@@ -66,7 +61,7 @@ export function parseWal(text: string, source: string): WalConfig {
 /** Throws Trouble "config-bad-value". */
 export function parseObjectStore(text: string, source: string): ObjectStoreConfig {
   const value = text.trim();
-  const fail = (expected: string) => badValue("object.store", withoutCredentials(text), expected, source);
+  const fail = (expected: string) => badValue("object.store", text, expected, source);
   if (value === "memory:") return { kind: "memory" };
   if (value.startsWith("file:")) {
     const directory = value.slice("file:".length);
@@ -74,9 +69,10 @@ export function parseObjectStore(text: string, source: string): ObjectStoreConfi
     return { kind: "file", directory };
   }
   if (!value.startsWith("s3://")) throw fail(STORE_FORM);
+  if (/^s3:\/\/[^/]*:.*@/.test(value)) throw fail(`${STORE_FORM}, without credentials; they come from the AWS default chain`);
   const place = splitOptions(value.slice("s3://".length));
   const option = findUnknownOption(place, ["region", "endpoint", "pathStyle"]);
-  if (option !== undefined) throw fail(`${STORE_FORM}; ${option} is not an option`);
+  if (option !== undefined) throw fail(`${STORE_FORM}; ${/^[\w.-]+$/.test(option) ? option : "this"} is not an option`);
   const slash = place.path.indexOf("/");
   const bucket = slash < 0 ? place.path : place.path.slice(0, slash);
   const prefix = slash < 0 ? "" : place.path.slice(slash + 1).replace(/\/+$/, "");

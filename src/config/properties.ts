@@ -100,7 +100,7 @@ function resolveEscapes(text: string, line: number, sourceName: string): string 
     if (!/^[0-9a-fA-F]{4}$/.test(digits)) {
       throw new Trouble({
         code: "config-bad-syntax",
-        message: `${sourceName} line ${line}: malformed \\uXXXX escape "\\u${digits}"`,
+        message: `${sourceName} line ${line}: malformed \\uXXXX escape`,
         remedy: "write four hexadecimal digits after \\u, or double the backslash",
         retryable: false,
         exitCode: 2,

@@ -55,6 +55,7 @@ function ofMechanism(settings: SettingReader, mechanism: string): SettingReader 
     isOwn: (key) => settings.isOwn(pick(key)),
     isSet: (key) => settings.isSet(pick(key)),
     find: (key) => settings.find(pick(key)),
+    isIndirect: (key) => settings.isIndirect(pick(key)),
     sourceOf: (key) => settings.sourceOf(pick(key)),
   };
 }

@@ -3,12 +3,12 @@
  * the operator takes for closed. `test/unit/config/security-settings.test.ts` keeps the table complete.
  */
 import { Trouble } from "../base/trouble.ts";
-import { listenerKeyOf, splitMechanism } from "./accept-limits.ts";
-import type { SetValue } from "./load-config.ts";
+import { findListenerSetting, listenerKeyOf, splitMechanism } from "./accept-limits.ts";
+import type { ListenerPlan, PlannedListener } from "./listener-plan.ts";
 import { findMistypedKey } from "./nearest-key.ts";
 import { SASL_MECHANISMS } from "./sasl-settings.ts";
 import { SETTINGS } from "./settings.ts";
-import { splitList } from "./values.ts";
+import { type SetValue, splitList } from "./values.ts";
 
 interface Refusal {
   /** What to do instead. */
@@ -27,6 +27,9 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "authorizer.class.name": "obeyed",
   "principal.builder.class": { remedy: `${OWN_CLASS}; ssl.principal.mapping.rules makes names from certificates` },
   "security.providers": { remedy: OWN_CLASS },
+  "create.topic.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (CREATE) decide who may create topics` },
+  "alter.config.policy.class.name": { remedy: `${OWN_CLASS}; ACLs (ALTER_CONFIGS) decide who may change settings` },
+  "client.quota.callback.class": { remedy: `${OWN_CLASS}; set client quotas with kafka-configs.sh` },
   // Brokers reach each other by TLS with certificates of their own, whatever these say.
   "security.inter.broker.protocol": "harmless",
   "inter.broker.listener.name": "harmless",
@@ -70,7 +73,11 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "sasl.jaas.config": "obeyed",
   "sasl.server.callback.handler.class": {
     remedy: `${OWN_CLASS}; users of SCRAM are kept in the cluster, and sasl.oauthbearer.jwks.endpoint.url has the keys for tokens`,
-    harmless: ["", "secured."].map((part) => `org.apache.kafka.common.security.oauthbearer.${part}OAuthBearerValidatorCallbackHandler`),
+    harmless: [
+      "oauthbearer.OAuthBearerValidatorCallbackHandler",
+      "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
+      "plain.internals.PlainServerCallbackHandler",
+    ].map((name) => `org.apache.kafka.common.security.${name}`),
   },
   "sasl.server.max.receive.size": "obeyed",
   // Kerberos is not served, and a listener that asks for it does not open.
@@ -106,52 +113,86 @@ function harmless(prefix: string, names: string): Record<string, Treatment> {
   return Object.fromEntries(names.split(" ").map((name) => [`${prefix}${name}`, "harmless"]));
 }
 
-/** Listener names as they stand in `listeners`. */
-export interface ListenerNames {
-  readonly opened: readonly string[];
-  /** Of Kafka's quorum: their settings are without effect because the listeners are. */
-  readonly skipped: readonly string[];
+/** Kafka's own table lacks the settings of its authorizer, and the others decide what a listener or a secret is. */
+const OTHER_SECURITY_KEYS = [
+  "super.users",
+  "allow.everyone.if.no.acl.found",
+  "authorizer.log.only",
+  "listener.security.protocol.map",
+  "config.providers",
+];
+
+/** A known setting about security, also of one listener. */
+export function isSecurityKey(name: string): boolean {
+  const { key } = splitMechanism(listenerKeyOf(name) ?? name);
+  return Object.hasOwn(SECURITY_SETTINGS, key) || OTHER_SECURITY_KEYS.includes(key);
+}
+
+export function ignoredSecurity(message: string, remedy: string): Trouble {
+  return new Trouble({ code: "config-security-ignored", message, remedy, retryable: false, exitCode: 2 });
 }
 
 /** Throws Trouble "config-security-ignored" for the first setting that would not be obeyed. `given`: all keys that are set, known or not. */
-export function refuseIgnoredSecurity(given: ReadonlyMap<string, SetValue>, listeners: ListenerNames): void {
-  for (const [name, { value, source }] of given) {
-    if (value.trim() === "") continue;
-    const remedy = findRemedy(name, value.trim(), listeners);
-    if (remedy === undefined) continue;
-    throw new Trouble({
-      code: "config-security-ignored",
-      message: `${name} (${source}) is a security setting that Weir cannot obey`,
-      remedy,
-      retryable: false,
-      exitCode: 2,
-    });
+export function refuseIgnoredSecurity(given: ReadonlyMap<string, SetValue & { readonly shownKey?: string }>, plan: ListenerPlan): void {
+  for (const [name, { value, source, shownKey = name }] of given) {
+    if (value.trim() === "" || plan.isOfController(name)) continue;
+    const remedy = name.startsWith("listener.name.")
+      ? findListenerRemedy(name, value.trim(), plan, given)
+      : findRefusal(name, value.trim());
+    const subject = shownKey === name ? `${name} (${source})` : shownKey;
+    if (remedy !== undefined) throw ignoredSecurity(`${subject} is a security setting that Weir cannot obey`, remedy);
   }
 }
 
-const SECURITY_PREFIX = /^(ssl|sasl)\./;
+/** Within what follows the name of a listener. */
+const SECURITY_WORD = /(^|\.)(ssl|sasl|tls|jaas|auth|authorizer|principal|keystore|truststore|mechanisms?|reauth|security)(\.|$)/i;
 
-function findRemedy(name: string, value: string, listeners: ListenerNames): string | undefined {
-  const ofListener = listenerKeyOf(name);
-  if (ofListener === undefined) return findRefusal(name, value);
+function findListenerRemedy(name: string, value: string, plan: ListenerPlan, given: ReadonlyMap<string, SetValue>): string | undefined {
+  const ofListener = listenerKeyOf(name) ?? "";
   const { mechanism, key } = splitMechanism(ofListener);
-  if (SECURITY_SETTINGS[key] === undefined && !SECURITY_PREFIX.test(key)) return undefined;
-  const listener = name.slice("listener.name.".length, -ofListener.length - 1);
-  const lowerCase = (names: readonly string[]): string[] => names.map((each) => each.toLowerCase());
-  if (lowerCase(listeners.skipped).includes(listener)) return undefined;
-  if (!lowerCase(listeners.opened).includes(listener))
-    return `no listener has this name; in settings of one listener the names are ${lowerCase(listeners.opened).join(", ")}`;
+  const meant = findMistypedKey(key, Object.keys(SECURITY_SETTINGS));
+  if (!isSecurityKey(key) && !SECURITY_WORD.test(ofListener) && meant === undefined) return undefined;
+  const listener = plan.findOwner(name);
+  if (listener === undefined) {
+    return `no listener has this name; in settings of one listener the names are ${plan.opened.map((each) => each.name).join(", ")}`;
+  }
   const mechanisms = [...SASL_MECHANISMS, "GSSAPI"].map((each) => each.toLowerCase());
   if (mechanism !== undefined && !mechanisms.includes(mechanism)) {
     return `no mechanism has this name; in settings of one mechanism the names are ${mechanisms.join(", ")}`;
   }
-  if (SECURITY_SETTINGS[key] !== undefined) return findRefusal(key, value);
-  const meant = findMistypedKey(key, Object.keys(SECURITY_SETTINGS));
-  return meant === undefined ? `${key} is not a known setting: remove it` : `did you mean ${meant}?`;
+  if (!isSecurityKey(key)) {
+    if (meant !== undefined) return `did you mean ${meant}?`;
+    return `${/^[\w.-]+$/.test(key) ? key : "it"} is not a known setting: remove it, or write listener.name.${listener.name}.SETTING`;
+  }
+  const treatment = SECURITY_SETTINGS[key];
+  if (treatment === "harmless") return undefined;
+  if (typeof treatment === "object") return findRefusal(key, value);
+  if (findListenerSetting(name) === undefined || key === "sasl.server.max.receive.size") {
+    const isInForce = value === (given.get(key)?.value.trim() ?? SETTINGS.get(key)?.default);
+    return isInForce ? undefined : `it cannot differ between listeners: set ${key}`;
+  }
+  if (mechanism !== undefined && key === "sasl.enabled.mechanisms") return `set listener.name.${listener.name}.${key}`;
+  return findProtocolRemedy(listener, key, value, given);
+}
+
+/** A listener's own demand for a login, where its protocol lets everybody in. */
+function findProtocolRemedy(
+  listener: PlannedListener,
+  key: string,
+  value: string,
+  given: ReadonlyMap<string, SetValue>,
+): string | undefined {
+  const remedy = (lacking: string, protocol: string): string =>
+    `the listener has no ${lacking}: give it the protocol ${protocol} in listener.security.protocol.map, or remove the setting`;
+  if (listener.hasSasl) return undefined;
+  if (key === "ssl.client.auth") return listener.hasTls || value === "none" ? undefined : remedy("TLS", "SSL");
+  if (key !== "sasl.enabled.mechanisms" && key !== "sasl.jaas.config") return undefined;
+  const clientAuth = given.get(`listener.name.${listener.name}.ssl.client.auth`) ?? given.get("ssl.client.auth");
+  return listener.hasTls && clientAuth?.value.trim() === "required" ? undefined : remedy("SASL", "SASL_SSL");
 }
 
 function findRefusal(key: string, value: string): string | undefined {
-  const treatment = SECURITY_SETTINGS[key];
+  const treatment = Object.hasOwn(SECURITY_SETTINGS, key) ? SECURITY_SETTINGS[key] : undefined;
   if (treatment === undefined || typeof treatment === "string") return undefined;
   const setting = SETTINGS.get(key);
   const byDefault = splitList(setting?.kafkaDefault ?? setting?.default ?? "");

@@ -41,6 +41,9 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "auto.leader.rebalance.enable": used(
     "Whether this broker takes its share of the partitions from the others after it has joined a cluster of several brokers, or come back to it.",
   ),
+  "config.providers": used(
+    "Aliases of the providers that read secrets from files and variables at the start. See [security.md](security.md#secrets-outside-the-configuration).",
+  ),
   "delete.topic.enable": used("Whether DeleteTopics is allowed."),
   "authorizer.class.name": used(
     "Empty: every client may do everything. `org.apache.kafka.metadata.authorizer.StandardAuthorizer`: ACLs decide. Any other class stops the start.",
@@ -134,7 +137,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "sasl.oauthbearer.scope.claim.name": used("Accepted, without effect: scopes give no rights, in Kafka neither."),
   "sasl.oauthbearer.sub.claim.name": used("The claim of a token that names the user."),
   "sasl.server.callback.handler.class": used(
-    "Only Kafka's `OAuthBearerValidatorCallbackHandler` is accepted, which does what Weir does with the tokens of OAUTHBEARER.",
+    "Only Kafka's `OAuthBearerValidatorCallbackHandler` and `PlainServerCallbackHandler` are accepted, which do what Weir does.",
   ),
   "sasl.server.max.receive.size": used("Largest request of a client that has not logged in yet."),
   "connection.failed.authentication.delay.ms": used("How long the answer to a failed login is delayed."),
@@ -517,7 +520,7 @@ export const SETTINGS: ReadonlyMap<string, Setting> = new Map(
   [...KAFKA_SETTINGS.map(joinKafka), ...WEIR_SETTINGS].map((setting) => [setting.name, setting]),
 );
 
-/** Kafka's settings with a free part in their name. None has an effect here yet. */
+/** Kafka's settings with a free part in their name. */
 const PREFIXES_BEFORE_FREE_PART = [
   "listener.name.",
   "config.providers.",

@@ -1,4 +1,5 @@
 /** One value of one setting: checked against its type and limits as Kafka's ConfigDef does, or refused with what would be right. */
+import { hideSecrets } from "../base/hide-secrets.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Setting } from "./setting.ts";
 
@@ -9,10 +10,18 @@ const INTEGER_RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
 };
 const SIZE_UNITS: Readonly<Record<string, number>> = { "": 1, KIB: 1024, MIB: 1024 ** 2, GIB: 1024 ** 3, TIB: 1024 ** 4 };
 
+/** A value and where it came from. */
+export interface SetValue {
+  readonly value: string;
+  readonly source: string;
+  /** It was read from a provider or from a file of secrets, so it may be a secret whatever its setting is. */
+  readonly isIndirect?: boolean;
+}
+
 export function badValue(key: string, value: string, expected: string, source: string): Trouble {
   return new Trouble({
     code: "config-bad-value",
-    message: `invalid setting ${key}=${value} (${source})`,
+    message: `invalid setting ${key}=${hideSecrets(value)} (${source})`,
     remedy: `${key} must be ${expected}`,
     retryable: false,
     exitCode: 2,

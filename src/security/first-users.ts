@@ -3,9 +3,11 @@
  * password instead of the file. A user that exists is never changed, so that the same command line can start a broker for years.
  */
 import { readFileSync } from "node:fs";
+import { assert } from "../base/assert.ts";
 import type { Random } from "../base/random.ts";
-import { messageOf, Trouble } from "../base/trouble.ts";
-import { decodeProperties } from "../config/properties.ts";
+import { Trouble } from "../base/trouble.ts";
+import { codeOf, decodeSecret } from "../config/config-files.ts";
+import type { ImageUser } from "../config/image-variables.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { CredentialStore } from "./credential-store.ts";
 import {
@@ -46,6 +48,7 @@ export async function readFirstUser(text: string, random: Random): Promise<First
   const user = options.get("name") ?? "";
   const iterations = Number(options.get("iterations") ?? MIN_ITERATIONS);
   if (user === "") throw refuse("the name is missing", FORM);
+  if (/password(-file)?=|salt=/.test(user)) throw refuse("a comma is missing after the name", FORM);
   if (!Number.isInteger(iterations) || iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS) {
     throw refuse("invalid iterations", `use ${MIN_ITERATIONS} to ${MAX_ITERATIONS}`);
   }
@@ -56,7 +59,16 @@ export async function readFirstUser(text: string, random: Random): Promise<First
   }
   const salt = saltText === undefined ? Buffer.from(randomText(random)) : Buffer.from(saltText, "base64");
   const saltedPassword =
-    file === undefined ? Buffer.from(salted ?? "", "base64") : await saltPassword(mechanism, readPassword(file), salt, iterations);
+    file === undefined ? Buffer.from(salted ?? "", "base64") : await saltPassword(mechanism, readPassword(file, user), salt, iterations);
+  return { user, mechanism, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
+}
+
+/** A user whose password is known. */
+export async function makeFirstUser({ user, password, mechanism: name }: ImageUser, random: Random): Promise<FirstUser> {
+  const mechanism = SCRAM_MECHANISMS.find((each) => each === name);
+  assert(mechanism !== undefined, "a listener offers a mechanism of SCRAM that is not served");
+  const [salt, iterations] = [Buffer.from(randomText(random)), MIN_ITERATIONS];
+  const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
   return { user, mechanism, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
 }
 
@@ -73,13 +85,13 @@ function readOptions(text: string): ReadonlyMap<string, string> {
   return options;
 }
 
-/** Without the byte-order mark and the line end that editors and `echo` add. */
-function readPassword(file: string): string {
+/** The path is not shown unless the file exists, because people write the password itself there. */
+function readPassword(file: string, user: string): string {
   let password: string;
   try {
-    password = decodeProperties(readFileSync(file)).replace(/\r?\n$/, "");
+    password = decodeSecret(readFileSync(file));
   } catch (error) {
-    throw refuse(`the password cannot be read: ${messageOf(error)}`, "name a file that this user can read");
+    throw refuse(`the password cannot be read from the password-file of ${user}: ${codeOf(error)}`, "name a file that this user can read");
   }
   if (password === "") throw refuse(`${file} is empty`, "write the password into it");
   return password;
@@ -97,7 +109,7 @@ export async function createMissingUsers(
   for (const [user, ofUser] of Map.groupBy(firstUsers, ({ user }) => user)) {
     // "conflict": another broker has created the user just now.
     const isNew = !credentials.has(user) && (await credentials.change(user, ofUser, deadlineMs)) === "done";
-    const message = isNew ? "the user of --add-scram was created" : "the user of --add-scram exists and was not changed";
+    const message = isNew ? "the user was created" : "the user exists and was not changed";
     logger.info(isNew ? "user.created" : "user.exists", message, { user });
   }
 }

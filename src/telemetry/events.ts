@@ -89,8 +89,8 @@ export const EVENTS = {
     "`delegation.token.secret.key` is another one than at the last start. Clients cannot log in with the tokens that were issued before.",
   "token.key-unknown":
     "`delegation.token.secret.key` could not be compared with that of the other brokers, because the metadata log could not be written in time.",
-  "user.created": "`--add-scram` has created a user.",
-  "user.exists": "The user of `--add-scram` exists already, and was not changed.",
+  "user.created": "`--add-scram` or `KAFKA_CLIENT_USERS` has created a user.",
+  "user.exists": "The user of `--add-scram` or `KAFKA_CLIENT_USERS` exists already, and was not changed.",
   "user.altered": "A client has set or deleted a credential of a user.",
   "user.alter-failed":
     "A credential could not be changed, because the metadata log could not be written in time. The client receives a retriable error.",

@@ -3,6 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { Config } from "../../config/config.ts";
+import { USER_OPTION } from "../../config/jaas-settings.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import { parseJaas } from "../jaas.ts";
@@ -15,8 +16,6 @@ import { PlainExchange } from "./plain-exchange.ts";
 import { ScramExchange } from "./scram-exchange.ts";
 import { SigningKeys } from "./signing-keys.ts";
 import { TokenChecker } from "./token-checker.ts";
-
-const USER_OPTION = "user_";
 
 export interface MechanismWorld {
   readonly clock: Clock;

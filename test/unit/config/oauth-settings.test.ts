@@ -33,6 +33,7 @@ test("Kafka's settings, with Kafka's defaults", () => {
   expect(load(KEYS, ISSUER, AUDIENCE).warnings).toEqual([]);
   expect(saslOf(KEYS, ISSUER, AUDIENCE)?.oauth).toEqual({
     keysUrl: "https://issuer/keys",
+    shownKeysUrl: "https://issuer/keys",
     issuer: "https://issuer",
     audiences: ["weir", "other"],
     userClaim: "sub",

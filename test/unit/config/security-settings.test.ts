@@ -6,7 +6,7 @@ import { SECURITY_SETTINGS } from "../../../src/config/security-settings.ts";
 import { WEIR_SETTINGS } from "../../../src/config/settings.ts";
 
 const SECURITY_KEY =
-  /^(authorizer|delegation|principal|sasl|security|ssl)\.|^(connections\.max\.reauth\.ms|inter\.broker\.listener\.name)$/;
+  /^(authorizer|delegation|principal|sasl|security|ssl)\.|^(connections\.max\.reauth\.ms|inter\.broker\.listener\.name)$|(policy\.class\.name|callback\.class)$/;
 const GIBIBYTE = 1024 ** 3;
 
 function load(...lines: readonly string[]) {

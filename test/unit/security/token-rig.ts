@@ -14,6 +14,7 @@ export async function makeTokenRig(settings: Partial<OAuthConfig> = {}) {
   await mint.addKey("ES256");
   const config: OAuthConfig = {
     keysUrl: "https://issuer.example.com/keys",
+    shownKeysUrl: "https://issuer.example.com/keys",
     issuer: mint.name,
     audiences: ["other", "weir"],
     userClaim: "sub",

@@ -14,6 +14,7 @@ export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
     revision: 0,
     getDynamic: () => ({ own: undefined, forAll: undefined }),
     getStatic: (name) => set[name],
+    isIndirect: () => false,
     nodeId: 1,
     rack: undefined,
     listeners: [],

@@ -1,0 +1,20 @@
+/** Makes text from users fit for a message. A wrong value is worth showing, but it can hold a secret that was put in the wrong place. */
+
+const HIDDEN = "[hidden]";
+/** Up to the last at sign before another URL, because passwords hold slashes and at signs too. */
+const URL_CREDENTIALS = /\/\/(?:(?!:\/\/).)*@/gs;
+const BARE_CREDENTIALS = /^[^/]*:(?!\/).*@/s;
+/** What follows one of these is a secret, or can hold one. */
+const BEFORE_SECRET = /-----BEGIN|LoginModule|(?:passw|passphrase|pwd|secret|token|credential|signature|sig\b|key|jaas|user_)[\w.-]*\s*=/i;
+
+/** `text` without the credentials of a URL, and cut off where a PEM block, a JAAS entry or the value of a password begins. */
+export function hideSecrets(text: string): string {
+  const shown = text.replace(URL_CREDENTIALS, "//***@").replace(BARE_CREDENTIALS, "***@");
+  const secret = BEFORE_SECRET.exec(shown);
+  return secret === null ? shown : `${shown.slice(0, secret.index + secret[0].length)}${HIDDEN}`;
+}
+
+/** Whether `text` is a web address with a password or with a secret among its parameters. */
+export function hasCredentials(text: string): boolean {
+  return /^https?:/i.test(text) && hideSecrets(text) !== text;
+}

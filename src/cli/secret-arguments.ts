@@ -1,0 +1,22 @@
+/** Errors about a command line repeat its words. A secret with a blank, or without its "=", becomes such a word. */
+import { hideSecrets } from "../base/hide-secrets.ts";
+
+const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;
+
+/** `message` without the value of an unknown option, and without the stray words that follow a secret setting in `args`. */
+export function hideSecretArguments(message: string, args: readonly string[]): string {
+  const stray: string[] = [];
+  let state: "elsewhere" | "before-setting" | "after-secret" = "elsewhere";
+  const isSecret = (text: string): boolean => hideSecrets(`${text}=`) !== `${text}=`;
+  for (const word of args) {
+    if (TAKES_SETTING.test(word)) state = !word.includes("=") ? "before-setting" : isSecret(word) ? "after-secret" : "elsewhere";
+    else if (state === "before-setting") state = isSecret(word) ? "after-secret" : "elsewhere";
+    else if (word.startsWith("--")) state = "elsewhere";
+    else if (state === "after-secret" && word !== "") stray.push(word);
+  }
+  const patterns = stray.map((word) => new RegExp(`(?<=[\\s'])${word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?=[,.:;'])`, "g"));
+  return patterns.reduce(
+    (text, pattern) => text.replace(pattern, "[hidden]"),
+    message.replace(/(unknown option '[^'=]*=).*'/s, "$1[hidden]'"),
+  );
+}

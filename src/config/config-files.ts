@@ -1,0 +1,34 @@
+/** The files that settings point to: secrets of providers, JAAS files and the files of container images. */
+import { decodeProperties } from "./properties.ts";
+
+/** Both methods throw the system's error, whose `code` is the only part that messages show. */
+export interface ConfigFiles {
+  read(path: string): Uint8Array;
+  /** The absolute path without symbolic links. */
+  getRealPath(path: string): string;
+}
+
+function throwMissing(): never {
+  throw Object.assign(new Error("no such file"), { code: "ENOENT" });
+}
+
+export const NO_FILES: ConfigFiles = { read: throwMissing, getRealPath: throwMissing };
+
+/** "ENOENT", "EACCES", ... The error's message is not used, because it repeats the path. */
+export function codeOf(error: unknown): string {
+  return (error as { readonly code?: string }).code ?? "unreadable";
+}
+
+export function exists(files: ConfigFiles, path: string): boolean {
+  try {
+    files.getRealPath(path);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** The secret in a file, without the byte-order mark and the final line ends that editors and `echo` add. */
+export function decodeSecret(bytes: Uint8Array): string {
+  return decodeProperties(bytes).replace(/[\r\n]+$/, "");
+}

@@ -1,0 +1,51 @@
+/** Warnings about a configuration that is obeyed, and is less safe than its operator may think. They name settings and listeners, never values. */
+import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./authorizer-settings.ts";
+import type { BrokerConfig } from "./broker-config.ts";
+import type { ListenerSecurity } from "./listener-security.ts";
+import { isLoopbackHost } from "./values.ts";
+
+export interface ConfigWarning {
+  readonly message: string;
+  /** What it is about: settings or variables. */
+  readonly names: readonly string[];
+}
+
+/** Also those without names, which the caller drops. */
+export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarning[] {
+  const namesWhere = (isMeant: (security: ListenerSecurity) => boolean): readonly string[] =>
+    config.listeners.filter(({ security }) => security !== undefined && isMeant(security)).map(({ name }) => name);
+  const isWithoutCertificates = ({ name, security }: BrokerConfig["listeners"][number]): boolean =>
+    (security?.tls?.clientAuth ?? "none") === "none" && !config.isSet(`listener.name.${name.toLowerCase()}.ssl.client.auth`);
+  return [
+    {
+      message: "these listeners accept PLAIN without TLS: passwords can be read on the network",
+      names: namesWhere(({ tls, sasl }) => tls === undefined && sasl?.mechanisms.includes("PLAIN") === true),
+    },
+    {
+      message: "these listeners accept OAUTHBEARER without TLS: tokens can be read on the network",
+      names: namesWhere(({ tls, sasl }) => tls === undefined && sasl?.oauth !== undefined),
+    },
+    {
+      message: "these listeners read the keys for OAUTHBEARER without TLS: use http: in sasl.oauthbearer.jwks.endpoint.url only for tests",
+      names: namesWhere(({ sasl }) => sasl?.oauth?.keysUrl.toLowerCase().startsWith("http:") === true),
+    },
+    {
+      message: "users log in to read /metrics, and this listener has no TLS: passwords can be read on the network (use https://)",
+      names: isOpenToEavesdroppers(config) ? ["http.listener"] : [],
+    },
+    {
+      message:
+        "these listeners ask for no client certificate: ssl.client.auth is for the protocol SSL, and SASL_SSL needs listener.name.NAME.ssl.client.auth",
+      names:
+        config.get("ssl.client.auth") === "none" || config.listeners.some(({ securityProtocol }) => securityProtocol === "SSL")
+          ? []
+          : config.listeners.filter(isWithoutCertificates).map(({ name }) => name),
+    },
+    { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
+  ];
+}
+
+function isOpenToEavesdroppers(config: BrokerConfig): boolean {
+  const { httpListener: http } = config;
+  return !isLoopbackHost(http?.host ?? "localhost") && http?.tls === undefined && readAuthorizerSettings(config) !== undefined;
+}
