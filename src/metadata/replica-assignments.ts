@@ -6,7 +6,7 @@
  *
  * | part          | content                                                                              | example     |
  * |---------------|--------------------------------------------------------------------------------------|-------------|
- * | resource name | `TOPIC_ID:CHUNK`, for 64 partitions each, because a change copies the whole resource | `Vw...AQ:0` |
+ * | resource name | `TOPIC_ID:CHUNK`, for 16 partitions each, because a change copies the whole resource | `Vw...AQ:0` |
  * | setting name  | the partition                                                                        | `5`         |
  * | value         | node ids; -1 stands for any broker                                                   | `2,3,1`     |
  * | value         | of a reassignment that changes the owner: `LIST;TERM;LIST_BEFORE`                    | `2,3;7;1,2` |
@@ -20,7 +20,7 @@ import { OwnResourceType } from "./own-resources.ts";
 import type { MetadataRecord } from "./records.ts";
 
 const TYPE = OwnResourceType.REPLICA_ASSIGNMENT;
-const CHUNK_PARTITIONS = 64;
+const CHUNK_PARTITIONS = 16;
 
 /** In a list: a replica for which no broker was named. */
 export const ANY_BROKER = -1;
@@ -39,15 +39,23 @@ export interface AssignmentEdit extends Assignment {
   readonly term: number;
 }
 
+interface StoredAssignment {
+  readonly assignment: Assignment;
+  /** In force instead while the partition has this term. */
+  readonly pending?: Assignment & { readonly term: number };
+}
+
 const UNASSIGNED: Assignment = { replicas: undefined };
+/** Metadata reads every list for each answer. A resource keeps its map of settings until one of them changes. */
+const PARSED = new WeakMap<ReadonlyMap<string, string>, readonly (StoredAssignment | undefined)[]>();
 
 /** `term`: the partition's present one. */
 export function getAssignment(source: ConfigSource, topicId: string, partition: number, term: number): Assignment {
-  const value = source.getConfigs(TYPE, nameResource(topicId, partition))?.get(String(partition));
-  if (value === undefined) return UNASSIGNED;
-  const [list = "", untilTerm, before = ""] = value.split(";");
-  if (untilTerm === undefined || Number(untilTerm) !== term) return { replicas: parseList(list) };
-  return { replicas: before === "" ? undefined : parseList(before), target: parseList(list) };
+  const settings = source.getConfigs(TYPE, nameResource(topicId, partition));
+  if (settings === undefined || settings.size === 0) return UNASSIGNED;
+  const stored = (PARSED.get(settings) ?? parseResource(settings))[partition % CHUNK_PARTITIONS];
+  if (stored === undefined) return UNASSIGNED;
+  return stored.pending?.term === term ? stored.pending : stored.assignment;
 }
 
 /** The changes that store these assignments, without those that are stored already. Of two edits of one partition the last counts. */
@@ -82,6 +90,21 @@ export function orphanRemovals(
 
 function nameResource(topicId: string, partition: number): string {
   return `${topicId}:${Math.floor(partition / CHUNK_PARTITIONS)}`;
+}
+
+function parseResource(settings: ReadonlyMap<string, string>): readonly (StoredAssignment | undefined)[] {
+  const parsed = Array<StoredAssignment | undefined>(CHUNK_PARTITIONS);
+  for (const [partition, value] of settings) parsed[Number(partition) % CHUNK_PARTITIONS] = parseValue(value);
+  PARSED.set(settings, parsed);
+  return parsed;
+}
+
+function parseValue(value: string): StoredAssignment {
+  const [text = "", term, before = ""] = value.split(";");
+  const list = parseList(text);
+  const assignment = { replicas: list };
+  if (term === undefined) return { assignment };
+  return { assignment, pending: { replicas: before === "" ? undefined : parseList(before), target: list, term: Number(term) } };
 }
 
 function parseList(text: string): readonly number[] {

@@ -22,5 +22,7 @@ test("lists are stored with new partitions, and a deletion removes them and thos
 
   const { image } = await drive(clock, openCluster({ store, clock, seed: 5 }));
   expect([0, 99, 100].map((partition) => getAssignment(image, b, partition, 0).replicas?.join())).toEqual(["1,2", "1,101", "1,7"]);
-  expect([...image.configuredResources(OwnResourceType.REPLICA_ASSIGNMENT)].sort()).toEqual([`${b}:0`, `${b}:1`]);
+  expect([...image.configuredResources(OwnResourceType.REPLICA_ASSIGNMENT)].sort()).toEqual(
+    [0, 1, 2, 3, 4, 5, 6].map((chunk) => `${b}:${chunk}`),
+  );
 });
