@@ -29,10 +29,12 @@ import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { findDirectoryBucketTrouble, probeConditionalWrites } from "../objectstore/probe-store.ts";
 import { ScopedStore } from "../objectstore/scoped-store.ts";
+import { trimBatch } from "../partition/batch-trimming.ts";
 import type { Decompress } from "../partition/batch-validation.ts";
 import { Cleaning } from "../partition/cleaning/cleaning.ts";
 import { FetchWaiters } from "../partition/fetch-waiters.ts";
 import { Merging } from "../partition/merging.ts";
+import type { Compress } from "../partition/record-content.ts";
 import { RecoveredOpening } from "../partition/recovered-opening.ts";
 import { Retention } from "../partition/retention.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
@@ -49,6 +51,7 @@ import { makeMechanisms } from "../security/sasl/mechanisms.ts";
 import { TokenExpiry } from "../security/token-expiry.ts";
 import { TokenStore } from "../security/token-store.ts";
 import { KafkaServer } from "../server/kafka-server.ts";
+import type { TrimBatch } from "../storage/merge/block-joiner.ts";
 import { HangWatch } from "../storage/wal/hang-watch.ts";
 import { readHeader } from "../storage/wal/header-store.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
@@ -455,11 +458,13 @@ function assemble(step: AssembleStep): BrokerParts {
   });
   const waiters = new FetchWaiters(world.clock);
   const retention = new Retention(shared);
-  const merging = new Merging({ ...shared, merger: storage.createMerger(metadata, config.getNumber("merge.bytes.per.second")) });
+  const compressRecords: Compress = (codec, content, level) => compress(codec, content, world.blockCodecs, level);
+  const trim: TrimBatch = (batch, offset) => trimBatch(batch, offset, { ...shared, compress: compressRecords });
+  const merging = new Merging({ ...shared, merger: storage.createMerger(metadata, config.getNumber("merge.bytes.per.second"), trim) });
   const cleaning = new Cleaning({
     ...shared,
     rewriter: storage.createRewriter(metadata, config.getNumber("merge.bytes.per.second")),
-    compress: (codec, content, level) => compress(codec, content, world.blockCodecs, level),
+    compress: compressRecords,
     isMergedSoon: (objectKey) => merging.isMergedSoon(objectKey),
     noteCleaned: (stream, endOffset) => storage.noteCleaned(stream, endOffset),
   });

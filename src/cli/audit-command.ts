@@ -2,6 +2,7 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AuditSummary, auditBucket } from "../audit/bucket-audit.ts";
 import { describeFinding, type Finding, type ObjectCount } from "../audit/findings.ts";
+import { countLiveBytes, type LiveBytes } from "../audit/live-bytes.ts";
 import { type ScrubState, scrubBucket } from "../audit/scrub.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { parseSize } from "../config/values.ts";
@@ -13,6 +14,7 @@ import { writeLine } from "./terminal.ts";
 
 export interface AuditCommandOptions extends StartOptions {
   readonly isScrubbed: boolean;
+  readonly countsLiveBytes: boolean;
   /** Bytes a second, as the user wrote them. */
   readonly rate: string;
   /** undefined: `weir-scrub-CLUSTER.json` in the current folder. */
@@ -23,7 +25,7 @@ export interface AuditCommandOptions extends StartOptions {
 const PROGRESS_EVERY_MS = 5_000;
 
 /** Gives the exit code. Rejects with a Trouble. */
-export function runAudit({ isScrubbed, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
+export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
   const bytesPerSecond = parseSize(rate) ?? 0;
   if (bytesPerSecond < 1) throw invalidValue("--rate", rate, "use bytes a second, 50MiB for example");
   return withBucket(options, async ({ cluster, world }) => {
@@ -48,12 +50,9 @@ export function runAudit({ isScrubbed, rate, stateFile, output, ...options }: Au
       writeLine(2, text());
     };
 
-    const summary = await auditBucket({
-      cluster,
-      clock,
-      report,
-      onProgress: (text) => showProgress(() => text),
-    });
+    const showText = (text: string): void => showProgress(() => text);
+    const summary = await auditBucket({ cluster, clock, report, onProgress: showText });
+    const live = countsLiveBytes ? await countLiveBytes({ cluster, crc32c: world.crc32c, onProgress: showText }) : undefined;
     let verified: Readonly<ObjectCount> | undefined;
     if (isScrubbed) {
       const file = new StateFile(stateFile ?? `weir-scrub-${clusterId}.json`, clusterId);
@@ -67,8 +66,8 @@ export function runAudit({ isScrubbed, rate, stateFile, output, ...options }: Au
     }
     print(
       output === "json"
-        ? renderJson({ summary: { ...summary, ...counts, verified: verified ?? null } })
-        : render(summary, counts, verified),
+        ? renderJson({ summary: { ...summary, ...counts, verified: verified ?? null, liveBytes: null, deadBytes: null, ...live } })
+        : render(summary, counts, verified, live),
     );
     await printed;
     return known.size === 0 ? 0 : 1;
@@ -79,11 +78,13 @@ function render(
   { all, referenced, keptAfterMerge, garbage }: AuditSummary,
   { missing, orphaned, corrupt }: Readonly<Record<Finding["finding"], number>>,
   verified: Readonly<ObjectCount> | undefined,
+  live: LiveBytes | undefined,
 ): string {
   const objects = `${showCount(all, " objects")}: ${showCount(referenced)} referenced, ${showCount(keptAfterMerge)} kept after merges, ${showCount(garbage)} garbage`;
   const checksums =
     verified === undefined ? "checksums not verified (see --scrub)" : `checksums of ${showCount(verified, " objects")} verified`;
-  return `${objects}; ${missing} missing, ${orphaned} orphaned, ${corrupt} corrupt; ${checksums}\n`;
+  const use = live === undefined ? "" : `; ${renderBytes(live.liveBytes)} live of ${renderBytes(all.bytes)} stored`;
+  return `${objects}; ${missing} missing, ${orphaned} orphaned, ${corrupt} corrupt; ${checksums}${use}\n`;
 }
 
 function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string {

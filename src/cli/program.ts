@@ -92,6 +92,7 @@ interface OutputFlags {
 }
 interface AuditFlags {
   readonly scrub: boolean;
+  readonly skipLiveBytes: boolean;
   readonly rate: string;
   readonly state?: string;
 }
@@ -271,6 +272,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .command("audit")
     .description("compare the bucket with the metadata: missing, orphaned and corrupt objects")
     .option("--scrub", "read all objects and verify their checksums; continues where the last run was ended", false)
+    .option("--skip-live-bytes", "do not count live bytes, which takes a request for each object", false)
     .option("--rate <bytes>", "what --scrub reads in a second", "50MiB")
     .option("--state <file>", "where --scrub keeps its place (default: weir-scrub-CLUSTER.json in the current folder)")
     .option("--config <file>", "the properties file of a broker of the cluster")
@@ -281,7 +283,8 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       const { runAudit } = await import("./audit-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       const { scrub: isScrubbed, rate, state: stateFile } = flags;
-      finish(await runAudit({ ...start, isScrubbed, rate, stateFile, output: parseOutput(flags.output) }));
+      const countsLiveBytes = !flags.skipLiveBytes;
+      finish(await runAudit({ ...start, isScrubbed, countsLiveBytes, rate, stateFile, output: parseOutput(flags.output) }));
     });
   program
     .command("object")

@@ -448,6 +448,13 @@ export const WEIR_SETTINGS: readonly Setting[] = [
     },
   ),
   ours(
+    "deleted.records.removal.ms",
+    "long",
+    "259200000",
+    "Deleted records leave the bucket within this time, also from objects that hold live records. A shorter time rewrites such objects more often. It takes at least `replaced.object.retention.ms` plus twice `merge.interval.ms`.",
+    { min: 0 },
+  ),
+  ours(
     "request.progress.timeout.ms",
     "int",
     "30000",

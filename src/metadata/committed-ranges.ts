@@ -4,7 +4,7 @@ import type { StreamId } from "../storage/types.ts";
 import type { PartitionState, TopicState } from "./entities.ts";
 import type { MetadataLog } from "./metadata-log.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
-import { findCheckpointEnd, findForkedEnd, findSourceId } from "./topic-fork.ts";
+import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./topic-fork.ts";
 
 export class ImageCommittedRanges implements CommittedRangesPort {
   readonly #log: Pick<MetadataLog, "image">;
@@ -45,7 +45,8 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     if (checkpoint === undefined) return undefined;
     const place = { objectKey: checkpoint.object.key, endOffset: checkpoint.endOffset };
     const storedAs = findStoredAs(this.#topic(stream), stream, checkpoint.object);
-    return storedAs === undefined ? place : { ...place, storedAs };
+    if (storedAs === undefined) return place;
+    return { ...place, storedAs, sharedEnd: findSharedEnd(this.#topic(stream)!, stream.partition, checkpoint.object) };
   }
 
   getForkedEnd({ topicId, partition }: StreamId): number | undefined {

@@ -51,9 +51,13 @@ export function findSourceId({ fork }: TopicState, object: SegmentObject): strin
  * Up to where the newest checkpoint tells of the partition. One of a source may have been taken behind the place where that topic was forked, or where a fork of it was. This must
  * not depend on where the ranges begin, which merging changes: whoever opens the partition must come to the same verdict about each transaction.
  */
-export function findCheckpointEnd({ partitions, fork }: TopicState, index: number): number {
-  const checkpoint = partitions[index]?.checkpoint;
-  if (checkpoint === undefined) return 0;
-  const behind = fork?.sources.filter(({ objectNumber }) => checkpoint.object.number < objectNumber) ?? [];
-  return Math.min(checkpoint.endOffset, ...behind.map(({ endOffsets }) => endOffsets[index] ?? Number.POSITIVE_INFINITY));
+export function findCheckpointEnd(topic: TopicState, index: number): number {
+  const checkpoint = topic.partitions[index]?.checkpoint;
+  return checkpoint === undefined ? 0 : Math.min(checkpoint.endOffset, findSharedEnd(topic, index, checkpoint.object));
+}
+
+/** The end of what the partition has in common with the log that `object` was written for. Infinity: that log is its own. */
+export function findSharedEnd({ fork }: TopicState, index: number, object: SegmentObject): number {
+  const behind = fork?.sources.filter(({ objectNumber }) => object.number < objectNumber) ?? [];
+  return Math.min(...behind.map(({ endOffsets }) => endOffsets[index] ?? Number.POSITIVE_INFINITY));
 }

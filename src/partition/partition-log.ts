@@ -111,6 +111,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isHandedOver = false;
   /** When the partition came from another broker, in boot time. */
   #arrivedMs: number | undefined;
+  #isCheckpointRequired = false;
   #batchesSinceCheckpoint = 0;
   #bytesSinceCheckpoint = 0;
   #newProducersSinceCheckpoint = 0;
@@ -510,12 +511,24 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       this.#batchesSinceCheckpoint >= this.#checkpointBatches ||
       this.#bytesSinceCheckpoint >= CHECKPOINT_BYTES ||
       this.#newProducersSinceCheckpoint >= CHECKPOINT_NEW_PRODUCERS;
-    const isWanted = force || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
+    const isWanted = force || this.#isCheckpointRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
     if (!isDue && !(isWanted && this.#batchesSinceCheckpoint > 0)) return undefined;
     this.#batchesSinceCheckpoint = 0;
     this.#bytesSinceCheckpoint = 0;
     this.#newProducersSinceCheckpoint = 0;
+    this.#isCheckpointRequired = false;
+    return this.encodeState();
+  }
+
+  /** The next upload of the partition takes a checkpoint. */
+  requireCheckpoint(): void {
+    this.#isCheckpointRequired = true;
+  }
+
+  /** A checkpoint at the log's end. */
+  encodeState(): Uint8Array {
     const { logEndOffset: endOffset } = this;
+    const { entries: epochs } = this.#epochs;
     const { aborted } = this.#transactions;
     return encodeCheckpoint({ endOffset, leaderEpochs: epochs, producers: this.#producers.entries(), aborted }, this.#crc32c);
   }

@@ -307,13 +307,14 @@ export class PartitionRegistry {
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
       const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
-      const checkpoint =
-        stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#options.ranges.getStateEnd(id));
+      const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
+      if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
       const replayStart = this.#findReplayStart(stream, checkpoint?.endOffset ?? 0, logStartOffset);
       if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
       let batches = 0;
       if (forkedEnd !== undefined) {
-        batches = await this.#replay(log, stream, replayStart, forkedEnd);
+        // Merging may have removed all of the source's batches, if they lie below the log start.
+        if (checkpoint !== undefined || forkedEnd > logStartOffset) batches = await this.#replay(log, stream, replayStart, forkedEnd);
         log.leaveSource();
       }
       batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
@@ -323,6 +324,18 @@ export class PartitionRegistry {
       storage.closeStream(id);
       throw error;
     }
+  }
+
+  /** Up to where the checkpoint of a fork's source is true for the fork. */
+  #findSharedEnd(id: StreamId): number {
+    const { ranges } = this.#options;
+    return ranges.getCheckpoint(id)?.sharedEnd ?? ranges.getStateEnd(id);
+  }
+
+  /** A fork's next upload frees it from its source's checkpoint. It also corrects the end that the metadata log has for a restated one. */
+  #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
+    const { ranges } = this.#options;
+    return checkpointEnd <= (ranges.getForkedEnd(id) ?? -1) || checkpointEnd < ranges.getStateEnd(id);
   }
 
   /** The newest checkpoint. `forkedEnd`: it is that of the topic that this one was forked from, up to there. */

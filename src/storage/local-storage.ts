@@ -15,6 +15,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
 import { Rewriter } from "./clean/rewriter.ts";
+import type { TrimBatch } from "./merge/block-joiner.ts";
 import { Merger } from "./merge/merger.ts";
 import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged, segmentMissing } from "./segment/segment-format.ts";
@@ -377,8 +378,8 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /** Those who write objects anew have the memory that uploads have as well. */
-  createMerger(replacements: ObjectReplacementPort, bytesPerSecond: number): Merger {
-    return new Merger({ ...this.rewriting, ranges: this.ranges, cache: this.cache, replacements, bytesPerSecond });
+  createMerger(replacements: ObjectReplacementPort, bytesPerSecond: number, trimBatch: TrimBatch): Merger {
+    return new Merger({ ...this.rewriting, ranges: this.ranges, cache: this.cache, replacements, bytesPerSecond, trimBatch });
   }
 
   createRewriter(replacements: ObjectReplacementPort, bytesPerSecond: number): Rewriter {

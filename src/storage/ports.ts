@@ -18,10 +18,12 @@ export interface CommittedRange {
 
 export interface CheckpointPlace {
   readonly objectKey: string;
-  /** Where it was taken: it may lie above the end of what the stream has in common with `storedAs`. */
+  /** Where it was taken. A restated checkpoint keeps this number, and its content names its real end (`partition/reclaiming/restating.ts`). */
   readonly endOffset: number;
   /** As in `CommittedRange`. */
   readonly storedAs?: StreamId;
+  /** With `storedAs`: the end of what both streams have in common. */
+  readonly sharedEnd?: number;
 }
 
 export interface CommitRange {

@@ -1,10 +1,12 @@
 /** `weir audit` and `weir object inspect` against the bucket of a real broker: quiet while it works, exact when something is wrong. */
+
 import { expect } from "bun:test";
 import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KafkaConnection } from "../support/kafka-connection.ts";
-import { createTopicRaw, produceValues } from "../support/raw-client.ts";
+import { createTopicRaw, deleteTopicRaw, fetchAll, produceValues } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { runTool, type ToolResult, testIf } from "../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../support/weir-process.ts";
@@ -124,6 +126,46 @@ testWeir(
       exitCode: 1,
       stderr: expect.stringContaining("orders-0 offsets 0 to 0"),
     });
+  },
+  TIMEOUT_MS,
+);
+
+testWeir(
+  "the audit shows a deleted topic's bytes as dead, and merging removes them",
+  async () => {
+    const stage = new Stage();
+    using _folder = stage.folder;
+    const readSummary = async (...flags: string[]) => JSON.parse((await stage.run("audit", "--output", "json", ...flags)).stdout).summary;
+    const first = await stage.start({ "upload.interval.ms": "3600000", "merge.interval.ms": "-1" });
+    {
+      using connection = await KafkaConnection.open(first.kafkaPort);
+      for (const topic of ["busy", "quiet"]) await createTopicRaw(connection, topic);
+      await produceValues(connection, "busy", 0, [randomBytes(300_000).toString("base64")]);
+      await produceValues(connection, "quiet", 0, ["stays"]);
+    }
+    expect(await first.stop()).toBe(0);
+    const whole = await readSummary();
+    expect(whole).toMatchObject({ liveBytes: whole.all.bytes, deadBytes: 0 });
+    expect(await readSummary("--skip-live-bytes")).toEqual({ ...whole, liveBytes: null, deadBytes: null });
+
+    const second = await stage.start({ "merge.interval.ms": "-1" });
+    {
+      using connection = await KafkaConnection.open(second.kafkaPort);
+      await deleteTopicRaw(connection, "busy");
+    }
+    expect(await second.stop()).toBe(0);
+    const { liveBytes, deadBytes } = await readSummary();
+    expect(liveBytes).toBeLessThan(1_000);
+    expect(liveBytes + deadBytes).toBe(whole.all.bytes);
+    expect((await stage.run("audit")).stdout).toMatch(new RegExp(`^1 objects .*; ${liveBytes} B live of .* stored\n$`));
+
+    const third = await stage.start({ "merge.interval.ms": "60" });
+    while (stage.objects().length < 2) await Bun.sleep(5);
+    using connection = await KafkaConnection.open(third.kafkaPort);
+    while ((await readSummary()).deadBytes > 0) await Bun.sleep(5);
+    expect(await readSummary()).toMatchObject({ referenced: { bytes: liveBytes }, keptAfterMerge: whole.all });
+    expect((await fetchAll(connection, "quiet", 0)).map(({ value }) => String(value))).toEqual(["stays"]);
+    expect(await third.stop()).toBe(0);
   },
   TIMEOUT_MS,
 );

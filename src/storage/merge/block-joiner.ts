@@ -1,4 +1,8 @@
-/** Makes one block of several: the same batches, byte for byte, in one directory. Only what was compressed by us is compressed again. */
+/**
+ * Makes one block of several: the same batches, byte for byte, in one directory. Only what was compressed by us is compressed again.
+ *
+ * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
+ */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
@@ -11,7 +15,11 @@ import type { FinishedBlock } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
 import type { PlannedJoin, SourceBlock } from "./merge-plan.ts";
 
+/** The batch without its records below `offset`. It still covers the same offsets. */
+export type TrimBatch = (batch: Uint8Array, offset: number) => Uint8Array;
+
 export interface BlockJoinerOptions {
+  readonly trimBatch: TrimBatch;
   readonly jobs: Jobs;
   readonly crc32c: Crc32c;
   readonly zstdLevel: number;
@@ -31,21 +39,30 @@ export class DamagedSource extends Error {
   }
 }
 
+interface Batch {
+  readonly bytes: Uint8Array;
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly maxTimestampMs: number;
+}
+
 /** Checks every block that it takes, and rejects with DamagedSource. */
 export async function joinBlocks(
   stream: StreamId,
   join: PlannedJoin,
   getStored: GetStored,
-  { jobs, crc32c, zstdLevel }: BlockJoinerOptions,
+  options: BlockJoinerOptions,
 ): Promise<FinishedBlock> {
+  const { jobs, crc32c, zstdLevel, trimBatch } = options;
   const [first] = join;
   assert(first !== undefined, "a block is made of at least one");
-  const opened: DataBlock[] = [];
+  const isCopied = join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
+  const batches: Batch[] = [];
   for (const source of join) {
     const { index, entry } = source;
     const stored = getStored(source);
     try {
-      if (join.length > 1) opened.push(await openBlock(index, stream, entry, stored, crc32c, jobs));
+      if (!isCopied) takeBatches(await openBlock(index, stream, entry, stored, crc32c, jobs), source, trimBatch, batches);
       else if (crc32c(stored, 0, stored.length) !== entry.crc)
         throw segmentDamaged(index.objectKey, index.describeBlock(stream, entry), "wrong CRC32C");
     } catch (error) {
@@ -53,34 +70,39 @@ export async function joinBlocks(
       throw error;
     }
   }
-  if (join.length === 1) return { ...first.entry, stored: getStored(first), codec: first.entry.codec as BlockCodec };
-  const raw = copyBatches(opened);
+  if (isCopied) return { ...first.entry, stored: getStored(first), codec: first.entry.codec as BlockCodec };
+  if (batches.length === 0) {
+    const { index, entry } = first;
+    throw new DamagedSource(index.objectKey, `${index.describeBlock(stream, entry)} has no batch that the metadata log names`);
+  }
   const isCompressed = join.some(({ entry }) => entry.codec === CODEC_ZSTD);
-  const entries = join.map(({ entry }) => entry);
-  const newest = entries.reduce((found, entry) => (entry.maxTimestampMs > found.maxTimestampMs ? entry : found));
+  const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
   return {
-    ...(await repackBlock(raw, isCompressed, jobs, zstdLevel)),
+    ...(await repackBlock(makeBlock(batches), isCompressed, jobs, zstdLevel)),
     term: first.entry.term,
-    baseOffset: first.entry.baseOffset,
-    endOffset: entries.at(-1)!.endOffset,
+    baseOffset: batches[0]!.baseOffset,
+    endOffset: batches.at(-1)!.lastOffset + 1,
     maxTimestampMs: newest.maxTimestampMs,
-    maxTimestampBaseOffset: newest.maxTimestampBaseOffset,
+    maxTimestampBaseOffset: newest.baseOffset,
   };
 }
 
-function copyBatches(blocks: readonly DataBlock[]): DataBlock {
-  const batchCount = blocks.reduce((sum, block) => sum + block.batchCount, 0);
-  const payloadBytes = blocks.reduce((sum, block) => sum + block.batchStart(block.batchCount) - block.batchStart(0), 0);
-  const target = DataBlock.create(batchCount, payloadBytes);
-  let at = 0;
-  for (const block of blocks) {
-    for (let batch = 0; batch < block.batchCount; batch += 1) {
-      const from = block.batchStart(batch);
-      const to = block.batchStart(batch + 1);
-      const start = target.addBatch(at, block.baseOffset(batch), block.lastOffset(batch), block.maxTimestampMs(batch), to - from);
-      target.bytes.set(block.bytes.subarray(from, to), start);
-      at += 1;
-    }
+/** Adds the wanted batches to `batches`. */
+function takeBatches(block: DataBlock, { fromOffset, endOffset }: SourceBlock, trimBatch: TrimBatch, batches: Batch[]): void {
+  for (let at = block.findBatch(fromOffset); at < block.batchCount && block.baseOffset(at) < endOffset; at += 1) {
+    const whole = block.bytes.subarray(block.batchStart(at), block.batchStart(at + 1));
+    const bytes = block.baseOffset(at) < fromOffset ? trimBatch(whole, fromOffset) : whole;
+    // The directory has a trimmed batch begin at `fromOffset`. So the index alone shows that no earlier record is left.
+    const baseOffset = Math.max(block.baseOffset(at), fromOffset);
+    batches.push({ bytes, baseOffset, lastOffset: block.lastOffset(at), maxTimestampMs: block.maxTimestampMs(at) });
   }
-  return target;
+}
+
+function makeBlock(batches: readonly Batch[]): DataBlock {
+  const payloadBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  const block = DataBlock.create(batches.length, payloadBytes);
+  for (const [at, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
+    block.bytes.set(bytes, block.addBatch(at, baseOffset, lastOffset, maxTimestampMs, bytes.length));
+  }
+  return block;
 }

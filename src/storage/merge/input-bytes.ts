@@ -15,7 +15,7 @@ interface Piece {
 /** Reading so much that nobody needs is cheaper than another request. */
 const GAP_BYTES = 64 * 1024;
 /** At most so much of the bytes that are needed is read for nothing: it takes memory too. */
-export const WASTE_SHARE = 1 / 4;
+const WASTE_SHARE = 1 / 4;
 const PARALLEL_READS = 4;
 
 export class InputBytes {

@@ -2,14 +2,15 @@
  * Which committed ranges become one, and which of them share an object. Pure: reads the metadata's ranges and the objects' indexes, no data.
  *
  * Uploads make an object for all partitions every few seconds, so that a partition has a small range in each. A merge copies an hour of them at once, partition by
- * partition: each byte is written twice in all, and a partition has one range an hour.
+ * partition, so that a partition has one range an hour. `tier-plan.ts` chooses which of those are merged again.
  */
 import { assert } from "../../base/assert.ts";
 import type { CommittedRange } from "../ports.ts";
-import { BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
+import { BLOCK_ENTRY_BYTES, BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
+import { isMergedKey } from "../upload/object-keys.ts";
 
 /** What one range of a stream may span, so that retention stays fine enough. */
 export interface RangeLimits {
@@ -30,10 +31,12 @@ export interface MergeRun {
   readonly checkpoint: { readonly objectKey: string; readonly endOffset: number } | undefined;
 }
 
-/** A block of an input object. */
+/** A block of an input object. Only its records in [fromOffset, endOffset) are copied. */
 export interface SourceBlock {
   readonly index: SegmentIndex;
   readonly entry: BlockEntry;
+  readonly fromOffset: number;
+  readonly endOffset: number;
 }
 
 /** Blocks that become one; a single one is copied as it is. */
@@ -42,6 +45,8 @@ export type PlannedJoin = readonly SourceBlock[];
 export interface PlannedRun extends MergeRun {
   readonly joins: readonly PlannedJoin[];
   readonly storedBytes: number;
+  /** Retention deletes it within a few merge intervals. It shares objects only with other such runs, so that these objects die whole. */
+  readonly isShortLived?: boolean;
 }
 
 /** What ranges span that are to become one. Each costs the same, however many there are: a log that was never merged has hundreds of thousands. */
@@ -56,14 +61,15 @@ export class RangeSpan {
   }
 
   /** Whether all of them are still within the limits with `range`. */
-  hasRoom({ maxTimestampMs, sizeBytes }: CommittedRange, limits: RangeLimits): boolean {
-    const spanMs = Math.max(this.#newestMs, maxTimestampMs) - Math.min(this.#oldestMs, maxTimestampMs);
+  hasRoom({ maxTimestampMs, sizeBytes }: CommittedRange, limits: RangeLimits, beginMs = maxTimestampMs): boolean {
+    const spanMs = Math.max(this.#newestMs, maxTimestampMs) - Math.min(this.#oldestMs, maxTimestampMs, beginMs);
     return this.#sizeBytes + sizeBytes <= limits.maxBytes && spanMs <= limits.maxSpanMs;
   }
 
-  add({ maxTimestampMs, sizeBytes }: CommittedRange): void {
+  /** `beginMs`: no record of the range is older. */
+  add({ maxTimestampMs, sizeBytes }: CommittedRange, beginMs = maxTimestampMs): void {
     this.#sizeBytes += sizeBytes;
-    this.#oldestMs = Math.min(this.#oldestMs, maxTimestampMs);
+    this.#oldestMs = Math.min(this.#oldestMs, maxTimestampMs, beginMs);
     this.#newestMs = Math.max(this.#newestMs, maxTimestampMs);
   }
 }
@@ -82,40 +88,52 @@ export function findRuns(
     run = [];
     span = new RangeSpan();
   };
-  for (const range of ranges) {
+  for (const [at, range] of ranges.entries()) {
     if (!isInput(range)) {
       close();
       continue;
     }
     const last = run.at(-1);
-    // The last range that a fork shares with its source may end within a block: nothing may follow that block in the new object.
-    const isSameSource = last?.storedAs?.topicId === range.storedAs?.topicId;
-    const isNext = last?.endOffset === range.baseOffset && range.baseOffset !== limits.border && isSameSource;
-    if (!isNext || !span.hasRoom(range, limits)) close();
+    // Only the newest timestamp of a range is known. A merged range may reach back to the range before it.
+    const beginMs = isMergedKey(range.objectKey) ? (ranges[at - 1]?.maxTimestampMs ?? Number.NEGATIVE_INFINITY) : range.maxTimestampMs;
+    const isNext = last?.endOffset === range.baseOffset && range.baseOffset !== limits.border;
+    if (!isNext || !span.hasRoom(range, limits, beginMs)) close();
     run.push(range);
-    span.add(range);
+    span.add(range, beginMs);
   }
   close();
   return runs;
 }
 
-/** The blocks of a run, small ones joined: less to ask for and to decompress, and a smaller index. A run that is too large for one object is divided between ranges. */
-export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, objectBytes: number): PlannedRun[] {
+/** Memory of an output, in units of `objectBytes`: its inputs, its joined blocks, the object, and what was read for nothing. */
+export const OUTPUT_MEMORY_SHARE = 3.25;
+/** Blocks that are not joined are in memory twice, so that a run of them can be this much larger than `objectBytes`. */
+export const MAX_RUN_SHARE = OUTPUT_MEMORY_SHARE / 2;
+const MAX_BLOCKS = Math.floor((INDEX_MAX_BYTES - indexBytes(1, 0)) / BLOCK_ENTRY_BYTES);
+
+/**
+ * The blocks of a run from `keepFrom` on, small ones joined: less to ask for and to decompress, and a smaller index. A large run is divided between
+ * ranges, each time that it has reached `objectBytes`.
+ */
+export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, objectBytes: number, keepFrom: number): PlannedRun[] {
   const planned: PlannedRun[] = [];
   let ranges: CommittedRange[] = [];
   let joins = new Joins();
+  const close = (checkpoint: MergeRun["checkpoint"]): void => {
+    if (ranges.length > 0 || checkpoint !== undefined)
+      planned.push({ stream: run.stream, ranges, checkpoint, joins: joins.all, storedBytes: joins.storedBytes });
+    ranges = [];
+    joins = new Joins();
+  };
   for (const range of run.ranges) {
-    const blocks = blocksOf(getIndex(range.objectKey), run.stream, range);
-    const storedBytes = blocks.reduce((sum, { entry }) => sum + entry.storedBytes, 0);
-    if (ranges.length > 0 && joins.storedBytes + storedBytes > objectBytes) {
-      planned.push({ stream: run.stream, ranges, checkpoint: undefined, joins: joins.all, storedBytes: joins.storedBytes });
-      ranges = [];
-      joins = new Joins();
-    }
+    const blocks = blocksOf(getIndex(range.objectKey), run.stream, range, keepFrom);
+    if (blocks.length === 0 || !joins.hasRoom(blocks, objectBytes)) close(undefined);
+    // A range without blocks lies below the log start. It is released, not copied.
+    if (blocks.length === 0) continue;
     ranges.push(range);
     for (const block of blocks) joins.add(block);
   }
-  planned.push({ ...run, ranges, joins: joins.all, storedBytes: joins.storedBytes });
+  close(run.checkpoint);
   return planned;
 }
 
@@ -123,10 +141,18 @@ class Joins {
   readonly all: SourceBlock[][] = [];
   storedBytes = 0;
   #lastBytes = 0;
+  #memoryBytes = 0;
+
+  hasRoom(blocks: readonly SourceBlock[], objectBytes: number): boolean {
+    const memoryBytes = blocks.reduce((sum, block) => sum + memoryOf(block), this.#memoryBytes);
+    const hasMemory = memoryBytes <= OUTPUT_MEMORY_SHARE * objectBytes;
+    return this.storedBytes < objectBytes && hasMemory && this.all.length + blocks.length <= MAX_BLOCKS;
+  }
 
   add(block: SourceBlock): void {
     const { rawBytes, storedBytes, term } = block.entry;
     this.storedBytes += storedBytes;
+    this.#memoryBytes += memoryOf(block);
     const last = this.all.at(-1);
     if (last !== undefined && last[0]?.entry.term === term && this.#lastBytes + rawBytes <= BLOCK_TARGET_BYTES) {
       last.push(block);
@@ -136,6 +162,11 @@ class Joins {
     this.all.push([block]);
     this.#lastBytes = rawBytes;
   }
+}
+
+/** A small block is likely to be joined with others, which takes a third copy. */
+function memoryOf({ entry }: SourceBlock): number {
+  return entry.storedBytes * (entry.rawBytes <= BLOCK_TARGET_BYTES / 2 ? 3 : 2);
 }
 
 /** Objects that are planned at once: one for the first runs of several streams, one for their second runs, and so on. */
@@ -150,18 +181,19 @@ export async function* packRuns(
   objectBytes: number,
   indexLimitBytes = INDEX_MAX_BYTES,
 ): AsyncGenerator<readonly PlannedRun[]> {
-  const packs = Array.from({ length: PACK_COUNT }, () => new Pack());
+  const packs = Array.from({ length: 2 * PACK_COUNT }, () => new Pack());
   let at = 0;
   let stream: StreamId | undefined;
   for await (const run of runs) {
     at = stream !== undefined && compareStreams(stream, run.stream) === 0 ? (at + 1) % PACK_COUNT : 0;
     stream = run.stream;
-    const pack = packs[at]!;
+    const place = run.isShortLived === true ? PACK_COUNT + at : at;
+    const pack = packs[place]!;
     if (!pack.hasRoom(run, objectBytes, indexLimitBytes)) {
       yield pack.runs;
-      packs[at] = new Pack();
+      packs[place] = new Pack();
     }
-    packs[at]!.add(run);
+    packs[place]!.add(run);
   }
   for (const pack of packs) if (pack.runs.length > 0) yield pack.runs;
 }
@@ -186,8 +218,11 @@ class Pack {
 }
 
 /** Blocks of a stream that lie in the range: an object may hold others, which were never committed. */
-function blocksOf(index: SegmentIndex, stream: StreamId, range: CommittedRange): SourceBlock[] {
-  const entries = index.listBlocks(range.storedAs ?? stream, range.baseOffset, range.endOffset);
+function blocksOf(index: SegmentIndex, stream: StreamId, range: CommittedRange, keepFrom: number): SourceBlock[] {
+  const { endOffset } = range;
+  const fromOffset = Math.max(range.baseOffset, keepFrom);
+  if (fromOffset >= endOffset) return [];
+  const entries = index.listBlocks(range.storedAs ?? stream, fromOffset, endOffset);
   assert(entries !== undefined, "an input holds what the metadata log says");
-  return entries.map((entry) => ({ index, entry }));
+  return entries.map((entry) => ({ index, entry, fromOffset, endOffset }));
 }

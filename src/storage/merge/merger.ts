@@ -1,7 +1,7 @@
 /**
- * Merges small segment objects: one *pass* copies what its streams have in many objects into few, and names the new places in the metadata log.
+ * Merges segment objects: one *pass* copies what its streams have in many objects into few, and names the new places in the metadata log.
  *
- * Nothing is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so that a pass may run beside uploads,
+ * No record of a log is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so that a pass may run beside uploads,
  * retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that nobody names.
  *
  * A damaged block stays where it is, and so does the rest of its range; the pass goes on without it.
@@ -11,22 +11,23 @@ import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
-import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacementPort, Replacement } from "../ports.ts";
+import { rawBlockBytes } from "../segment/data-block.ts";
+import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
-import { SegmentIndex } from "../segment/segment-index.ts";
-import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
+import type { SegmentIndex } from "../segment/segment-index.ts";
+import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { isMergedKey, mergedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
-import { DamagedSource, joinBlocks } from "./block-joiner.ts";
-import { InputBytes, WASTE_SHARE } from "./input-bytes.ts";
-import { findRuns, type MergeLimits, type MergeRun, type PlannedRun, packRuns, planRun } from "./merge-plan.ts";
+import { DamagedSource, joinBlocks, type TrimBatch } from "./block-joiner.ts";
+import { InputBytes } from "./input-bytes.ts";
+import { findRuns, type MergeLimits, type MergeRun, OUTPUT_MEMORY_SHARE, type PlannedRun, packRuns, planRun } from "./merge-plan.ts";
 
 export interface MergerOptions {
   readonly store: ObjectStore;
@@ -40,6 +41,7 @@ export interface MergerOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly zstdLevel: number;
+  readonly trimBatch: TrimBatch;
   /** Of a merged object, about. */
   readonly objectBytes: number;
   /** Shared with uploads. */
@@ -50,12 +52,28 @@ export interface MergerOptions {
 
 export interface MergeStream extends MergeLimits {
   readonly stream: StreamId;
+  /** Records below it are not copied. Nobody reads them any more. Default: all are copied. */
+  readonly keepFrom?: number;
+  /** Only these runs are merged, and only where that saves ranges. Default: everything that lies in the inputs. */
+  readonly runs?: readonly (readonly CommittedRange[])[];
+}
+
+/** New content for the newest checkpoint of a stream. */
+export interface RestatedCheckpoint {
+  readonly stream: StreamId;
+  readonly place: CheckpointPlace;
+  readonly bytes: Uint8Array;
 }
 
 export interface MergeResult {
   readonly inputCount: number;
   readonly outputCount: number;
   readonly outputBytes: number;
+}
+
+interface Output {
+  readonly bytes: Uint8Array;
+  readonly replacements: readonly Replacement[];
 }
 
 interface Pass {
@@ -67,14 +85,15 @@ interface Pass {
 
 /** Objects whose ranges are this large on average gain nothing. */
 const SMALL_SHARE = 1 / 4;
-/** Private memory of an output: its inputs, its blocks, the object. What was read for nothing and the inputs' indexes come on top. */
-const COPIES = 3;
+/** Indexes also list what nobody refers to any more. A pass takes no more inputs when that has used this share of `objectBytes`. */
+const DEAD_INDEX_SHARE = 1 / 4;
 const INDEXES_AT_ONCE = 4;
+const WHOLE_OBJECT = "*";
 
 export class Merger {
   readonly #options: MergerOptions;
-  /** What cannot be read, by object and stream: left where it is for as long as this process lives. */
-  readonly #damaged = new Set<string>();
+  /** By object: the streams whose part cannot be read, or WHOLE_OBJECT. They are left where they are for as long as this process lives. */
+  readonly #damaged = new Map<string, Set<string>>();
   /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
   readonly #mergedObjects: Counter;
@@ -88,19 +107,30 @@ export class Merger {
     metrics.observedGauge(
       "weir_merge_damaged_ranges",
       "Damaged parts of segment objects that merging has met since the start and left in their place.",
-      () => this.#damaged.size,
+      () => [...this.#damaged.values()].reduce((sum, { size }) => sum + size, 0),
     );
+  }
+
+  get objectBytes(): number {
+    return this.#options.objectBytes;
+  }
+
+  /** False: the stream's part of the object has been found damaged. */
+  canCopy(stream: StreamId, objectKey: string): boolean {
+    const parts = this.#damaged.get(objectKey);
+    return parts === undefined || !(parts.has(WHOLE_OBJECT) || parts.has(streamKey(stream)));
   }
 
   /** Keys of the small objects in which these streams have data or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others get their turns between. */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
     const turns = new Turns(this.#options.clock);
+    for (const key of this.#damaged.keys()) if (this.#options.replacements.describeObject(key) === undefined) this.#damaged.delete(key);
     for (const { stream } of streams) {
-      for (const key of this.#getUnmergedKeys(stream)) keys.add(key);
+      for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
       if (turns.isOver) await turns.next();
       const checkpoint = this.#options.ranges.getCheckpoint(stream);
-      if (checkpoint !== undefined && canMove(checkpoint)) keys.add(checkpoint.objectKey);
+      if (checkpoint !== undefined && this.#canMove(stream, checkpoint)) keys.add(checkpoint.objectKey);
     }
     for (const key of keys) if (!this.isSmall(key)) keys.delete(key);
     return keys;
@@ -128,15 +158,44 @@ export class Merger {
   async merge(streams: readonly MergeStream[], inputs: ReadonlySet<string>, signal: AbortSignal): Promise<MergeResult> {
     const { objectBytes, budget } = this.#options;
     const { keys, indexBytes } = this.#chooseInputs(inputs);
-    const lease = await budget.acquire((COPIES + WASTE_SHARE) * objectBytes + indexBytes, signal);
+    const lease = await budget.acquire(OUTPUT_MEMORY_SHARE * objectBytes + indexBytes, signal);
     try {
-      const indexes = await this.#readIndexes(keys, signal);
+      const indexes = await this.#readIndexes(keys, indexBytes + DEAD_INDEX_SHARE * objectBytes, signal);
       const pass: Pass = { indexes, signal, outputCount: 0, outputBytes: 0 };
       const runs = this.#plan(streams, indexes);
       for await (const packed of packRuns(runs, objectBytes)) await this.#mergeRuns(packed, pass);
       return { inputCount: indexes.size, outputCount: pass.outputCount, outputBytes: pass.outputBytes };
     } finally {
       lease.release();
+    }
+  }
+
+  /** Writes one object with the checkpoints. Answers for each whether it has taken the old one's place. Rejects as `merge` does. */
+  async restate(checkpoints: readonly RestatedCheckpoint[], signal: AbortSignal): Promise<readonly boolean[]> {
+    const { writer, replacements, crc32c } = this.#options;
+    const sections = checkpoints.map(({ stream, place, bytes }) => ({
+      stream,
+      blocks: [],
+      checkpoint: { bytes, endOffset: place.endOffset },
+    }));
+    const object = writeSegment(sections, crc32c);
+    const objectKey = await writer.write(object, signal, mergedKey);
+    const moved = checkpoints.map(({ stream, place }) => toReplacement({ stream, ranges: [], checkpoint: place }, []));
+    const request = { objectKey, objectSizeBytes: object.length, replacements: moved };
+    return await replacements.replaceRanges(request);
+  }
+
+  /** Undefined: the object is missing or its index is damaged. Rejects with a Trouble of the store. */
+  async readIndex(key: string, signal: AbortSignal, tailBytes = SHORT_TAIL_BYTES): Promise<SegmentIndex | undefined> {
+    try {
+      const index = await readIndex(this.#options, key, tailBytes, signal);
+      const isReferenced = (this.#options.replacements.describeObject(key)?.references ?? 0) > 0;
+      if (index === undefined && isReferenced) this.#noteDamage(undefined, key, `segment object ${key} is missing`);
+      return index;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      this.#noteDamage(undefined, key, error.message);
+      return undefined;
     }
   }
 
@@ -159,49 +218,48 @@ export class Merger {
   }
 
   /** Without those that are gone or damaged: what a reader is told of them is told by reads. */
-  async #readIndexes(keys: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
+  async #readIndexes(keys: readonly string[], maxBytes: number, signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
     const indexes = new Map<string, SegmentIndex>();
-    for (let at = 0; at < keys.length; at += INDEXES_AT_ONCE) {
+    let heldBytes = 0;
+    for (let at = 0; at < keys.length && heldBytes <= maxBytes; at += INDEXES_AT_ONCE) {
       const some = keys.slice(at, at + INDEXES_AT_ONCE);
-      const read = await Promise.all(some.map((key) => this.#readIndex(key, signal)));
-      for (const index of read) if (index !== undefined) indexes.set(index.objectKey, index);
+      for (const index of await Promise.all(some.map((key) => this.readIndex(key, signal, SEGMENT_TAIL_BYTES)))) {
+        if (index === undefined) continue;
+        indexes.set(index.objectKey, index);
+        heldBytes += index.sizeBytes;
+      }
     }
     return indexes;
   }
 
-  async #readIndex(key: string, signal: AbortSignal): Promise<SegmentIndex | undefined> {
-    const { store, crc32c, logger } = this.#options;
-    const tail = await store.getTail(key, SEGMENT_TAIL_BYTES, { signal });
-    if (tail === undefined) return undefined;
-    try {
-      return SegmentIndex.open(key, tail.bytes, tail.sizeBytes, crc32c);
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      if (!this.#damaged.has(key)) logger.error("merge.damaged", `left where it is: ${error.message}`, { objectKey: key });
-      this.#damaged.add(key);
-      return undefined;
+  async *#plan(streams: readonly MergeStream[], indexes: ReadonlyMap<string, SegmentIndex>): AsyncGenerator<PlannedRun> {
+    const turns = new Turns(this.#options.clock);
+    for (const stream of [...streams].sort((left, right) => compareStreams(left.stream, right.stream))) {
+      if (turns.isOver) await turns.next();
+      yield* this.#planStream(stream, indexes);
     }
   }
 
-  async *#plan(streams: readonly MergeStream[], indexes: ReadonlyMap<string, SegmentIndex>): AsyncGenerator<PlannedRun> {
-    const { ranges, objectBytes, clock } = this.#options;
-    const turns = new Turns(clock);
-    const getIndex = (key: string): SegmentIndex => indexes.get(key)!;
-    for (const { stream, ...limits } of [...streams].sort((left, right) => compareStreams(left.stream, right.stream))) {
-      const isInput = ({ objectKey }: CommittedRange): boolean => indexes.has(objectKey) && !this.#damaged.has(partKey(objectKey, stream));
-      const current = ranges.getCheckpoint(stream);
-      const checkpoint = current !== undefined && canMove(current) && indexes.has(current.objectKey) ? current : undefined;
-      const all = ranges.getRanges(stream);
-      if (turns.isOver) await turns.next();
-      const runs: MergeRun[] = findRuns(all, isInput, limits).map((run) => ({
-        stream,
-        ranges: run,
-        checkpoint: undefined,
-      }));
-      const last = runs.pop() ?? { stream, ranges: [], checkpoint: undefined };
-      for (const run of runs) yield* planRun(run, getIndex, objectBytes);
-      if (last.ranges.length > 0 || checkpoint !== undefined) yield* planRun({ ...last, checkpoint }, getIndex, objectBytes);
-    }
+  #planStream({ stream, keepFrom = 0, runs: chosen, ...limits }: MergeStream, indexes: ReadonlyMap<string, SegmentIndex>): PlannedRun[] {
+    const { ranges, objectBytes } = this.#options;
+    const isInput = ({ objectKey }: CommittedRange): boolean => indexes.has(objectKey) && this.canCopy(stream, objectKey);
+    const current = ranges.getCheckpoint(stream);
+    const checkpoint = current !== undefined && this.#canMove(stream, current) && indexes.has(current.objectKey) ? current : undefined;
+    const anySpan = { ...limits, maxSpanMs: Number.POSITIVE_INFINITY };
+    const found = chosen?.flatMap((run) => findRuns(run, isInput, anySpan)) ?? findRuns(ranges.getRanges(stream), isInput, limits);
+    const runs: MergeRun[] = found.map((run) => ({ stream, ranges: run, checkpoint: undefined }));
+    runs.push({ ...(runs.pop() ?? { stream, ranges: [] }), checkpoint });
+    const planned = runs.flatMap((run) => planRun(run, (key) => indexes.get(key)!, objectBytes, keepFrom));
+    if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1);
+    // A run spans an eighth of what retention keeps at most, so a stream whose uploads make several runs has a short retention.
+    const isShortLived =
+      found.length > 1 && Number.isFinite(Math.min(limits.maxSpanMs, limits.maxBytes)) && !isMergedKey(found[0]![0]!.objectKey);
+    return planned.map((run) => ({ ...run, isShortLived }));
+  }
+
+  /** A fork's checkpoint is its source's until it has one of its own. Whoever opens the fork must be able to tell them apart. */
+  #canMove(stream: StreamId, { storedAs, objectKey }: CheckpointPlace): boolean {
+    return storedAs === undefined && this.canCopy(stream, objectKey);
   }
 
   /** Runs that turn out to be damaged are left out, and the rest is tried again. */
@@ -212,14 +270,15 @@ export class Merger {
     for (;;) {
       if (runs.length === 0) return;
       const built = await this.#build(runs, pass);
-      if (built instanceof Uint8Array) {
-        const objectKey = await writer.write(built, pass.signal, mergedKey);
-        await replacements.replaceRanges({ objectKey, objectSizeBytes: built.length, replacements: runs.map(toReplacement) });
+      if ("bytes" in built) {
+        const sizeBytes = built.bytes.length;
+        const objectKey = await writer.write(built.bytes, pass.signal, mergedKey);
+        await replacements.replaceRanges({ objectKey, objectSizeBytes: sizeBytes, replacements: built.replacements });
         pass.outputCount += 1;
-        pass.outputBytes += built.length;
+        pass.outputBytes += sizeBytes;
         this.#mergedObjects.add(1);
-        this.#mergedBytes.add(built.length);
-        const dueMs = startMs + (2_000 * built.length) / bytesPerSecond;
+        this.#mergedBytes.add(sizeBytes);
+        const dueMs = startMs + (2_000 * sizeBytes) / bytesPerSecond;
         await clock.sleep(Math.max(0, dueMs - clock.monotonicMs()), pass.signal);
         return;
       }
@@ -235,7 +294,7 @@ export class Merger {
     return port.findRange(stream, first.baseOffset)?.objectKey === first.objectKey;
   }
 
-  async #build(runs: readonly PlannedRun[], { indexes, signal }: Pass): Promise<Uint8Array | { readonly damaged: PlannedRun }> {
+  async #build(runs: readonly PlannedRun[], { indexes, signal }: Pass): Promise<Output | { readonly damaged: PlannedRun }> {
     const { store, cache, crc32c, clock } = this.#options;
     const input = await InputBytes.read(store, runs, signal);
     const incomplete = runs.find((run) => run.ranges.some(({ objectKey }) => input.missing.has(objectKey)));
@@ -257,8 +316,9 @@ export class Merger {
         if (run.checkpoint !== undefined && checkpoint === undefined) return { damaged: run };
         sections.push({ run, blocks, checkpoint });
       } catch (error) {
-        if (!(error instanceof DamagedSource)) throw error;
-        this.#noteDamage(run.stream, error.objectKey, error.message);
+        if (error instanceof DamagedSource) this.#noteDamage(run.stream, error.objectKey, error.message);
+        else if (isUnreadable(error) && run.checkpoint !== undefined) this.#noteDamage(run.stream, run.checkpoint.objectKey, error.message);
+        else throw error;
         return { damaged: run };
       }
     }
@@ -275,34 +335,28 @@ export class Merger {
         if (turns.isOver) await turns.next();
       }
     }
-    return writer.finish();
+    return { bytes: writer.finish(), replacements: sections.map((section) => toReplacement(section.run, section.blocks)) };
   }
 
-  #noteDamage(stream: StreamId, objectKey: string, message: string): void {
-    const part = partKey(objectKey, stream);
-    if (this.#damaged.has(part)) return;
-    this.#damaged.add(part);
-    this.#options.logger.error("merge.damaged", `the records stay where they are: ${message}`, { partition: streamKey(stream), objectKey });
+  /** Without a stream, nothing in the object can be read. */
+  #noteDamage(stream: StreamId | undefined, objectKey: string, message: string): void {
+    const part = stream === undefined ? WHOLE_OBJECT : streamKey(stream);
+    const parts = this.#damaged.get(objectKey) ?? new Set();
+    if (parts.has(part)) return;
+    this.#damaged.set(objectKey, parts.add(part));
+    const fields = stream === undefined ? { objectKey } : { partition: part, objectKey };
+    this.#options.logger.error("merge.damaged", `the records stay where they are: ${message}`, fields);
   }
 }
 
-/** A fork's checkpoint is its source's until it has one of its own. Whoever opens the fork must be able to tell them apart. */
-function canMove({ storedAs }: CheckpointPlace): boolean {
-  return storedAs === undefined;
-}
-
-function partKey(objectKey: string, stream: StreamId): string {
-  return `${objectKey}#${streamKey(stream)}`;
-}
-
-function toReplacement({ stream, ranges, checkpoint }: PlannedRun): Replacement {
+function toReplacement({ stream, ranges, checkpoint }: MergeRun, blocks: readonly FinishedBlock[]): Replacement {
   const baseOffset = ranges[0]?.baseOffset ?? checkpoint?.endOffset ?? 0;
   return {
     stream,
     baseOffset,
     endOffset: ranges.at(-1)?.endOffset ?? baseOffset,
     maxTimestampMs: ranges.reduce((max, range) => Math.max(max, range.maxTimestampMs), ranges[0]?.maxTimestampMs ?? 0),
-    sizeBytes: ranges.reduce((sum, range) => sum + range.sizeBytes, 0),
+    sizeBytes: blocks.reduce((sum, { rawBytes, batchCount }) => sum + rawBytes - rawBlockBytes(batchCount, 0), 0),
     objectKeys: ranges.map(({ objectKey }) => objectKey),
     checkpointKey: checkpoint?.objectKey,
   };

@@ -56,13 +56,14 @@ export class Client implements Transport {
   #count = 0;
 
   listen(_options: unknown, { accept }: Parameters<Transport["listen"]>[1]): ReturnType<Transport["listen"]> {
+    const end = (): void => queueMicrotask(() => this.#connection?.ended());
     const connection: TransportConnection = {
       remoteAddress: "127.0.0.1:50000",
       write: (bytes) => this.#take(bytes),
       pause: () => {},
       resume: () => {},
-      close: () => {},
-      terminate: () => {},
+      close: end,
+      terminate: end,
     };
     queueMicrotask(() => {
       this.#connection = accept(connection);

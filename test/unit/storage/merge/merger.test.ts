@@ -22,6 +22,8 @@ import {
 
 const UNLIMITED: MergeLimits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, border: 0 };
 const RATE = 1e9;
+/** The batches of these tests have no records in them. */
+const keepBatch = (batch: Uint8Array): Uint8Array => batch;
 
 interface Written {
   readonly id: StreamId;
@@ -52,7 +54,7 @@ async function writeObjects(uploads: number, streamCount = 7, sizeOf = (random: 
     }
     await drive(world.clock, world.storage.flushToObjects());
   }
-  const merger = world.storage.createMerger(world.metadata, RATE);
+  const merger = world.storage.createMerger(world.metadata, RATE, keepBatch);
   const merge = (limits = UNLIMITED) => {
     const streams = written.map(({ id: stream }) => ({ stream, ...limits }));
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
@@ -186,7 +188,7 @@ test("little is read for nothing, and a merge's memory is charged with its input
     return bytes;
   };
   const streams = written.filter(({ id }) => id.partition % 2 === 0).map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, RATE);
+  const merger = world.storage.createMerger(world.metadata, RATE, keepBatch);
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   const { outputBytes } = await drive(world.clock, merge());
   expect(readBytes).toBeGreaterThan(0);
@@ -210,7 +212,7 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     await drive(world.clock, world.storage.flushToObjects());
     const fork = { id, stream, batches: [...batches.slice(0, partition), own] };
     await expectReadable(world, [fork], false);
-    const merger = world.storage.createMerger(world.metadata, RATE);
+    const merger = world.storage.createMerger(world.metadata, RATE, keepBatch);
     const streams = [{ stream: id, ...UNLIMITED }];
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
     await drive(world.clock, work());

@@ -1,0 +1,55 @@
+/** Counts the stored bytes that topics use. Reads the index of each referenced object, with one request for most. */
+import type { Crc32c } from "../base/crc32c.ts";
+import { forEachUse } from "../metadata/object-uses.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import { measureObject, type UsedPart } from "../storage/segment/live-bytes.ts";
+import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../storage/segment/read-index.ts";
+import type { AuditedCluster } from "./audited-cluster.ts";
+
+export interface LiveBytes {
+  /** Records from the log start on, the newest checkpoints, and their index entries. What a topic shares with its forks counts once. */
+  readonly liveBytes: number;
+  /** The rest of the objects that hold live bytes. */
+  readonly deadBytes: number;
+}
+
+export interface LiveBytesOptions {
+  readonly cluster: AuditedCluster;
+  readonly crc32c: Crc32c;
+  readonly onProgress: (text: string) => void;
+}
+
+const PARALLEL_REQUESTS = 32;
+
+/** Rejects with a Trouble of the store. */
+export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgress }: LiveBytesOptions): Promise<LiveBytes> {
+  const uses = new Map<SegmentObject, UsedPart[]>();
+  for (const topic of log.image.parts.topicsById.values()) {
+    for (let partition = 0; partition < topic.partitionCount; partition += 1) {
+      forEachUse(topic, partition, ({ object, isUncleaned, storedAs, isCheckpoint, fromOffset, endOffset }) => {
+        if (isUncleaned) return;
+        if (!uses.has(object)) uses.set(object, []);
+        uses.get(object)!.push({ storedAs, isCheckpoint, fromOffset, endOffset });
+      });
+    }
+  }
+  const total = { liveBytes: 0, deadBytes: 0 };
+  const waiting = uses.entries();
+  let count = 0;
+  const work = async (): Promise<void> => {
+    for (const [{ key, sizeBytes }, parts] of waiting) {
+      // An object without a readable index counts as alive. The listing and the scrub report it.
+      const index = await readIndex({ store, crc32c }, key, SHORT_TAIL_BYTES).catch((error: unknown) => {
+        if (!isUnreadable(error)) throw error;
+        return undefined;
+      });
+      const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
+      total.liveBytes += liveBytes;
+      total.deadBytes += sizeBytes - liveBytes;
+      count += 1;
+      onProgress(`live bytes of ${count} of ${uses.size} objects counted`);
+    }
+  };
+  await Promise.all(Array.from({ length: PARALLEL_REQUESTS }, work));
+  return total;
+}

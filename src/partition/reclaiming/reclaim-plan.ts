@@ -1,0 +1,44 @@
+/** Chooses the segment objects that are rewritten without their dead parts. Pure. */
+import type { SurveyedObject } from "./object-survey.ts";
+
+export interface ReclaimRules {
+  /** How long deleted records may stay in an object that is in use. */
+  readonly waitMs: number;
+  /** Boot time. */
+  readonly nowMs: number;
+  /** An object that retention empties before this wall time is not worth a copy. */
+  readonly soonMs: number;
+}
+
+export interface ReclaimPlan {
+  /** Their deleted records have waited long enough. */
+  readonly overdue: readonly SurveyedObject[];
+  /** Rewritten for the room that they take, the deadest first. */
+  readonly wasteful: readonly SurveyedObject[];
+}
+
+/** A rewrite of such an object frees at least as much as it writes. */
+const MOSTLY_DEAD_SHARE = 1 / 2;
+/** All objects together may take this much more room than their live parts. A rewrite for this reason writes at most five times what it frees. */
+const MAX_WASTE_SHARE = 1 / 5;
+/** Deletions of unknown age wait this long at most. The wait lets producers finish their retries, and retention its work. */
+const UNKNOWN_WAIT_MS = 3_600_000;
+
+export function planReclaim(objects: readonly SurveyedObject[], { waitMs, nowMs, soonMs }: ReclaimRules): ReclaimPlan {
+  const isOverdue = ({ deletion }: SurveyedObject): boolean =>
+    deletion !== undefined && nowMs - deletion.sinceMs >= (deletion.isKnown ? waitMs : Math.min(waitMs, UNKNOWN_WAIT_MS));
+  const movable = objects.filter(({ isMovable }) => isMovable);
+  const gainOf = ({ sizeBytes, copyBytes }: SurveyedObject): number => sizeBytes - copyBytes;
+  const candidates = movable
+    .filter((object) => !isOverdue(object) && !object.isPinned && object.expiryMs > soonMs && gainOf(object) > 0)
+    .sort((left, right) => gainOf(right) / right.sizeBytes - gainOf(left) / left.sizeBytes);
+  const allowedBytes = MAX_WASTE_SHARE * objects.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+  let wasteBytes = candidates.reduce((sum, object) => sum + gainOf(object), 0);
+  const wasteful: SurveyedObject[] = [];
+  for (const object of candidates) {
+    if (gainOf(object) < MOSTLY_DEAD_SHARE * object.sizeBytes && wasteBytes <= allowedBytes) break;
+    wasteful.push(object);
+    wasteBytes -= gainOf(object);
+  }
+  return { overdue: movable.filter(isOverdue), wasteful };
+}

@@ -1,0 +1,162 @@
+/**
+ * Removes dead data from the bucket. An object is deleted only when nothing refers to it, so the live parts of an object with dead parts are
+ * copied into a new one. Each broker moves what its own partitions have in the object.
+ *
+ * Live parts of different objects are packed together, but never with new uploads. Data that has outlived its neighbours once is not mixed with
+ * short-lived data again.
+ *
+ * Neighbours: `object-survey.ts` measures, `reclaim-plan.ts` chooses, `restating.ts` frees what producer state holds, `../merging.ts` calls.
+ */
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { Merger, MergeStream } from "../../storage/merge/merger.ts";
+import { type StreamId, streamKey } from "../../storage/types.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import { ObjectSurvey, type ObjectSurveyOptions, type SurveyedObject } from "./object-survey.ts";
+import { planReclaim } from "./reclaim-plan.ts";
+import { type RestatingOptions, restateCheckpoints } from "./restating.ts";
+
+export interface ReclaimerOptions extends Omit<ObjectSurveyOptions & RestatingOptions, "merger"> {
+  readonly metadata: Pick<ClusterMetadata, "advanceLogStarts"> & { readonly image: ClusterImage };
+  readonly merger: Merger;
+  readonly config: Config;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** A deletion is found at the next survey, is due at a later one, and then the rewrite takes its time. */
+const INTERVALS_TO_REWRITE = 2;
+const STARTS_PER_CHANGE = 1_000;
+const CHANGE_DEADLINE_MS = 60_000;
+
+export class Reclaimer {
+  readonly #options: ReclaimerOptions;
+  readonly #survey: ObjectSurvey;
+  #liveBytes = 0;
+  #deadBytes = 0;
+  #overdueCount = 0;
+
+  constructor(options: ReclaimerOptions) {
+    this.#options = options;
+    this.#survey = new ObjectSurvey(options);
+    const { metrics } = options;
+    metrics.observedGauge(
+      "weir_segment_live_bytes",
+      "Stored bytes that topics use, at the last merge. Each segment object is counted by one broker.",
+      () => this.#liveBytes,
+    );
+    metrics.observedGauge(
+      "weir_segment_dead_bytes",
+      "Stored bytes that no topic uses, in segment objects that also hold live bytes, at the last merge. Each object is counted by one broker.",
+      () => this.#deadBytes,
+    );
+    metrics.observedGauge(
+      "weir_segment_overdue_objects",
+      "Segment objects that the last merge had to rewrite for deleted.records.removal.ms and that this broker still uses.",
+      () => this.#overdueCount,
+    );
+  }
+
+  /**
+   * Copies about `maxBytes` at most. `listStreams` gives this broker's partitions. Answers true when more is due. Rejects with a Trouble, or with
+   * `signal.reason`.
+   */
+  async run(listStreams: () => readonly MergeStream[], maxBytes: number, signal: AbortSignal): Promise<boolean> {
+    const { metadata, merger, config, clock, logger } = this.#options;
+    const intervalMs = config.getNumber("merge.interval.ms");
+    const reservedMs = config.getNumber("replaced.object.retention.ms") + INTERVALS_TO_REWRITE * intervalMs;
+    const waitMs = Math.max(0, config.getNumber("deleted.records.removal.ms") - reservedMs);
+    const objects = await this.#measure(signal);
+    const { overdue, wasteful } = planReclaim(objects, { waitMs, nowMs: clock.monotonicMs(), soonMs: clock.wallMs() + 2 * intervalMs });
+    const due = [...overdue, ...wasteful];
+    const chosen = takeBytes(due, maxBytes);
+    this.#overdueCount = overdue.length;
+    if (chosen.length === 0) return false;
+
+    const streams = await this.#freeState(listStreams(), chosen, overdue, signal);
+    await this.#releaseRanges(streams);
+    const isUsed = ({ key }: SurveyedObject): boolean => (metadata.image.parts.objects.get(key)?.references ?? 0) > 0;
+    const inputs = new Set(chosen.filter(isUsed).map(({ key }) => key));
+    const result = await merger.merge(streams, inputs, signal);
+    this.#survey.noteRewritten(overdue.slice(0, chosen.length));
+    const left = new Set((await this.#measure(signal)).filter(({ isMovable }) => isMovable).map(({ key }) => key));
+    this.#overdueCount = overdue.filter(({ key }) => left.has(key)).length;
+    const rewritten = chosen.filter(({ key }) => !left.has(key));
+    if (rewritten.length === 0) return false;
+    const deadBytes = rewritten.reduce((sum, { sizeBytes, liveBytes }) => sum + sizeBytes - liveBytes, 0);
+    const fields = { ...result, inputCount: rewritten.length, deadBytes };
+    logger.info("merge.reclaimed", "segment objects were rewritten without their dead parts", fields);
+    return rewritten.length < due.length;
+  }
+
+  async #measure(signal: AbortSignal): Promise<readonly SurveyedObject[]> {
+    const objects = await this.#survey.run(this.#options.metadata.image, signal);
+    const counted = objects.filter(({ isCounted }) => isCounted);
+    this.#liveBytes = counted.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+    this.#deadBytes = counted.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) - this.#liveBytes;
+    return objects;
+  }
+
+  /** Restates the checkpoints that would keep the `chosen` objects, or overdue records. Answers the streams with what they must keep then. */
+  async #freeState(
+    streams: readonly MergeStream[],
+    chosen: readonly SurveyedObject[],
+    overdue: readonly SurveyedObject[],
+    signal: AbortSignal,
+  ): Promise<readonly MergeStream[]> {
+    const { ranges } = this.#options;
+    const chosenKeys = new Set(chosen.map(({ key }) => key));
+    const overdueKeys = new Set(overdue.map(({ key }) => key).filter((key) => chosenKeys.has(key)));
+    const replaysOverdue = ({ stream, keepFrom = 0 }: MergeStream): boolean => {
+      const logStartOffset = this.#getLogStart(stream);
+      if (keepFrom >= logStartOffset) return false;
+      return ranges.getRanges(stream).some(({ baseOffset, objectKey }) => baseOffset < logStartOffset && overdueKeys.has(objectKey));
+    };
+    const holdsSource = ({ stream }: MergeStream): boolean => {
+      const place = ranges.getCheckpoint(stream);
+      return place?.storedAs !== undefined && chosenKeys.has(place.objectKey);
+    };
+    const replaying = new Set(streams.filter(replaysOverdue));
+    const stale = streams.filter((each) => holdsSource(each) || (replaying.has(each) && ranges.getCheckpoint(each.stream) !== undefined));
+    const starts = await restateCheckpoints(
+      stale.map(({ stream }) => stream),
+      this.#options,
+      signal,
+    );
+    return streams.flatMap((each) => {
+      const keepFrom = starts.get(streamKey(each.stream));
+      if (keepFrom !== undefined) return [{ ...each, keepFrom }];
+      if (!replaying.has(each)) return [each];
+      // Without any checkpoint, only the sequence numbers of the deleted batches are lost. Otherwise the partition waits for its next checkpoint.
+      return ranges.getCheckpoint(each.stream) === undefined ? [{ ...each, keepFrom: this.#getLogStart(each.stream) }] : [];
+    });
+  }
+
+  /** Ranges that lie wholly below what their partition keeps need no copy. */
+  async #releaseRanges(streams: readonly MergeStream[]): Promise<void> {
+    const { metadata, ranges, ownership } = this.#options;
+    const starts: LogStart[] = [];
+    for (const { stream, keepFrom = 0 } of streams) {
+      const term = ownership.termOf(stream.topicId, stream.partition);
+      const first = ranges.findRange(stream, 0);
+      if (term === undefined || first === undefined || first.endOffset > keepFrom) continue;
+      starts.push({ ...stream, term, offset: keepFrom, releaseBelow: keepFrom });
+    }
+    while (starts.length > 0) await metadata.advanceLogStarts(starts.splice(0, STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
+  }
+
+  #getLogStart({ topicId, partition }: StreamId): number {
+    return this.#options.metadata.image.getPartition(topicId, partition)?.logStartOffset ?? 0;
+  }
+}
+
+/** The first objects, at least one, whose copies have `maxBytes`. */
+function takeBytes(objects: readonly SurveyedObject[], maxBytes: number): readonly SurveyedObject[] {
+  let bytes = 0;
+  return objects.filter(({ copyBytes }) => {
+    const hasRoom = bytes < maxBytes;
+    bytes += copyBytes;
+    return hasRoom;
+  });
+}

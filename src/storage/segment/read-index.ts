@@ -1,0 +1,39 @@
+/** Reads the index of a segment object from the store, past the readers' caches. */
+import type { Crc32c } from "../../base/crc32c.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { FOOTER_BYTES, SEGMENT_TAIL_BYTES } from "./segment-format.ts";
+import { SegmentIndex } from "./segment-index.ts";
+
+/** Holds the index of an object with 64 MiB of full blocks and a hundred streams. */
+export const SHORT_TAIL_BYTES = 32 * 1024;
+
+export interface IndexSource {
+  readonly store: ObjectStore;
+  readonly crc32c: Crc32c;
+}
+
+/**
+ * Asks for `tailBytes` first. A larger index costs a second request. Undefined: the object is not in the store. Rejects with a Trouble of the
+ * store, or with one for which `isUnreadable` is true.
+ */
+export async function readIndex(
+  { store, crc32c }: IndexSource,
+  objectKey: string,
+  tailBytes: number,
+  signal?: AbortSignal,
+): Promise<SegmentIndex | undefined> {
+  const options = signal === undefined ? {} : { signal };
+  let tail = await store.getTail(objectKey, tailBytes, options);
+  if (tail !== undefined && tailBytes < Math.min(tail.sizeBytes, SEGMENT_TAIL_BYTES)) {
+    const { buffer, byteOffset, length } = tail.bytes;
+    const indexLength = new DataView(buffer, byteOffset, length).getUint32(length - FOOTER_BYTES + 8);
+    if (indexLength + FOOTER_BYTES > length) tail = await store.getTail(objectKey, SEGMENT_TAIL_BYTES, options);
+  }
+  return tail && SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, crc32c);
+}
+
+/** The error is about the object's content. Asking again does not help. */
+export function isUnreadable(error: unknown): error is Trouble {
+  return error instanceof Trouble && (error.code === "segment-damaged" || error.code === "segment-version-unknown");
+}
