@@ -65,7 +65,8 @@ interface Tally {
 }
 
 interface Measured extends Liveness {
-  readonly signature: number;
+  /** Undefined: the index could not be read, and is asked for again. */
+  readonly signature: number | undefined;
   readonly copyBytes: number;
 }
 
@@ -169,7 +170,8 @@ export class ObjectSurvey {
       const waiting = [...uses];
       const measure = async ([object, own]: [SegmentObject, ObjectUse[]]): Promise<void> => {
         const index = await this.#options.merger.readIndex(object.key, signal);
-        this.#measured.set(object.key, { ...measureUses(object, index, own), signature: tallies.get(object)!.signature });
+        const signature = index && tallies.get(object)!.signature;
+        this.#measured.set(object.key, { ...measureUses(object, index, own), signature });
       };
       while (waiting.length > 0) await Promise.all(waiting.splice(-INDEXES_AT_ONCE).map(measure));
     }

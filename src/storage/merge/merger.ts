@@ -89,11 +89,14 @@ const SMALL_SHARE = 1 / 4;
 const DEAD_INDEX_SHARE = 1 / 4;
 const INDEXES_AT_ONCE = 4;
 const WHOLE_OBJECT = "*";
+/** The damage may have happened on the way here, or an operator may have restored the object. */
+const DAMAGE_RETRY_MS = 86_400_000;
 
 export class Merger {
   readonly #options: MergerOptions;
-  /** By object: the streams whose part cannot be read, or WHOLE_OBJECT. They are left where they are for as long as this process lives. */
+  /** By object: the streams whose part cannot be read, or WHOLE_OBJECT. They are left where they are, and tried again once a day. */
   readonly #damaged = new Map<string, Set<string>>();
+  #damageClearedMs: number;
   /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
   readonly #mergedObjects: Counter;
@@ -101,12 +104,13 @@ export class Merger {
 
   constructor(options: MergerOptions) {
     this.#options = options;
+    this.#damageClearedMs = options.clock.monotonicMs();
     const { metrics } = options;
     this.#mergedObjects = metrics.counter("weir_merge_objects_total", "Segment objects that were made of smaller ones.");
     this.#mergedBytes = metrics.counter("weir_merge_object_bytes_total", "Bytes of segment objects that were made of smaller ones.");
     metrics.observedGauge(
       "weir_merge_damaged_ranges",
-      "Damaged parts of segment objects that merging has met since the start and left in their place.",
+      "Damaged parts of segment objects that merging has met in the last day and left in their place.",
       () => [...this.#damaged.values()].reduce((sum, { size }) => sum + size, 0),
     );
   }
@@ -125,7 +129,7 @@ export class Merger {
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
     const turns = new Turns(this.#options.clock);
-    for (const key of this.#damaged.keys()) if (this.#options.replacements.describeObject(key) === undefined) this.#damaged.delete(key);
+    this.#forgetOldDamage();
     for (const { stream } of streams) {
       for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
       if (turns.isOver) await turns.next();
@@ -134,6 +138,13 @@ export class Merger {
     }
     for (const key of keys) if (!this.isSmall(key)) keys.delete(key);
     return keys;
+  }
+
+  #forgetOldDamage(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#damaged.size > 0 && nowMs - this.#damageClearedMs < DAMAGE_RETRY_MS) return;
+    this.#damaged.clear();
+    this.#damageClearedMs = nowMs;
   }
 
   #getUnmergedKeys(stream: StreamId): readonly string[] {
@@ -187,8 +198,11 @@ export class Merger {
 
   /** Undefined: the object is missing or its index is damaged. Rejects with a Trouble of the store. */
   async readIndex(key: string, signal: AbortSignal, tailBytes = SHORT_TAIL_BYTES): Promise<SegmentIndex | undefined> {
+    if (this.#damaged.get(key)?.has(WHOLE_OBJECT)) return undefined;
+    const read = (): Promise<SegmentIndex | undefined> => readIndex(this.#options, key, tailBytes, signal);
     try {
-      const index = await readIndex(this.#options, key, tailBytes, signal);
+      // What was damaged on its way here is whole when it is read again.
+      const index = await read().catch((error: unknown) => (isUnreadable(error) ? read() : Promise.reject(error)));
       const isReferenced = (this.#options.replacements.describeObject(key)?.references ?? 0) > 0;
       if (index === undefined && isReferenced) this.#noteDamage(undefined, key, `segment object ${key} is missing`);
       return index;

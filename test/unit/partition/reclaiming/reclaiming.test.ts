@@ -210,7 +210,7 @@ test("an old copy that a second merge has left in a live object leaves when its 
     expect(await broker.listStoredLabels()).toEqual(["large"]);
   }));
 
-test("a damaged part keeps its object, lets the other parts go, and is not read again and again", () =>
+test("a damaged part keeps its object until it is restored, lets the other parts go, and is not read again and again", () =>
   AgingBroker.run(NO_WAY_BACK, async (broker) => {
     await fill(broker, { busy: 100_000, damaged: 2_000, whole: 2_000 });
     await broker.clock.sleep(HOUR_MS);
@@ -225,6 +225,10 @@ test("a damaged part keeps its object, lets the other parts go, and is not read 
     expect(await broker.listObjects()).toHaveLength(2);
     events.length = 0;
     await expectRest(broker);
+    bytes[bytes.indexOf("damaged-3;") + 100]! ^= 1;
+    await broker.store.put(key, bytes);
+    await broker.clock.sleep(DAY_MS);
+    expect(await broker.listStoredLabels()).toEqual([...labelsOf("damaged", 0, 6), ...labelsOf("whole", 0, 6)]);
   }));
 
 test("a partition that is merged 200 times has a few dozen ranges at most, and its bytes are written a few times", () =>
