@@ -59,7 +59,8 @@ export function parseAddressOverrides(text: string): { readonly overrides: Reado
     const count = item.slice(colon + 1).trim();
     if (!/^[+-]?\d{1,10}$/.test(count)) return { error: `For input string: "${count}"` };
     const host = item.slice(0, colon).trim();
-    const address = canonicalAddressOrLocalhost(host);
+    // Kafka refuses brackets in this setting.
+    const address = host.startsWith("[") ? undefined : canonicalAddressOrLocalhost(host);
     if (address === undefined) invalid.push(host);
     else overrides.set(address, Number(count));
   }
