@@ -1,6 +1,6 @@
 /**
- * Other ways to say how a command logs in: librdkafka's names, and the section KafkaClient of Java's JAAS file. They are translated into the
- * settings of Kafka's Java client, which win where both are given. `client-tls.ts` knows librdkafka's names for TLS.
+ * Other ways to say how a command logs in: librdkafka's names, and the section KafkaClient of Java's JAAS file. They are translated into
+ * the settings of Kafka's Java client, which win where both are given. `client-tls.ts` knows librdkafka's names for TLS.
  */
 import { JAAS_FORM, PLAIN_MODULE } from "../config/jaas-settings.ts";
 import { parseJaasEntry, renderJaasEntry } from "../config/jaas-syntax.ts";

@@ -1,4 +1,7 @@
-/** `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the files that the settings name. */
+/**
+ * `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the files that the
+ * settings name.
+ */
 
 import { hideSecrets } from "../base/hide-secrets.ts";
 import type { Place } from "../client/client-connection.ts";

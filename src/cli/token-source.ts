@@ -50,7 +50,7 @@ export function readTokenSource(
       const remedy = isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : general;
       throw new Trouble({
         code: "no-token",
-        message: `there is no token from ${hideSecrets(url)}: ${messageOf(error).replaceAll(url, hideSecrets(url))}`,
+        message: `there is no token from ${hideSecrets(url)}: ${messageOf(error)}`,
         remedy,
         retryable: false,
       });

@@ -1,10 +1,13 @@
-/** Adds the security settings that Kafka gets from outside its properties: the variables of container images, and the JAAS file of Java's options. */
+/**
+ * Adds the security settings that Kafka gets from outside its properties: the variables of container images, and the JAAS file of Java's
+ * options.
+ */
 import type { ConfigWarning } from "./config-warnings.ts";
 import { type ImageUser, ImageVariables } from "./image-variables.ts";
-import { addJaasFile } from "./jaas-settings.ts";
+import { addJaasFile, IDLE_JAAS_WARNING } from "./jaas-settings.ts";
 import { JAAS_PROPERTY, JaasFile, readSystemProperties, type SystemProperties } from "./java-options.ts";
 import type { ListenerPlan } from "./listener-plan.ts";
-import type { ProviderWorld } from "./providers.ts";
+import type { ConfigProviders, ProviderWorld } from "./providers.ts";
 import { ignoredSecurity } from "./security-settings.ts";
 import type { SetValue } from "./values.ts";
 
@@ -19,8 +22,10 @@ export function completeSecurity(
   given: Map<string, SetValue>,
   plan: ListenerPlan,
   { environment, files }: ProviderWorld,
+  providers: ConfigProviders,
 ): CompletedSecurity {
-  const image = new ImageVariables(given, environment, files);
+  const image = new ImageVariables(given, { environment, files }, providers);
+  image.refusePlaintext(plan);
   image.addFileVariables(plan);
   image.addTls(plan);
   const properties = readSystemProperties(plan.hasSasl || plan.hasTls ? image.readJavaEnvironment() : environment);
@@ -38,8 +43,8 @@ export function completeSecurity(
   image.addMechanisms();
   const listeners = plan.listSaslListeners(given);
   const location = properties.get(JAAS_PROPERTY) ?? image.findJaasFile();
-  if (location !== undefined) addJaasFile(given, listeners, () => new JaasFile(location, properties, files));
-  return { users: image.addUsers(listeners), usedVariables: image.used, warnings: [] };
+  const names = location === undefined ? [] : addJaasFile(given, listeners, () => new JaasFile(location, properties, files));
+  return { users: image.addUsers(listeners), usedVariables: image.used, warnings: [{ message: IDLE_JAAS_WARNING, names }] };
 }
 
 /** System properties with which Java would accept fewer clients. */

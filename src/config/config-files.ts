@@ -28,7 +28,7 @@ export function exists(files: ConfigFiles, path: string): boolean {
   }
 }
 
-/** The secret in a file, without the byte-order mark and the final line ends that editors and `echo` add. */
+/** The secret in a file, without the byte-order mark and the final empty lines that editors and `echo` add. */
 export function decodeSecret(bytes: Uint8Array): string {
-  return decodeProperties(bytes).replace(/[\r\n]+$/, "");
+  return decodeProperties(bytes).replace(/[\r\n]\s*$/, "");
 }

@@ -1,4 +1,7 @@
-/** Warnings about a configuration that is obeyed, and is less safe than its operator may think. They name settings and listeners, never values. */
+/**
+ * Warnings about a configuration that is obeyed, and is less safe than its operator may think. They name settings and listeners, never
+ * values.
+ */
 import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./authorizer-settings.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import type { ListenerSecurity } from "./listener-security.ts";
@@ -35,7 +38,8 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
     },
     {
       message:
-        "these listeners ask for no client certificate: ssl.client.auth is for the protocol SSL, and SASL_SSL needs listener.name.NAME.ssl.client.auth",
+        "these listeners ask for no client certificate: ssl.client.auth is for the protocol SSL, " +
+        "and SASL_SSL needs listener.name.NAME.ssl.client.auth",
       names:
         config.get("ssl.client.auth") === "none" || config.listeners.some(({ securityProtocol }) => securityProtocol === "SSL")
           ? []

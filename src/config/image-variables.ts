@@ -9,6 +9,7 @@ import { type Environment, readEnvironment, sourceOfVariable } from "./environme
 import { jaasKeyOf, PLAIN_MODULE, type SaslListener, USER_OPTION } from "./jaas-settings.ts";
 import { renderJaasEntry } from "./jaas-syntax.ts";
 import type { ListenerPlan } from "./listener-plan.ts";
+import type { ConfigProviders, ProviderWorld } from "./providers.ts";
 import { ignoredSecurity, isSecurityKey } from "./security-settings.ts";
 import { SETTINGS } from "./settings.ts";
 import { isFromFile } from "./sources.ts";
@@ -30,6 +31,8 @@ const BITNAMI_VARIABLE = /^KAFKA_(CFG_|TLS_(TYPE|TRUSTSTORE_FILE|(.+_)?CLIENT_AU
 const BITNAMI_MECHANISMS = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
 /** These say where the image's account for brokers can log in, and have no other effect. */
 const BROKER_LOGIN = { listener: "inter.broker.listener.name", mechanism: "sasl.mechanism.inter.broker.protocol" };
+/** These are in force before any file is read. */
+const READ_EARLIER = ["config.providers", "listener.security.protocol.map"];
 const CLIENT_AUTH = "ssl.client.auth";
 const KEY_STORE = ["ssl.keystore.location", "ssl.keystore.key", "ssl.certificate.location"];
 const TRUST_STORE = ["ssl.truststore.location", "ssl.truststore.certificates", "ssl.ca.location"];
@@ -49,13 +52,21 @@ export class ImageVariables {
   readonly #given: Map<string, SetValue>;
   readonly #environment: Environment;
   readonly #files: ConfigFiles;
+  readonly #providers: ConfigProviders;
   readonly #isBitnami: boolean;
 
-  constructor(given: Map<string, SetValue>, environment: Environment, files: ConfigFiles) {
+  constructor(given: Map<string, SetValue>, { environment, files }: ProviderWorld, providers: ConfigProviders) {
+    this.#providers = providers;
     this.#given = given;
     this.#environment = environment;
     this.#files = files;
     this.#isBitnami = Object.keys(environment).some((name) => BITNAMI_VARIABLE.test(name));
+  }
+
+  /** Older images of Bitnami refuse to start without TLS or SASL unless this variable allows it. */
+  refusePlaintext({ hasTls, hasSasl }: ListenerPlan): void {
+    if (hasTls || hasSasl || !/^(no|false|0)$/i.test(this.#environment.ALLOW_PLAINTEXT_LISTENER ?? "")) return;
+    throw ignoredSecurity("ALLOW_PLAINTEXT_LISTENER forbids a broker without TLS and SASL", "set listeners, or set the variable to yes");
   }
 
   /** `NAME_FILE` names a file with the value of NAME, for every security setting. */
@@ -65,6 +76,7 @@ export class ImageVariables {
       const key = plan.correctKey(fileKey.slice(0, -".file".length));
       const isNeeded = /^ssl\./.test(key) ? plan.hasTls : /^sasl\./.test(key) ? plan.hasSasl : !plan.isOfController(key);
       if (!isSecurityKey(key) || !isNeeded) continue;
+      if (READ_EARLIER.includes(key)) throw ignoredSecurity(`${variable} cannot be obeyed`, `set ${key} itself`);
       this.#given.delete(plan.correctKey(fileKey));
       if (this.#given.get(key)?.source !== "--override") this.#given.set(key, this.#readFile(variable, path));
     }
@@ -220,17 +232,19 @@ export class ImageVariables {
     const [value, path] = [this.#environment[variable], this.#environment[`${variable}_FILE`]];
     if (value !== undefined) this.used.add(variable);
     if (path) return this.#readFile(`${variable}_FILE`, path);
-    return value ? { value, source: sourceOfVariable(variable) } : undefined;
+    return value ? this.#providers.resolve(variable, { value, source: sourceOfVariable(variable) }) : undefined;
   }
 
   /** The path is not shown, because people put the password itself into such variables. */
   #readFile(variable: string, path: string, directory?: string): SetValue {
     this.used.add(variable);
+    let value: string;
     try {
-      return { value: decodeSecret(this.#files.read(path)), source: sourceOfVariable(variable), isIndirect: true };
+      value = decodeSecret(this.#files.read(path));
     } catch (error) {
       const remedy = `set it to the name of a file${directory === undefined ? "" : ` in ${directory}`} that this user may read`;
       throw ignoredSecurity(`the file that ${variable} names cannot be read: ${codeOf(error)}`, remedy);
     }
+    return this.#providers.resolve(variable, { value, source: sourceOfVariable(variable), isIndirect: true });
   }
 }

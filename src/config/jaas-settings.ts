@@ -1,10 +1,11 @@
 /**
- * The JAAS entries of listeners. As in Kafka, `listener.name.NAME.MECHANISM.sasl.jaas.config` comes first, then the section `NAME.KafkaServer`
- * of the JAAS file, then `KafkaServer`. Weir takes the users of PLAIN and the trust store of OAUTHBEARER from them. An entry that would lose
- * users or a restriction stops the start.
+ * The JAAS entries of listeners. As in Kafka, `listener.name.NAME.MECHANISM.sasl.jaas.config` comes first, then the section
+ * `NAME.KafkaServer` of the JAAS file, then `KafkaServer`. Weir takes the users of PLAIN and the trust store of OAUTHBEARER from them. An
+ * entry that would lose users or a restriction stops the start.
  */
+import { Trouble } from "../base/trouble.ts";
 import { type JaasEntry, parseJaasEntry, renderJaasEntry } from "./jaas-syntax.ts";
-import { badJaas, type JaasFile } from "./java-options.ts";
+import { badJaas, JAAS_PROPERTY, type JaasFile } from "./java-options.ts";
 import { ignoredSecurity } from "./security-settings.ts";
 import { SETTINGS } from "./settings.ts";
 import type { SetValue } from "./values.ts";
@@ -30,33 +31,56 @@ export const jaasKeyOf = (listener: string, mechanism: string): string => `liste
 
 const hasUsers = ({ options }: JaasEntry): boolean => [...options.keys()].some((name) => name.startsWith(USER_OPTION));
 
-/** Adds to `given` what the file says about mechanisms without an entry of their own. Throws Trouble "config-bad-jaas" or "config-security-ignored". */
-export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): void {
-  const sectionsOf = (name: string): readonly string[] => [`${name}.${SERVER_SECTION}`, SERVER_SECTION];
-  for (const { name, mechanisms } of listeners) {
+export const IDLE_JAAS_WARNING =
+  "these JAAS entries are not used, or only in part: Weir reads user_NAME for PLAIN and ssl.truststore.* for OAUTHBEARER, " +
+  "and users of SCRAM come from --add-scram";
+
+const sectionsOf = (listener: string): readonly string[] => [`${listener}.${SERVER_SECTION}`, SERVER_SECTION];
+
+/**
+ * Adds to `given` what the file says about mechanisms without an entry of their own. Gives the parts of the file that are without effect.
+ * Throws Trouble "config-bad-jaas" or "config-security-ignored".
+ */
+export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): readonly string[] {
+  const known = listeners.flatMap(({ name }) => sectionsOf(name));
+  const idle = listeners.flatMap(({ name, mechanisms }) => {
     const lacking = mechanisms.filter((mechanism) => (given.get(jaasKeyOf(name, mechanism))?.value.trim() ?? "") === "");
-    // SCRAM takes nothing from an entry, so its listeners do not depend on the file.
-    if (lacking.every((mechanism) => mechanism.startsWith("scram"))) continue;
-    const file = openFile();
-    const section = file.findSection(...sectionsOf(name));
-    const known = listeners.flatMap((listener) => sectionsOf(listener.name));
-    const isMisnamed = (other: string, entry: JaasEntry): boolean =>
-      known.some((each) => each.toLowerCase() === other.toLowerCase()) ||
-      (section === undefined && entry.loginModule === "PlainLoginModule" && hasUsers(entry) && !/^(Kafka)?Client$|^Server$/.test(other));
-    if (file.hasElsewhere(known, isMisnamed)) throw file.lacks(...sectionsOf(name).slice(0, section === undefined ? 2 : 1));
-    if (section === undefined) continue;
-    for (const entry of section.entries) if (!KERBEROS_MODULE.test(entry.className)) refuseUnknownModule(entry, `the ${section.source}`);
-    const modules = { plain: PLAIN_MODULE, oauthbearer: OAUTH_MODULE };
-    for (const [mechanism, className] of Object.entries(modules).filter(([mechanism]) => lacking.includes(mechanism))) {
-      const entries = section.entries.filter(({ loginModule }) => className.endsWith(`.${loginModule}`));
-      // Of equal options in several entries, the first counts.
-      const options = new Map(entries.toReversed().flatMap((entry) => [...entry.options]));
-      if (entries.length > 0) given.set(jaasKeyOf(name, mechanism), { value: renderJaasEntry(className, options), source: section.source });
+    try {
+      return lacking.length === 0 ? [] : addSection(given, { name, mechanisms: lacking }, openFile(), known);
+    } catch (error) {
+      // SCRAM takes nothing from an entry, so its listeners do not depend on the file.
+      if (error instanceof Trouble && lacking.every((mechanism) => mechanism.startsWith("scram"))) return [error.message];
+      throw error;
     }
-  }
+  });
+  return [...new Set(idle)];
 }
 
-/** Gives the keys whose entries are partly or wholly without effect, and open nothing. Throws Trouble "config-bad-jaas" or "config-security-ignored". */
+/** `known`: the sections that any listener looks for. */
+function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslListener, file: JaasFile, known: readonly string[]): string[] {
+  const section = file.findSection(...sectionsOf(name));
+  const isMisnamed = (other: string, entry: JaasEntry): boolean =>
+    known.some((each) => each.toLowerCase() === other.toLowerCase()) ||
+    (section === undefined && entry.loginModule === "PlainLoginModule" && hasUsers(entry) && !/^(Kafka)?Client$|^Server$/.test(other));
+  if (file.hasElsewhere(known, isMisnamed)) throw file.lacks(...sectionsOf(name).slice(0, section === undefined ? 2 : 1));
+  if (section === undefined) return [`the file of ${JAAS_PROPERTY} (no section ${sectionsOf(name).join(" or ")})`];
+  for (const entry of section.entries) if (!KERBEROS_MODULE.test(entry.className)) refuseUnknownModule(entry, `the ${section.source}`);
+  for (const [mechanism, className] of Object.entries({ plain: PLAIN_MODULE, oauthbearer: OAUTH_MODULE })) {
+    const entries = section.entries.filter(({ loginModule }) => className.endsWith(`.${loginModule}`));
+    if (entries.length === 0 || !mechanisms.includes(mechanism)) continue;
+    // Of equal options in several entries, the first counts.
+    const options = new Map(entries.toReversed().flatMap((entry) => [...entry.options]));
+    given.set(jaasKeyOf(name, mechanism), { value: renderJaasEntry(className, options), source: section.source });
+  }
+  const isIdle = (entry: JaasEntry): boolean =>
+    hasUsers(entry) && (entry.loginModule !== "PlainLoginModule" || !mechanisms.includes("plain"));
+  return section.entries.some(isIdle) ? [`${section.source} for listener ${name}`] : [];
+}
+
+/**
+ * Gives the keys whose entries are partly or wholly without effect, and open nothing. Throws Trouble "config-bad-jaas" or
+ * "config-security-ignored".
+ */
 export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners: readonly SaslListener[]): readonly string[] {
   const idle: string[] = [];
   for (const [key, { value, source }] of given) {

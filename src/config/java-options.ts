@@ -1,4 +1,7 @@
-/** What Kafka's scripts would pass to Java from the environment: system properties (`-DNAME=VALUE`), and the JAAS file that one of them names. */
+/**
+ * What Kafka's scripts would pass to Java from the environment: system properties (`-DNAME=VALUE`), and the JAAS file that one of them
+ * names.
+ */
 import { Trouble } from "../base/trouble.ts";
 import { type ConfigFiles, codeOf } from "./config-files.ts";
 import type { Environment } from "./environment.ts";

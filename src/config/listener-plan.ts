@@ -1,4 +1,7 @@
-/** Which listeners a broker will have. This is known before their security is read, because it decides which settings, variables and files apply. */
+/**
+ * Which listeners a broker will have. This is known before their security is read, because it decides which settings, variables and files
+ * apply.
+ */
 import type { SaslListener } from "./jaas-settings.ts";
 import { parseListeners } from "./listeners.ts";
 import { SETTINGS } from "./settings.ts";

@@ -1,7 +1,7 @@
 /**
- * Joins the properties file, the environment and the overrides into a frozen Config. The strongest source of a key wins before its value is checked.
- * Keys and variables that are no settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing itself: all input is
- * given, so that tests and the simulator can give theirs.
+ * Joins the properties file, the environment and the overrides into a frozen Config. The strongest source of a key wins before its value is
+ * checked. Keys and variables that are no settings are listed in warnings, unless `unknown-keys.ts` takes them for mistakes. Reads nothing
+ * itself: all input is given, so that tests and the simulator can give theirs.
  */
 import { Trouble } from "../base/trouble.ts";
 import { readAuthorizerSettings } from "./authorizer-settings.ts";
@@ -11,7 +11,7 @@ import { type ConfigFiles, NO_FILES } from "./config-files.ts";
 import { type ConfigWarning, listSecurityWarnings } from "./config-warnings.ts";
 import { type Environment, type EnvironmentSetting, readEnvironment, sourceOfVariable } from "./environment.ts";
 import type { ImageUser } from "./image-variables.ts";
-import { checkJaasEntries } from "./jaas-settings.ts";
+import { checkJaasEntries, IDLE_JAAS_WARNING } from "./jaas-settings.ts";
 import { ListenerPlan } from "./listener-plan.ts";
 import { findMistypedKey } from "./nearest-key.ts";
 import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "./providers.ts";
@@ -110,7 +110,7 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
     }),
     (key) => !plan.isOfController(key),
   );
-  const completed: CompletedSecurity | undefined = forListeners(() => completeSecurity(given, plan, world));
+  const completed: CompletedSecurity | undefined = forListeners(() => completeSecurity(given, plan, world, providers));
   const ignored = environment.ignored.filter(({ variable }) => completed?.usedVariables.has(variable) !== true);
 
   const { values, withoutEffect } = normaliseAll(given, plan);
@@ -130,15 +130,11 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
       names: [...new Set(settings.filter(isVisible).map(({ key }) => key))],
     },
     { message: LITERAL_WARNING, names: providers.literalKeys },
+    { message: "a provider has given an empty text for these settings", names: providers.emptyKeys },
     ...(forListeners(() => listSecurityWarnings(config)) ?? []),
     ...(completed?.warnings ?? []),
     warnOfNoCheckVariable(input.environment),
-    {
-      message:
-        "these JAAS entries are not used, or only in part: Weir reads user_NAME for PLAIN and ssl.truststore.* for OAUTHBEARER, " +
-        "and users of SCRAM come from --add-scram",
-      names: idleEntries ?? [],
-    },
+    { message: IDLE_JAAS_WARNING, names: idleEntries ?? [] },
     { message: "these settings have no effect in Weir", names: withoutEffect.sort() },
     {
       message: "listeners is not set: the advertised ports are open on all interfaces",

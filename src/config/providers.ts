@@ -32,7 +32,7 @@ const PLACEHOLDER = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
 /** Also what a shell or a template should have replaced. */
 const LIKE_PLACEHOLDER = /\$\{[^}]*\}/;
 
-export const LITERAL_WARNING = `these settings have "\${...}" in their values, which is taken literally: ${LIST_KEY} names no such provider`;
+export const LITERAL_WARNING = `these settings have "\${...}", which is taken literally: ${LIST_KEY} names no such provider`;
 
 export const isProviderKey = (key: string): boolean => key === LIST_KEY || key.startsWith(`${LIST_KEY}.`);
 
@@ -65,6 +65,11 @@ export class ConfigProviders {
   /** Keys of the settings in which `resolve` has left something like a placeholder. */
   get literalKeys(): readonly string[] {
     return [...this.#literalKeys].sort();
+  }
+
+  /** Keys of the settings for which a provider has given an empty text, as a failed deployment leaves it. */
+  get emptyKeys(): readonly string[] {
+    return [...this.#resolved].filter(([, secrets]) => secrets.includes("")).map(([key]) => key);
   }
 
   hasPlaceholder(value: string): boolean {

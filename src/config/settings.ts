@@ -42,7 +42,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Whether this broker takes its share of the partitions from the others after it has joined a cluster of several brokers, or come back to it.",
   ),
   "config.providers": used(
-    "Aliases of the providers that read secrets from files and variables at the start. See [security.md](security.md#secrets-outside-the-configuration).",
+    "Aliases of the providers that read secrets at the start. See [security.md](security.md#secrets-outside-the-configuration).",
   ),
   "delete.topic.enable": used("Whether DeleteTopics is allowed."),
   "authorizer.class.name": used(

@@ -37,7 +37,10 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
   "request.timeout.ms",
 ]);
 
-/** A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must not be ignored. */
+/**
+ * A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must
+ * not be ignored.
+ */
 function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigProviders): boolean {
   // KAFKA_BROKERS=host:9092 tells an application where Kafka is.
   if (setting.name === "brokers") return true;
@@ -51,12 +54,15 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
   }
 }
 
-/** An address of this machine alone, perhaps the near end of a tunnel to the listener that is open by default: nothing is opened to the network for it. */
+/**
+ * An address of this machine alone, perhaps the near end of a tunnel to the listener that is open by default: nothing is opened to the
+ * network for it.
+ */
 const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
 
 /**
- * Kafka's container images open what is advertised, on all interfaces, when `listeners` is not set anywhere. Most compose files for Confluent's image rely
- * on it. Only for variables that such files have.
+ * Kafka's container images open what is advertised, on all interfaces, when `listeners` is not set anywhere. Most compose files for
+ * Confluent's image rely on it. Only for variables that such files have.
  */
 export function deriveListeners({ settings }: SortedVariables, providers: ConfigProviders): GivenValue | undefined {
   const advertised = settings.findLast(({ key }) => key === "advertised.listeners");

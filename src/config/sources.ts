@@ -1,6 +1,6 @@
 /**
- * Settings from a properties file and from the command line, for brokers and for commands. A key is not always a name: a PEM block or a JAAS
- * entry without backslashes falls apart into lines, and each is read as a key. So messages show only keys that look like names.
+ * Settings from a properties file and from the command line, for brokers and for commands. A key is not always a name: a PEM block or a
+ * JAAS entry without backslashes falls apart into lines, and each is read as a key. So messages show only keys that look like names.
  */
 import { Trouble } from "../base/trouble.ts";
 import { parseProperties } from "./properties.ts";
@@ -38,6 +38,11 @@ export function readFileSettings(file: PropertiesFile | undefined): readonly Giv
     if (key.includes(PEM_END) || value.split(PEM_BEGIN).length > value.split(PEM_END).length) {
       throw brokenPem(given.shownKey === key ? key : undefined, source);
     }
+    const swallowed = findSwallowedLine(lines, line);
+    if (swallowed !== undefined) {
+      const message = `the security setting in ${file.path} line ${swallowed} is read as a part of the value in line ${line}`;
+      throw badSyntax(message, `remove the backslash at the end of line ${swallowed - 1}, or double it`);
+    }
     const isAfterComment = /^\s*[#!].*\\\s*$/.test(lines[line - 2] ?? "");
     if (previous?.key.endsWith("sasl.jaas.config") === true && /^user_|LoginModule$/.test(key) && !isAfterComment) {
       const remedy = 'end every line of the entry but the last with a backslash, with no blank after it, and only the last with ";"';
@@ -59,6 +64,16 @@ export function readArgumentSettings(option: string, texts: readonly string[], c
     const [key, value] = [text.slice(0, equals).trim(), text.slice(equals + 1)];
     return { key, value, source: option, shownKey: isName(key, value) ? key : place };
   });
+}
+
+const GUARD_LINE = /^\s*(authorizer\.class\.name|ssl\.client\.auth|listener\.name\.[\w.-]+|listener\.security\.protocol\.map)\s*=/;
+
+/** The number of a line that sets a security setting, and that a backslash has joined to the property in line `first`. */
+function findSwallowedLine(lines: readonly string[], first: number): number | undefined {
+  for (let line = first; /(?<!\\)(\\\\)*\\$/.test(lines[line - 1] ?? ""); line++) {
+    if (GUARD_LINE.test(lines[line] ?? "")) return line + 1;
+  }
+  return undefined;
 }
 
 /** The last line of base64 can look like a word with an empty value. */

@@ -19,7 +19,7 @@ const MEANT_TO_GUARD: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** What people put before a key by mistake. */
-const WRONG_PREFIX = /^(?:kafka|cfg|weir|broker|server)\.(.+)$/;
+const WRONG_PREFIX = /^(?:(?:kafka|cfg|weir|broker|server)\.)+(.+)$/;
 const WRONG_LISTENER_PREFIX = /^listeners?[._].*?\.((?:ssl|sasl)\.(?!ssl\.|sasl\.).+)$/i;
 
 /** Keys of clients, and those that Confluent's image writes into its file. */
@@ -46,7 +46,9 @@ export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKe
   const near = findMistypedKey(key, SETTINGS.keys());
   if (near !== undefined && (!isVariable || (isGuard(near) && value.trim() !== ""))) throw unknownKey(subject, `did you mean ${near}?`);
   if (SWITCHED_OFF.test(value.trim()) && !/^allow/i.test(key)) return;
-  const meant = findMeantGuard(key);
+  // A line of an environment file, in a properties file.
+  const name = key === "export" ? (value.split("=")[0] ?? "") : key;
+  const meant = findMeantGuard(name) ?? findMeantGuard(name.toLowerCase().replaceAll("_", "."));
   if (meant !== undefined) throw unknownKey(subject, `did you mean ${meant}?`);
 }
 

@@ -35,6 +35,8 @@ describe("Bitnami's variables for TLS", () => {
 
   test.each([
     [{ KAFKA_TLS_CLIENT_AUTH: "required" }, "KAFKA_TLS_CLIENT_AUTH asks for client certificates, and no listener has TLS"],
+    [{ ALLOW_PLAINTEXT_LISTENER: "no" }, "ALLOW_PLAINTEXT_LISTENER forbids"],
+    [{ KAFKA_LISTENER_SECURITY_PROTOCOL_MAP_FILE: "/map" }, "set listener.security.protocol.map itself"],
     [{ ...listeners, KAFKA_TLS_CLIENT_AUTH: "yes" }, "KAFKA_TLS_CLIENT_AUTH"],
     [{ ...listeners, KAFKA_TLS_EXTRENAL_CLIENT_AUTH: "required" }, "no listener with TLS is named EXTRENAL"],
     [{ ...listeners, KAFKA_TLS_CLIENTAUTH: "required" }, "did you mean ssl.client.auth?"],
@@ -75,6 +77,11 @@ describe("Bitnami's users", () => {
     };
     expect([plainOptionsOf(setup), load(setup).users]).toEqual([{ user_a: "p", user_b: "q" }, []]);
     expect(refusalOf({ environment: { ...environment, KAFKA_CLIENT_PASSWORDS: "" } })).toContain("KAFKA_CLIENT_PASSWORDS has 0 passwords");
+  });
+
+  test("can have placeholders", () => {
+    const more = { KAFKA_CFG_CONFIG_PROVIDERS: "env", KAFKA_CLIENT_PASSWORDS: `x,\${env:SECRET}`, SECRET: "s3cret" };
+    expect(plainOptionsOf({ environment: { ...environment, ...more } })).toEqual({ user_a: "x", user_b: "s3cret" });
   });
 
   test("give way to a mounted JAAS file", () => {

@@ -143,6 +143,13 @@ describe("the file of KAFKA_OPTS", () => {
     expect(refusal).not.toContain("s3cret");
   });
 
+  test("gives a warning where its users reach no listener", () => {
+    const scram = ["listeners=SASL_PLAINTEXT://a:1", "sasl.enabled.mechanisms=SCRAM-SHA-512"];
+    expect(warningsOf(inFile(""))).toContain("no section sasl_plaintext.KafkaServer or KafkaServer");
+    expect(warningsOf(inFile(`KafkaServer { ${SCRAM} required user_a="a"; };`, scram))).toContain("section KafkaServer of /jaas.conf");
+    expect(warningsOf({ ...inFile("", scram), files: {} })).toContain("cannot be read: ENOENT");
+  });
+
   test("must exist only where a listener needs it", () => {
     expect(refusalOf({ ...inFile(""), files: {} })).toContain("/jaas.conf (environment variable KAFKA_OPTS) cannot be read: ENOENT");
     expect(warningsOf({ ...inFile("", []), files: {} })).toContain("no listener has the protocol SASL_SSL or SASL_PLAINTEXT");

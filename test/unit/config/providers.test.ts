@@ -12,7 +12,11 @@ const DECLARED = [
   "config.providers.vault.class=com.example.Vault",
 ];
 const at = (text: string): string => `\${${text}}`;
-const files = { "/s/p.properties": `admin=s3cret\nnested=${at("e:SECRET")}`, "/s/admin": "\ufeffs3cret\r\n", "/secrets/x": "admin=s3cret" };
+const files = {
+  "/s/p.properties": `admin=s3cret\nnested=${at("e:SECRET")}`,
+  "/s/admin": "\ufeffs3cret\r\n  \r\n",
+  "/secrets/x": "admin=s3cret",
+};
 const environment = { SECRET: "s3cret" };
 
 const withPassword = (password: string, ...lines: readonly string[]): Setup => ({
@@ -73,6 +77,12 @@ test.each(["s3cret", "other:s3cret"])("text of no declared provider stays, with 
   expect(plainOptionsOf(withPassword(at(text)))).toEqual({ user_admin: at(text) });
   expect(warningsOf(withPassword(at(text)))).toContain(`names no such provider: ${JAAS_KEY}`);
   expect(warningsOf(withPassword(at(text)))).not.toContain("s3cret");
+});
+
+test("an empty secret gives a warning", () => {
+  expect(warningsOf({ ...withPassword(at("e:SECRET")), environment: { SECRET: "" } })).toContain(
+    `empty text for these settings: ${JAAS_KEY}`,
+  );
 });
 
 test("a provider is not needed for keys of plug-ins and controllers, nor by a takeover for the secrets of listeners", () => {

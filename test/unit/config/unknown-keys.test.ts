@@ -1,5 +1,7 @@
 /** Keys that are no settings: which stop the start, and which may be shown. */
 import { describe, expect, test } from "bun:test";
+import { askWeb } from "../../../src/base/system-web.ts";
+import { messageOf } from "../../../src/base/trouble.ts";
 import { hideSecretArguments } from "../../../src/cli/secret-arguments.ts";
 import { JAAS_KEY, load, PLAIN, refusalOf, SASL, type Setup, warningsOf } from "./config-rig.ts";
 
@@ -27,6 +29,9 @@ describe("a security setting under a wrong name stops the start", () => {
     ["create.topic.policy.class.name=com.example.Policy", "ACLs (CREATE)"],
     ["alter.config.policy.class.name=com.example.Policy", "ACLs (ALTER_CONFIGS)"],
     ["client.quota.callback.class=com.example.Quotas", "client quotas"],
+    ["KAFKA_CFG_AUTHORIZER_CLASS_NAME=x", "did you mean authorizer.class.name?"],
+    ["export KAFKA_SSL_CLIENT_AUTH=required", "did you mean ssl.client.auth?"],
+    ["ssl.key.password=x\\\nssl.client.auth=required", "line 3 is read as a part of the value in line 2"],
     ["ssl.crl.location=/revoked.pem", "is not a known setting"],
     ["listener.name.ssl.client.auth=required", "write listener.name.ssl.SETTING"],
     ["listener.name.ssl.authorizer.class.name=x", "set authorizer.class.name"],
@@ -100,4 +105,16 @@ describe("no message repeats a secret", () => {
     expect(hideSecretArguments("got 2: s3cret, extra.", args)).toBe("got 2: [hidden], extra.");
     expect(hideSecretArguments("unknown option '--password=s3'cret'", [])).toBe("unknown option '--password=[hidden]'");
   });
+});
+
+test("the error of a web request does not repeat the secrets of its URL", async () => {
+  const server = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    socket: { data: (socket) => void socket.write("not HTTP at all, no\r\n\r\n") },
+  });
+  const message = await askWeb({ url: `http://me:s3cret@127.0.0.1:${server.port}/keys?token=s3cret` }).catch(messageOf);
+  server.stop(true);
+  expect(message).toContain("/keys?token=[hidden]");
+  expect(message).not.toContain("s3cret");
 });
