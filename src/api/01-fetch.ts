@@ -5,6 +5,8 @@
  * min and max bytes with the first batch whole (KIP-74); a partition that cannot be read answers KAFKA_STORAGE_ERROR alone. Only durable records are
  * visible; read_committed sees up to the last stable offset, with the aborted transactions among what it gets (KIP-98).
  *
+ * Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics an offset below the log start is in range.
+ *
  * zstd batches go to every version, as from Kafka 4.4: a client that cannot read a codec says so itself (case U2).
  *
  * A client that names a replica id is served like a consumer: Weir has no followers.
@@ -27,7 +29,8 @@ import {
 } from "../protocol/messages/fetch.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import { listNodeEndpoints, toOffset } from "./answers.ts";
-import { type FetchRead, isOutdated, readTargets, releaseRead, type TargetRead } from "./fetch-read.ts";
+import { coverGaps, GAP_DELAY_MS, PASSES_GAPS_FROM_VERSION } from "./fetch-gaps.ts";
+import { type FetchRead, isInLastGap, isOutdated, readTargets, releaseRead, type TargetRead } from "./fetch-read.ts";
 import { type FetchContext, FetchSessions, type FetchTarget, NO_SESSION, type PartitionResult } from "./fetch-sessions.ts";
 import type { RequestContext, SerialHandler } from "./handler.ts";
 import type { ApiServices } from "./services.ts";
@@ -83,6 +86,8 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
       releaseRead(read);
       return undefined;
     }
+    // A broker that drains ends all waits early.
+    if (!this.#services.waiters.isDraining) coverGaps(read, maxBytes, this.#services.crc32c);
     return this.#answer(fetch, read, context, request.isolationLevel === 1);
   }
 
@@ -101,11 +106,13 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
     const options = { context, usesTopicIds: context.apiVersion >= 13, isReadCommitted, maxBytes, signal: closed };
     for (;;) {
       const read = await readTargets(this.#services, targets, options);
-      const leftMs = deadlineMs - clock.monotonicMs();
-      if (read.bytes >= minBytes || read.isUrgent || leftMs <= 0 || closed.aborted || waiters.isDraining) return read;
+      const hasOnlyGaps = read.bytes === 0 && read.reads.some(isInLastGap);
+      const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : read.bytes >= minBytes;
+      const leftMs = deadlineMs + (hasOnlyGaps && request.maxWaitMs > 0 ? GAP_DELAY_MS : 0) - clock.monotonicMs();
+      if (isEnough || read.isUrgent || leftMs <= 0 || closed.aborted || waiters.isDraining) return read;
       const logs = read.reads.flatMap((one) => one.log ?? []);
       if (logs.length === 0) return read;
-      const missingBytes = minBytes - read.bytes;
+      const missingBytes = Math.max(minBytes - read.bytes, 1);
       const hasMoved = isOutdated(read, isReadCommitted);
       releaseRead(read);
       if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, closed, isReadCommitted);

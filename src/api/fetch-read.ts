@@ -5,6 +5,9 @@
  * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
  * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow
  * as long as these were small and cached.
+ *
+ * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
+ * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
  */
 
 import { messageOf } from "../base/trouble.ts";
@@ -13,6 +16,7 @@ import { PartitionLog } from "../partition/partition-log.ts";
 import type { AbortedTransaction } from "../partition/transaction-state.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
+import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { RecordsSlice } from "../storage/types.ts";
 import type { FetchTarget } from "./fetch-sessions.ts";
 import type { RequestContext } from "./handler.ts";
@@ -31,6 +35,8 @@ export interface TargetRead {
   isUrgent: boolean;
   log: PartitionLog | undefined;
   slice: RecordsSlice | undefined;
+  /** Where the read goes on: the fetch offset, or a later one if no record lies between them. */
+  fromOffset: number;
   /** Aborted transactions that the slice may hold records of; for read_committed. */
   aborted: readonly AbortedTransaction[];
   divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
@@ -60,6 +66,11 @@ export function releaseRead(read: FetchRead): void {
     target.slice?.release();
     target.slice = undefined;
   }
+}
+
+/** The reader is not at the end of its log, and no record is left for it. */
+export function isInLastGap({ errorCode, slice, target, fromOffset, seenEnd }: TargetRead): boolean {
+  return errorCode === ErrorCodes.NONE && slice === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
 }
 
 /** True when a partition has moved on since it was read. */
@@ -114,6 +125,7 @@ function startTarget(services: ApiServices, image: ImageView, target: FetchTarge
     isUrgent: false,
     log: undefined,
     slice: undefined,
+    fromOffset: target.fetchOffset,
     aborted: [],
     divergingEpoch: undefined,
     topic: undefined,
@@ -200,11 +212,25 @@ function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted:
     return false;
   }
   if (target.lastFetchedEpoch >= 0 && !checkDivergence(one)) return false;
-  if (target.fetchOffset < log.logStartOffset || target.fetchOffset > log.logEndOffset) {
+  if (target.fetchOffset < 0 || target.fetchOffset > log.logEndOffset) {
     fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
     return false;
   }
-  return target.fetchOffset < one.seenEnd;
+  return checkLogStart(one, log) && one.fromOffset < one.seenEnd;
+}
+
+/**
+ * False when the records at the reader's offset were deleted. A coordinator compacts its topic by moving the log start (decision 0008), so
+ * there an old offset leads to the next record, as in every compacted topic.
+ */
+function checkLogStart(one: TargetRead, log: PartitionLog): boolean {
+  if (one.target.fetchOffset >= log.logStartOffset) return true;
+  if (one.topic?.isInternal !== true) {
+    fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
+    return false;
+  }
+  one.fromOffset = Math.max(one.fromOffset, log.logStartOffset);
+  return true;
 }
 
 /** KIP-595's check of what the reader read last; false when it diverges or is unknown. */
@@ -232,41 +258,37 @@ function tryReadOne(read: FetchRead, one: TargetRead & { log: PartitionLog }, op
   const left = Math.min(one.target.maxBytes, options.maxBytes - read.bytes);
   const atLeastOneBatch = read.bytes === 0;
   if (left <= 0 && !atLeastOneBatch) return true;
-  const slice = one.log.tryRead(one.target.fetchOffset, { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch });
+  const slice = one.log.tryRead(one.fromOffset, { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch });
   if (slice === undefined) return false;
-  take(read, one, one.log, slice, options);
+  take(read, one, one.log, slice, options.isReadCommitted);
   return true;
 }
 
-/**
- * When the log start has passed the fetch offset while it was read, nothing is answered: the aborted transactions below the log start are
- * forgotten, so read_committed could see their records (case R4).
- */
-function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: RecordsSlice, options: FetchReadOptions): void {
-  const { fetchOffset } = one.target;
-  const isGone = fetchOffset < log.logStartOffset;
-  if (isGone) fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
-  if (isGone || slice.sizeBytes === 0) {
+function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: RecordsSlice, isReadCommitted: boolean): void {
+  if (slice.sizeBytes === 0) {
     slice.release();
     return;
   }
   one.slice = slice;
   read.bytes += slice.sizeBytes;
-  if (options.isReadCommitted) one.aborted = log.listAborted(fetchOffset, slice.nextOffset);
+  if (isReadCommitted) one.aborted = log.listAborted(one.fromOffset, slice.nextOffset);
 }
 
-async function readCold(services: ApiServices, read: FetchRead, cold: readonly TargetRead[], options: FetchReadOptions): Promise<void> {
+async function readCold(services: ApiServices, read: FetchRead, cold: TargetRead[], options: FetchReadOptions): Promise<void> {
   const { clock } = services;
   const endMs = clock.monotonicMs() + MORE_COLD_READS.withinMs;
   const endBytes = read.bytes + MORE_COLD_READS.belowBytes;
-  for (let first = 0; first < cold.length; first += MAX_COLD_READS) {
-    const now = cold.slice(first, first + MAX_COLD_READS);
+  while (cold.length > 0) {
+    const now = cold.splice(0, MAX_COLD_READS);
     const left = options.maxBytes - read.bytes;
     const hasNothing = read.bytes === 0;
     if (left <= 0 && !hasNothing) return;
     const share = Math.max(0, Math.floor(left / now.length));
     await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
-    if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
+    if (read.bytes === 0 && isInLastGap(now[0]!)) {
+      // The right to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
+      cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
+    } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }
 }
 
@@ -276,20 +298,26 @@ async function readColdOne(
   one: TargetRead,
   share: number,
   atLeastOneBatch: boolean,
-  options: FetchReadOptions,
+  { signal, isReadCommitted }: FetchReadOptions,
 ): Promise<void> {
   const { log } = one;
-  const { signal } = options;
   if (log === undefined) return;
-  const limits = { endOffset: one.seenEnd, maxBytes: Math.max(0, Math.min(one.target.maxBytes, share)), atLeastOneBatch };
+  const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
+  const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
   try {
-    for (;;) {
+    while (one.fromOffset < one.seenEnd) {
+      const { fromOffset } = one;
       const { purgedEndOffset } = log;
-      const slice = await log.read(one.target.fetchOffset, limits, signal);
-      const isCurrent = log.purgedEndOffset === purgedEndOffset || one.target.fetchOffset >= log.purgedEndOffset;
-      if (!options.isReadCommitted || (isCurrent && log.isServing)) return take(read, one, log, slice, options);
-      // The records and the list of aborted transactions may be from both sides of a log compaction. A closed log does not notice it.
+      const slice = await log.read(fromOffset, limits, signal);
+      // Aborted transactions are forgotten below the log start (case R4) and where log compaction has purged them. If either has passed the
+      // offset during the read, read_committed could see aborted records. A closed log notices neither.
+      const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
+      const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
+      const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;
+      if (!isStale && !isGap) return take(read, one, log, slice, isReadCommitted);
+      if (!isStale) one.fromOffset = slice.nextOffset;
       slice.release();
+      if (one.errorCode !== ErrorCodes.NONE) return;
       if (!log.isServing) return fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     }
   } catch (error) {

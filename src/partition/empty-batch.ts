@@ -1,5 +1,5 @@
 /**
- * Record batches without records, as log compaction leaves them: they cover offsets that no record has. Consumers pass over them.
+ * Record batches without records, which cover offsets that no record has. Fetches leave stored ones out (`api/fetch-gaps.ts`).
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import {

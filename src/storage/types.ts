@@ -60,6 +60,11 @@ export interface ReadLimits {
   /** Stop before going over; the first batch is whole even above it when `atLeastOneBatch`. */
   readonly maxBytes: number;
   readonly atLeastOneBatch: boolean;
+  /**
+   * Batches of this size have no content and only cover offsets. They lie in objects only. The slice leaves them out, and they do not count
+   * against the limits. A slice without bytes has the end of those that were left out as its `nextOffset`.
+   */
+  readonly emptyBatchBytes?: number | undefined;
 }
 
 /** One partition log, open for its owner. Made by `Storage.openStream`. */

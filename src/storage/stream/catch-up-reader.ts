@@ -204,7 +204,7 @@ export class CatchUpReader implements TailSource {
       selection = await this.objects.select(log.id, fromOffset, { ...limits, maxBytes, windowBytes: cursor.windowBytes });
       if (selection.sizeBytes === 0) {
         lease.release();
-        return emptySlice(fromOffset);
+        return emptySlice(selection.nextOffset);
       }
       const { firstOffset, nextOffset, sizeBytes, pieces } = selection;
       const isWorthHolding = heldBytes(selection) <= 2 * sizeBytes;
@@ -282,7 +282,8 @@ function copySelection(selection: Selection, target: Uint8Array): void {
 
 /** What a slice of these blocks keeps from others, though the budget counts what it sends alone. */
 function heldBytes(selection: Selection): number {
-  return selection.pieces.reduce((sum, { held }) => sum + held.block.bytes.length, 0);
+  const { pieces } = selection;
+  return pieces.reduce((sum, { held }, at) => (held === pieces[at - 1]?.held ? sum : sum + held.block.bytes.length), 0);
 }
 
 function catchUpBusy(): Trouble {

@@ -7,7 +7,7 @@ import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CommittedRange, CommittedRangesPort } from "../ports.ts";
 import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { SegmentIndex, StreamEntry } from "../segment/segment-index.ts";
-import { type StreamId, streamKey } from "../types.ts";
+import { type ReadLimits, type StreamId, streamKey } from "../types.ts";
 import type { Cursor } from "./read-ahead.ts";
 
 /** Batches [firstBatch, endBatch) of a block, and a hold on it. */
@@ -27,16 +27,12 @@ export interface FoundBlock {
 export interface Selection {
   readonly pieces: readonly BlockPiece[];
   readonly sizeBytes: number;
-  /** Both equal the offset that was asked for when nothing is selected. */
+  /** Both equal the offset that was asked for when nothing is selected and no empty batch is left out. */
   readonly firstOffset: number;
   readonly nextOffset: number;
 }
 
-export interface SelectLimits {
-  /** Batches that reach it are left out. */
-  readonly endOffset: number;
-  readonly maxBytes: number;
-  readonly atLeastOneBatch: boolean;
+export interface SelectLimits extends ReadLimits {
   /** Raw bytes behind the first block that one GET may bring along. */
   readonly windowBytes: number;
 }
@@ -83,25 +79,32 @@ export class ObjectReader {
     while (nextOffset < limits.endOffset) {
       const found = pieces.length === 0 ? await this.fetchBlock(id, nextOffset, limits.windowBytes) : this.takeBlock(id, nextOffset);
       if (found === undefined) break;
-      const { block } = found.held;
-      const { range } = found;
-      const firstBatch = block.findBatch(Math.max(nextOffset, range.baseOffset));
-      let batch = firstBatch;
+      const { held, range } = found;
+      const { block } = held;
+      const startBatch = block.findBatch(Math.max(nextOffset, range.baseOffset));
+      const addPiece = (firstBatch: number, endBatch: number): void => {
+        if (endBatch > firstBatch) pieces.push({ ...found, held: held.retain(), firstBatch, endBatch });
+      };
+      let firstBatch = startBatch;
+      let batch = startBatch;
       for (; batch < block.batchCount; batch += 1) {
         const length = block.batchStart(batch + 1) - block.batchStart(batch);
         const isForced = limits.atLeastOneBatch && sizeBytes === 0;
         if (block.lastOffset(batch) >= limits.endOffset || block.baseOffset(batch) >= range.endOffset) break;
-        if (sizeBytes + length > limits.maxBytes && !isForced) break;
-        if (sizeBytes === 0) firstOffset = block.baseOffset(batch);
-        sizeBytes += length;
+        if (length === limits.emptyBatchBytes) {
+          addPiece(firstBatch, batch);
+          firstBatch = batch + 1;
+        } else {
+          if (sizeBytes + length > limits.maxBytes && !isForced) break;
+          if (sizeBytes === 0) firstOffset = block.baseOffset(batch);
+          sizeBytes += length;
+        }
         nextOffset = block.lastOffset(batch) + 1;
       }
-      if (batch === firstBatch) {
-        found.held.release();
-        break;
-      }
-      pieces.push({ ...found, firstBatch, endBatch: batch });
-      if (batch < block.batchCount && block.baseOffset(batch) < range.endOffset) break;
+      addPiece(firstBatch, batch);
+      const isStopped = batch === startBatch || (batch < block.batchCount && block.baseOffset(batch) < range.endOffset);
+      held.release();
+      if (isStopped) break;
     }
     return { pieces, sizeBytes, firstOffset, nextOffset };
   }
