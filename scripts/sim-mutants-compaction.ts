@@ -79,18 +79,17 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     scenario: "compaction",
     harm: "a record of a transaction that is open, and is aborted later, supersedes the committed one before it",
     file: CLEANING,
-    find: "Math.min(ranges.getStateEnd(stream), log.lastStableOffset)",
-    replace: "ranges.getStateEnd(stream)",
+    find: "const limit = log.lastStableOffset;",
+    replace: "const limit = log.highWatermark;",
   },
   {
     name: "compaction-passes-checkpoint",
     scenario: "compaction",
     harm: "batches above the newest checkpoint go, and with them the sequences of their producers",
     file: CLEANING,
-    find: "Math.min(ranges.getStateEnd(stream), log.lastStableOffset)",
-    replace: "log.lastStableOffset",
+    find: "stateEnd: ranges.getStateEnd(stream),",
+    replace: "stateEnd: Number.MAX_SAFE_INTEGER,",
     also: [
-      { find: "all, ranges.getStateEnd(stream), rules", replace: "all, Number.MAX_SAFE_INTEGER, rules" },
       // There is nothing above it otherwise.
       { file: "src/partition/partition-log.ts", find: "sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted()", replace: "false" },
     ],
@@ -117,8 +116,8 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     scenario: "forks",
     harm: "the last batch of a range goes: who has read what is before it asks for an offset that nothing has",
     file: REWRITER,
-    find: "kept = rules.clean(old) ?? (mustStay ? rules.empty(old) : undefined);",
-    replace: "kept = rules.clean(old) ?? (mustStay && this.#pending.length === 0 ? rules.empty(old) : undefined);",
+    find: "    if (this.#removed !== undefined) {",
+    replace: "    if (this.#removed !== undefined && this.#pending.length === 0) {",
   },
   {
     name: "cleaned-range-without-times",
@@ -178,7 +177,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     // So that it is met within minutes.
     also: [
       { find: "const WORTHWHILE_MS = 6 * 3_600_000;", replace: "const WORTHWHILE_MS = 100;" },
-      { find: 'Math.max(config.getNumber("log.cleaner.backoff.ms"), 10)', replace: "100" },
+      { find: 'Math.max(this.#options.config.getNumber("log.cleaner.backoff.ms"), 10)', replace: "100" },
       {
         file: "test/sim/scenario-sizes.ts",
         find: "    checkpointBatches: random.pick([5, 50, 500]),\n",

@@ -65,8 +65,8 @@ export const CHECKPOINT_BATCHES = 1_000;
 export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
- * Log compaction ends at the newest checkpoint. Small ones of compacted partitions are taken with every upload: else a log that has fallen silent would keep old records
- * for ever, all of it once merging has made one range of what lies on both sides of the checkpoint.
+ * Above the newest checkpoint, log compaction has to keep markers and the headers of removed batches. So small checkpoints of compacted
+ * partitions are taken with every upload.
  */
 const SMALL_CHECKPOINT_BYTES = 4_096;
 
@@ -226,8 +226,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
         const lastSequence = batch.baseSequence < 0 ? NO_SEQUENCE : addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset);
-        // Log compaction may have removed the marker behind a batch that it has emptied.
-        const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0 && batch.recordCount > 0;
+        // Also a batch that log compaction has emptied: its records can be restored, and its marker stays while it is above the checkpoint.
+        const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0;
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
     }

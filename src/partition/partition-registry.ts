@@ -355,7 +355,7 @@ export class PartitionRegistry {
 
   /** Log compaction has been below at most. Its runs replace one object after the other, and note how far they have come with the last one. */
   #findCleanedEnd(id: StreamId): number {
-    return this.#isCompacted(id.topicId) ? this.#options.ranges.getStateEnd(id) : 0;
+    return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }
 
   /**

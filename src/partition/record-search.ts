@@ -46,7 +46,9 @@ function findRecord(
   isWanted: (record: FoundRecord) => boolean,
 ): FoundRecord | undefined {
   const { leaderEpoch } = batch;
-  if ((batch.attributes & LOG_APPEND_TIME_BIT) !== 0) {
+  const isLogAppendTime = (batch.attributes & LOG_APPEND_TIME_BIT) !== 0;
+  // Log compaction may have removed the first records.
+  if (isLogAppendTime && batch.recordCount === batch.lastOffset - batch.baseOffset + 1) {
     const record = { offset: Math.max(batch.baseOffset, fromOffset), timestampMs: batch.maxTimestampMs, leaderEpoch };
     return isWanted(record) ? record : undefined;
   }
@@ -59,7 +61,8 @@ function findRecord(
   for (let index = 0; index < batch.recordCount; index++) {
     const next = nextRecord(records, end);
     if (next === undefined) return undefined;
-    const record = { offset: batch.baseOffset + next.offsetDelta, timestampMs: batch.baseTimestampMs + next.timestampDelta, leaderEpoch };
+    const timestampMs = isLogAppendTime ? batch.maxTimestampMs : batch.baseTimestampMs + next.timestampDelta;
+    const record = { offset: batch.baseOffset + next.offsetDelta, timestampMs, leaderEpoch };
     if (record.offset >= fromOffset && isWanted(record)) return record;
   }
   return undefined;

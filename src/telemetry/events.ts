@@ -134,7 +134,7 @@ export const EVENTS = {
   "transaction.ids-expired": "Transactional ids were removed, because they were not used for `transactional.id.expiration.ms`.",
   "transaction.not-stored": "The state of a transaction is too large for one batch of `__transaction_state`. It was not written.",
   "coordinator.rewritten":
-    "The log of a partition of `__consumer_offsets` or `__transaction_state` was rewritten with its current state, because it was larger than 16 MiB and three times that state. No action is needed. A reader at an older offset receives OFFSET_OUT_OF_RANGE and finds everything from the earliest offset on. An open transaction delays the rewrite; `kafka-transactions.sh find-hanging` finds it.",
+    "The log of a partition of `__consumer_offsets` or `__transaction_state` was rewritten with its current state, because it was larger than 16 MiB and three times that state. No action is needed. A reader at an older offset goes on at the new log start, and finds everything from there on. An open transaction delays the rewrite; `kafka-transactions.sh find-hanging` finds it.",
   "coordinator.rewrite-failed": "The log of a partition of an internal topic could not be rewritten. It keeps its length.",
   "log.repeated": "A log line repeated too often and was suppressed. The line says how many times.",
   "controller.elected": "This broker is now the controller: it writes the metadata log.",
@@ -210,11 +210,9 @@ export const EVENTS = {
   "merge.format-old":
     "Segment objects are not merged and compacted topics keep all records, because this cluster was created by an earlier release. The line names the command that allows it.",
   "compaction.done": "A compacted partition was worked on: of the records with the same key, the newest stays. The line has the sizes.",
-  "compaction.failed": "A partition could not be compacted. The line gives the reason. It is tried again.",
+  "compaction.failed": "A partition could not be compacted. The line gives the reason. It is tried again, less often if it keeps failing.",
   "compaction.keyless-removed":
     "Log compaction removed records without a key, which were written before the topic was compacted. With `weir.format` 5 or later, `weir topic restore-uncleaned` brings them back.",
-  "compaction.no-room":
-    "A partition is not compacted, because the keys of one part of it need more memory. Raise `log.cleaner.dedupe.buffer.size` and `catch.up.memory.bytes`.",
   "retention.applied":
     "Old records of a topic were deleted, because they exceeded `retention.ms` or `retention.bytes`. The line names the topic, the number of partitions and the newest deleted timestamp.",
   "retention.odd-timestamps":

@@ -62,7 +62,6 @@ const PARTITION_TROUBLES: readonly EventName[] = [
   "transaction.in-doubt",
   "wal.copy-damaged",
   "compaction.failed",
-  "compaction.no-room",
 ];
 
 const CLIENTS_CHANGES: readonly EventName[] = [

@@ -113,6 +113,8 @@ export class TableReader {
       };
       const request = fetchRequest(plan);
       const { answer, isCurrent, sentMs } = await this.channel.ask(log, "poll", fetchApi, FETCH_VERSION, request, codesOf, onTry);
+      // One request may take longer than tombstones are kept.
+      if (scheduler.nowMs - startMs > this.patienceMs) return undefined;
       const part = answer.responses[0]?.partitions[0];
       if (part?.errorCode === OFFSET_OUT_OF_RANGE) {
         // Whoever answers may have been replaced: asked again.

@@ -7,6 +7,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { KeyTables } from "../../native/addon.ts";
 import {
   ATTRIBUTES_AT,
@@ -23,7 +24,9 @@ import {
   RECORD_COUNT_AT,
 } from "../../protocol/record-batch.ts";
 import { CODEC_NONE, readStoredBatch, type StoredBatch, viewOf, writeInt64 } from "../batch-layout.ts";
+import { makeEmptyBatch, NO_TIMESTAMP } from "../empty-batch.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../record-content.ts";
+import { nextRecord, startWalk } from "../record-walk.ts";
 import type { KeyMap } from "./key-map.ts";
 
 export interface BatchCleanerOptions {
@@ -37,15 +40,39 @@ export interface BatchCleanerOptions {
   readonly isAborted: (batch: StoredBatch) => boolean;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  /** The keys of all records below it were noted, in this run or an earlier one. A tombstone above it may still have older values to delete. */
+  readonly endOffset: number;
+  /** Called for each batch that keeps tombstones until a delete horizon. */
+  readonly onHorizon: (horizonMs: number) => void;
 }
 
-const NO_TIMESTAMP = -1;
+/** A longer `delete.retention.ms` means for ever, and no horizon is written. Go clients overflow at timestamp deltas of 292 years. */
+const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
+/** A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
+const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
-/** Records of a batch, decompressed. */
-export function openRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array {
+/** Records of a batch, decompressed. Throws the Trouble "batch-unreadable". */
+export function openRecords(bytes: Uint8Array, { attributes, baseOffset }: StoredBatch, decompress: Decompress): Uint8Array {
   const codec = attributes & COMPRESSION_MASK;
   if (codec === CODEC_NONE) return bytes.subarray(BATCH_HEADER_BYTES);
-  return decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_DECOMPRESSED_BATCH_BYTES);
+  try {
+    return decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_RECORDS_BYTES);
+  } catch (error) {
+    const message = `the batch at offset ${baseOffset} cannot be decompressed: ${messageOf(error)}`;
+    throw new Trouble({ code: "batch-unreadable", message, retryable: true });
+  }
+}
+
+/** The delete horizon of a batch that has tombstones. Infinity for all others. */
+export function findHorizon(bytes: Uint8Array, decompress: Decompress): number {
+  const batch = readStoredBatch(viewOf(bytes), 0);
+  if ((batch.attributes & DELETE_HORIZON_BIT) === 0) return Number.POSITIVE_INFINITY;
+  const records = openRecords(bytes, batch, decompress);
+  startWalk(0);
+  for (let index = 0; index < batch.recordCount; index++) {
+    if (nextRecord(records, records.length)?.valueLength === -1) return batch.baseTimestampMs;
+  }
+  return Number.POSITIVE_INFINITY;
 }
 
 /**
@@ -56,16 +83,27 @@ export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uin
   const batch = readStoredBatch(viewOf(bytes), 0);
   if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;
   if (batch.recordCount === 0 || options.isAborted(batch)) return undefined;
-  const all = openRecords(bytes, batch.attributes, options.decompress);
+  const all = openRecords(bytes, batch, options.decompress);
   const hasHorizon = (batch.attributes & DELETE_HORIZON_BIT) !== 0;
-  const isPastHorizon = hasHorizon && options.nowMs > batch.baseTimestampMs;
+  const isNoted = batch.lastOffset < options.endOffset;
+  const isPastHorizon = isNoted && hasHorizon && options.nowMs > batch.baseTimestampMs;
   const { kept, tombstones, maxTimestampDelta, records } = options.map.sift(all, batch.recordCount, batch.baseOffset, isPastHorizon);
   if (kept === 0) return undefined;
-  const needsHorizon = tombstones > 0 && !hasHorizon;
-  if (kept === batch.recordCount && !needsHorizon) return bytes;
-  const horizonMs = needsHorizon ? options.nowMs + options.deleteRetentionMs : undefined;
+  const keepsTombstones = isNoted && tombstones > 0;
+  const horizonMs = keepsTombstones && !hasHorizon ? chooseHorizon(batch, options) : undefined;
+  if (keepsTombstones && hasHorizon) options.onHorizon(batch.baseTimestampMs);
+  if (horizonMs !== undefined) options.onHorizon(horizonMs);
+  if (kept === batch.recordCount && horizonMs === undefined) return bytes;
   const rest = { records: records ?? all, count: kept, maxTimestampMs: batch.baseTimestampMs + maxTimestampDelta };
   return writeBatch(bytes, batch, rest, horizonMs, options);
+}
+
+/** Undefined: the batch's timestamps cannot be written relative to it. */
+function chooseHorizon({ baseTimestampMs }: StoredBatch, { nowMs, deleteRetentionMs }: BatchCleanerOptions): number | undefined {
+  const horizonMs = nowMs + deleteRetentionMs;
+  return deleteRetentionMs <= MAX_DELETE_RETENTION_MS && Math.abs(baseTimestampMs - horizonMs) <= Number.MAX_SAFE_INTEGER
+    ? horizonMs
+    : undefined;
 }
 
 interface Rest {
@@ -100,8 +138,10 @@ function writeBatch(
   return bytes;
 }
 
-/** What stands for a batch of which no record is left, where its offsets must stay covered: a range never ends with a gap. */
+/** What stands for a batch of which no record is left, where its offsets or its header are needed. A marker becomes an ordinary batch. */
 export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
+  const { attributes, baseOffset, leaderEpoch: term } = readStoredBatch(viewOf(bytes), 0);
+  if ((attributes & CONTROL_BIT) !== 0) return makeEmptyBatch({ baseOffset, offsets: 1, term }, crc32c);
   const empty = bytes.slice(0, BATCH_HEADER_BYTES);
   const view = viewOf(empty);
   view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);

@@ -2,6 +2,8 @@
  * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A partition is due when the part that no run has seen is at least
  * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
  *
+ * Tombstones that have expired get a run of their own if no other one comes (`cleaning-notes.ts`).
+ *
  * The coordinators write their topics anew by themselves (decision 0008): these are left alone.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -9,15 +11,17 @@ import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { RewriteResult } from "../../storage/clean/rewriter.ts";
 import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from "../../storage/ports.ts";
-import type { StreamId } from "../../storage/types.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
 import type { Ownership } from "../ownership.ts";
 import { PartitionLog } from "../partition-log.ts";
 import type { PartitionRegistry } from "../partition-registry.ts";
 import type { TopicRules, TopicRulesCache } from "../topic-rules.ts";
-import { type CleaningPlan, type CleaningResult, cleanPartition, type PartitionCleanerOptions } from "./partition-cleaner.ts";
+import { CleaningNotes } from "./cleaning-notes.ts";
+import { type CleaningPlan, cleanPartition, type PartitionCleanerOptions, scanHorizons } from "./partition-cleaner.ts";
 
 export interface CleaningOptions extends PartitionCleanerOptions {
   readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;
@@ -38,7 +42,10 @@ export interface CleaningOptions extends PartitionCleanerOptions {
 interface Candidate {
   readonly topic: TopicView;
   readonly stream: StreamId;
-  readonly dirtyRatio: number;
+  readonly notes: CleaningNotes;
+  /** Undefined: the new records can wait. */
+  readonly dirtyRatio: number | undefined;
+  readonly tombstones: "scan" | "expire" | undefined;
 }
 
 const WORTHWHILE_BYTES = 16 * 1024 * 1024;
@@ -88,13 +95,18 @@ function findDirty(ranges: readonly CommittedRange[], cleanedEnd: number): reado
   return first < 0 ? [] : ranges.slice(first);
 }
 
+/** The ranges that begin below `cleanedEnd`. The last one may reach above it. */
+function findClean(ranges: readonly CommittedRange[], cleanedEnd: number): readonly CommittedRange[] {
+  return ranges.filter((range) => range.baseOffset < cleanedEnd);
+}
+
 function sizeOf(ranges: readonly CommittedRange[]): number {
   return ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
 }
 
-/** Of the oldest record. Not the first one's: its records may lie in the future. */
-function findAge(ranges: readonly CommittedRange[], nowMs: number): number {
-  return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), Number.POSITIVE_INFINITY);
+/** Of the oldest record, which is known to have been there at `sinceMs`. The first range does not tell: its records may lie in the future. */
+function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
+  return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
 }
 
 /** The share of the log that no run has seen; undefined: it can wait. */
@@ -103,12 +115,13 @@ export function judge(
   cleanedEnd: number,
   rules: TopicRules["compaction"],
   nowMs: number,
+  dirtySinceMs?: number,
 ): number | undefined {
   const dirty = findDirty(ranges, cleanedEnd);
   if (dirty.length === 0) return undefined;
   const dirtyBytes = sizeOf(dirty);
   const ratio = dirtyBytes / Math.max(sizeOf(ranges), 1);
-  const ageMs = findAge(dirty, nowMs);
+  const ageMs = findAge(dirty, nowMs, dirtySinceMs);
   if (ageMs > rules.maxLagMs) return ratio;
   const isWorthwhile = dirtyBytes >= WORTHWHILE_BYTES || ageMs > Math.min(WORTHWHILE_MS, rules.segmentMs);
   return isWorthwhile && ratio >= rules.minDirtyRatio ? ratio : undefined;
@@ -121,6 +134,7 @@ export class Cleaning {
   readonly #readBytes: Counter;
   readonly #writtenBytes: Counter;
   #timer: TimerHandle | undefined;
+  #notes = new Map<StreamKey, CleaningNotes>();
   #dirtyBytes = 0;
 
   constructor(options: CleaningOptions) {
@@ -148,33 +162,46 @@ export class Cleaning {
   #schedule(): void {
     const { clock, config } = this.#options;
     if (this.#closing.signal.aborted || !config.getBoolean("log.cleaner.enable")) return;
-    this.#timer = clock.schedule(
-      Math.max(config.getNumber("log.cleaner.backoff.ms"), 10),
-      () => void this.run().finally(() => this.#schedule()),
-    );
+    this.#timer = clock.schedule(this.#intervalMs, () => void this.run().finally(() => this.#schedule()));
   }
 
   /**
-   * Until nothing is due. A partition has one run, or as many as its keys need. Records that arrive meanwhile wait for the next time: with a small `max.compaction.lag.ms`, each upload
-   * would cause a rewrite. What fails is tried again then, too.
+   * Until nothing is due. A partition has one run, or one in each round for as long as its keys fill the map. Records that arrive meanwhile wait
+   * for `log.cleaner.backoff.ms`: with a small `max.compaction.lag.ms`, each upload would cause a rewrite.
    */
   async run(): Promise<void> {
+    const finishedMs = new Map<StreamKey, number>();
+    for (let hasMore = true; hasMore; ) hasMore = await this.#runRound(finishedMs);
+  }
+
+  /** Each partition that is due has one turn. True: some need another one. `finishedMs` has the time of the last turn of the others. */
+  async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
     const { metadata, clock } = this.#options;
-    const done = new Set<string>();
+    const sinceMs = clock.monotonicMs() - this.#intervalMs;
+    const done = new Set([...finishedMs].flatMap(([key, atMs]) => (atMs > sinceMs ? [key] : [])));
+    let hasMore = false;
     while (metadata.canReplace && !this.#closing.signal.aborted) {
-      const due = (await this.#listDue()).filter(({ stream }) => !done.has(nameOf(stream)));
-      if (due.length === 0) return;
+      const due = (await this.#listDue()).filter(({ stream }) => !done.has(streamKey(stream)));
+      if (due.length === 0) return hasMore;
       const listedMs = clock.monotonicMs();
       const left = due.values();
       const work = async (): Promise<void> => {
         for (const next of left) {
-          if (!(await this.#clean(next))) done.add(nameOf(next.stream));
+          const key = streamKey(next.stream);
+          done.add(key);
+          if (await this.#takeTurn(next)) hasMore = true;
+          else finishedMs.set(key, clock.monotonicMs());
           const isOld = clock.monotonicMs() - listedMs >= LIST_AGAIN_MS;
           if (isOld || !metadata.canReplace || this.#closing.signal.aborted) return;
         }
       };
       await Promise.all(Array.from({ length: this.#runsAtOnce }, work));
     }
+    return false;
+  }
+
+  get #intervalMs(): number {
+    return Math.max(this.#options.config.getNumber("log.cleaner.backoff.ms"), 10);
   }
 
   get #runsAtOnce(): number {
@@ -187,6 +214,7 @@ export class Cleaning {
     const nowMs = clock.wallMs();
     const turns = new Turns(clock);
     const due: Candidate[] = [];
+    const allNotes = new Map<StreamKey, CleaningNotes>();
     let dirtyBytes = 0;
     for (const stream of ownership.list()) {
       if (turns.isOver) await turns.next();
@@ -196,18 +224,25 @@ export class Cleaning {
       if (!rules.isCompacted) continue;
       const all = ranges.getRanges(stream);
       const cleanedEnd = metadata.getCleanedEnd(stream);
-      dirtyBytes += sizeOf(findDirty(all, cleanedEnd));
-      const cleanable = this.#selectRanges(stream, all, ranges.getStateEnd(stream), rules, nowMs);
-      const dirtyRatio = judge(cleanable, cleanedEnd, rules.compaction, nowMs);
-      if (dirtyRatio !== undefined) due.push({ topic, stream, dirtyRatio });
+      const dirty = findDirty(all, cleanedEnd);
+      dirtyBytes += sizeOf(dirty);
+      const notes = this.#notes.get(streamKey(stream)) ?? new CleaningNotes();
+      allNotes.set(streamKey(stream), notes);
+      notes.look(cleanedEnd, dirty.length > 0, nowMs);
+      if (notes.isPaused(clock.monotonicMs())) continue;
+      const cleanable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
+      const dirtyRatio = judge(cleanable, cleanedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
+      const tombstones = findClean(all, cleanedEnd).length > 0 ? notes.findTombstoneWork(rules.compaction, nowMs) : undefined;
+      if (dirtyRatio !== undefined || tombstones !== undefined) due.push({ topic, stream, notes, dirtyRatio, tombstones });
     }
+    this.#notes = allNotes;
     this.#dirtyBytes = dirtyBytes;
-    return due.sort((left, right) => right.dirtyRatio - left.dirtyRatio);
+    return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
   }
 
   /** What a run of now would clean. */
   #selectRanges(
-    stream: StreamId,
+    { stream, notes }: Pick<Candidate, "stream" | "notes">,
     all: readonly CommittedRange[],
     limit: number,
     { compaction }: TopicRules,
@@ -216,62 +251,73 @@ export class Cleaning {
     const { metadata, isMergedSoon } = this.#options;
     const cleanable = findCleanable(all, limit, compaction.minLagMs, nowMs);
     const cleanedEnd = metadata.getCleanedEnd(stream);
-    const isOverdue = findAge(findDirty(cleanable, cleanedEnd), nowMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
-    return isOverdue ? cleanable : leaveToMerging(cleanable, cleanedEnd, isMergedSoon);
+    const ageMs = findAge(findDirty(cleanable, cleanedEnd), nowMs, notes.dirtySinceMs);
+    return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs) ? cleanable : leaveToMerging(cleanable, cleanedEnd, isMergedSoon);
   }
 
   /** True: the key map was full, so that another run can go on at once. */
-  async #clean({ topic, stream }: Candidate): Promise<boolean> {
-    const { logger, clock, metadata } = this.#options;
+  async #takeTurn(candidate: Candidate): Promise<boolean> {
+    const { logger, clock, metadata, ranges } = this.#options;
+    const { topic, stream, notes } = candidate;
     const { signal } = this.#closing;
-    const fields = { topic: topic.name, partition: stream.partition };
-    const startMs = clock.monotonicMs();
     try {
-      const plan = await this.#plan(topic, stream);
-      if (plan === undefined) return false;
-      const result = await cleanPartition(plan, this.#options, signal);
-      this.#count(result);
-      if (result.endOffset <= plan.cleanedEnd) {
-        const message =
-          "a partition is not compacted, because the keys of one range need more memory than log.cleaner.dedupe.buffer.size and catch.up.memory.bytes allow";
-        logger.warn("compaction.no-room", message, { ...fields, keyCount: result.keyCount });
-        return false;
-      }
-      if (result.keylessCount > 0) {
-        const message = "log compaction removed records without a key; if cleanup.policy is wrong, see weir topic restore-uncleaned";
-        logger.warn("compaction.keyless-removed", message, { ...fields, count: result.keylessCount });
-      }
-      const tookMs = Math.round(clock.monotonicMs() - startMs);
-      logger.info("compaction.done", "a partition was compacted", { ...fields, ...result, tookMs });
-      return result.isComplete && result.endOffset < plan.ranges.at(-1)!.endOffset;
+      const plan = await this.#plan(candidate);
+      if (plan !== undefined) return await this.#clean(candidate, plan);
+      if (candidate.tombstones !== "scan") return false;
+      const cleanedEnd = metadata.getCleanedEnd(stream);
+      notes.noteHorizon(cleanedEnd, await scanHorizons(stream, findClean(ranges.getRanges(stream), cleanedEnd), this.#options, signal));
+      return false;
     } catch (error) {
       if (signal.aborted) return false;
       if (!(error instanceof Trouble)) throw error;
       if (metadata.image.getTopicById(stream.topicId) === undefined) return false;
-      logger.warn("compaction.failed", `a partition could not be compacted, which is tried again: ${error.message}`, {
-        ...fields,
-        code: error.code,
-      });
+      notes.noteFailure(clock.monotonicMs(), this.#intervalMs);
+      const fields = { topic: topic.name, partition: stream.partition, code: error.code };
+      logger.warn("compaction.failed", `a partition could not be compacted, which is tried again: ${error.message}`, fields);
       return false;
     }
   }
 
-  /** Undefined: somebody else owns the partition by now, or what is new lies above an open transaction. */
-  async #plan({ topicId, configs }: TopicView, stream: StreamId): Promise<CleaningPlan | undefined> {
+  async #clean({ topic, stream, notes }: Candidate, plan: CleaningPlan): Promise<boolean> {
+    const { logger, clock } = this.#options;
+    const fields = { topic: topic.name, partition: stream.partition };
+    const startMs = clock.monotonicMs();
+    const { horizonMs, ...result } = await cleanPartition(plan, this.#options, this.#closing.signal);
+    this.#count(result);
+    if (result.isComplete) notes.noteHorizon(result.endOffset, horizonMs);
+    if (result.keylessCount > 0) {
+      const message = "log compaction removed records without a key; if cleanup.policy is wrong, see weir topic restore-uncleaned";
+      logger.warn("compaction.keyless-removed", message, { ...fields, count: result.keylessCount });
+    }
+    const tookMs = Math.round(clock.monotonicMs() - startMs);
+    logger.info("compaction.done", "a partition was compacted", { ...fields, ...result, tookMs });
+    return result.isComplete && result.endOffset < plan.endOffset;
+  }
+
+  /** Undefined: nothing is to be rewritten. Somebody else may own the partition by now, or what is new lies above an open transaction. */
+  async #plan(candidate: Candidate): Promise<CleaningPlan | undefined> {
     const { partitions, metadata, ranges, topicRules, clock, config, noteCleaned } = this.#options;
+    const { stream, dirtyRatio, tombstones } = candidate;
+    const { topicId, configs } = candidate.topic;
+    if (dirtyRatio === undefined && tombstones !== "expire") return undefined;
     const log = await partitions.open(topicId, stream.partition);
     const topic = metadata.image.getTopicById(topicId);
     if (!(log instanceof PartitionLog) || topic === undefined) return undefined;
     const rules = topicRules.get(topic);
     const nowMs = clock.wallMs();
-    const limit = Math.min(ranges.getStateEnd(stream), log.lastStableOffset);
-    const cleanable = this.#selectRanges(stream, ranges.getRanges(stream), limit, rules, nowMs);
+    const limit = log.lastStableOffset;
+    const all = ranges.getRanges(stream);
     const cleanedEnd = metadata.getCleanedEnd(stream);
-    if ((cleanable.at(-1)?.endOffset ?? 0) <= cleanedEnd) return undefined;
+    const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);
+    const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, cleanedEnd);
+    const cleanable = findClean(all, endOffset);
+    if (cleanable.length === 0 || (endOffset === cleanedEnd && tombstones !== "expire")) return undefined;
     return {
       stream,
       ranges: cleanable,
       cleanedEnd,
+      endOffset,
+      stateEnd: ranges.getStateEnd(stream),
       decidedEnd: log.highWatermark,
       aborted: log.listAborted(0, limit),
       purgedEnd: log.purgedEndOffset,
@@ -290,13 +336,9 @@ export class Cleaning {
     };
   }
 
-  #count({ readBytes, writtenBytes }: CleaningResult): void {
+  #count({ readBytes, writtenBytes }: RewriteResult): void {
     this.#runs.add(1);
     this.#readBytes.add(readBytes);
     this.#writtenBytes.add(writtenBytes);
   }
-}
-
-function nameOf({ topicId, partition }: StreamId): string {
-  return `${topicId}-${partition}`;
 }

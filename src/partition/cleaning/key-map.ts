@@ -42,6 +42,11 @@ export class KeyMap {
     return this.#keylessCount;
   }
 
+  /** Keys that still fit. */
+  get room(): number {
+    return this.#capacity - this.#size;
+  }
+
   get sizeBytes(): number {
     return this.#table.length;
   }
@@ -57,9 +62,9 @@ export class KeyMap {
     }
   }
 
-  /** Notes the keys of a batch's uncompressed records. Offsets rise. False: there is no room for all of them. */
+  /** Notes the keys of a batch's uncompressed records. Offsets rise. False: the map is full, and at least the first `room` records were noted. */
   note(records: Uint8Array, count: number, baseOffset: number): boolean {
-    const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.#capacity - this.#size);
+    const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.room);
     assert(typeof added === "number", "a stored batch has the records that it counts, and offsets rise");
     this.#size = added < 0 ? this.#capacity : this.#size + added;
     return added >= 0;

@@ -2,7 +2,7 @@
  * Writes a stream's committed ranges anew, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch is the caller's rule.
  *
  * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log does not take ends the run: what lies behind it was
- * judged by what lay before it. What a range covers stays covered, because its last batch stays, if need be without content.
+ * judged by what lay before it. The last batch of a new range stays, if need be without content, so that no range ends with a gap.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -132,7 +132,7 @@ export class Rewriter {
         const next = ranges[at];
         if (next !== undefined && output.hasRoom(next, rules.limits)) continue;
         if (!rules.isWanted()) return { ...total, isComplete: false };
-        const { bytes, sizeBytes, maxTimestampMs } = await output.finish(stream);
+        const { bytes, sizeBytes, maxTimestampMs } = await output.finish(stream, rules);
         const objectKey = await this.#options.writer.write(bytes, signal);
         total.writtenBytes += bytes.length;
         total.objectCount += 1;
@@ -179,6 +179,8 @@ class Output {
   readonly #blocks: FinishedBlock[] = [];
   #pending: PendingBatch[] = [];
   #pendingBytes = 0;
+  /** The last batch that was added, if nothing is left of it. */
+  #removed: { readonly bytes: Uint8Array; readonly baseOffset: number; readonly lastOffset: number } | undefined;
   #term = 0;
   #isCompressed = false;
   #payloadBytes = 0;
@@ -203,18 +205,19 @@ class Output {
     return this.storedBytes + leftShare * next.sizeBytes <= this.#options.objectBytes && this.span.hasRoom(next, limits);
   }
 
-  async add({ block, batchCount, entry, isLast }: ScannedBlock, rules: RewriteRules): Promise<void> {
+  async add({ block, batchCount, entry }: ScannedBlock, rules: RewriteRules): Promise<void> {
     const { term } = entry;
     if (term !== this.#term) await this.#closeBlock();
     this.#term = term;
     for (let batch = 0; batch < batchCount; batch += 1) {
       const old = block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1));
-      const mustStay = isLast && batch === batchCount - 1;
-      const kept = rules.clean(old) ?? (mustStay ? rules.empty(old) : undefined);
+      const kept = rules.clean(old);
+      const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
+      this.#removed = kept === undefined ? { bytes: old, ...offsets } : undefined;
       if (this.#turns.isOver) await this.#turns.next();
       if (kept === undefined) continue;
       if (this.#pending.length > 0 && this.#pendingBytes + kept.bytes.length > BLOCK_TARGET_BYTES) await this.#closeBlock();
-      this.#pending.push({ ...kept, baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) });
+      this.#pending.push({ ...kept, ...offsets });
       this.#pendingBytes += kept.bytes.length;
       this.#isCompressed ||= entry.codec === CODEC_ZSTD;
     }
@@ -246,7 +249,12 @@ class Output {
     this.#isCompressed = false;
   }
 
-  async finish(stream: StreamId) {
+  async finish(stream: StreamId, rules: RewriteRules) {
+    if (this.#removed !== undefined) {
+      const empty = rules.empty(this.#removed.bytes);
+      this.#pending.push({ ...this.#removed, ...empty });
+      this.#pendingBytes += empty.bytes.length;
+    }
     await this.#closeBlock();
     const { crc32c } = this.#options;
     const writer = new SegmentWriter(allocateUnfilled(segmentBytes(1, this.#blocks.length, this.storedBytes, 0)), crc32c);

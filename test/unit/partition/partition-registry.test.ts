@@ -249,13 +249,13 @@ describe("producer state over a restart", () => {
 });
 
 describe("compacted partitions", () => {
-  test("committed batches up to the newest checkpoint are read from objects alone", async () => {
+  test("committed batches are read from objects alone, also above the newest checkpoint", async () => {
     const ranges: CommittedRangesPort = {
       findRange: () => undefined,
       getRanges: () => [],
       getForkedEnd: () => undefined,
       getStateEnd: () => 40,
-      getCommittedEnd: () => 0,
+      getCommittedEnd: () => 50,
       getCheckpoint: () => ({ objectKey: "object", endOffset: 40 }),
       getOwner: () => undefined,
     };
@@ -275,7 +275,7 @@ describe("compacted partitions", () => {
       const { topicId } = api.metadata.addTopic(name, 1, { "cleanup.policy": policy });
       await api.partitions.open(topicId, 0);
     }
-    expect(opened).toEqual([40, 40, 0, 0]);
+    expect(opened).toEqual([50, 50, 0, 0]);
   });
 
   test("each upload has a checkpoint, so that log compaction reaches the end of a log that falls silent", async () => {

@@ -2,17 +2,17 @@
 import { expect, test } from "bun:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
-import { readStoredBatch, viewOf } from "../../../../src/partition/batch-layout.ts";
+import { readStoredBatch, type StoredBatch, viewOf } from "../../../../src/partition/batch-layout.ts";
 import { findCleanable } from "../../../../src/partition/cleaning/cleaning.ts";
 import { cleanPartition } from "../../../../src/partition/cleaning/partition-cleaner.ts";
 import { makeMarker } from "../../../../src/partition/control-batch.ts";
 import { forEachBatch } from "../../../../src/partition/partition-log.ts";
 import type { Compress, Decompress } from "../../../../src/partition/record-content.ts";
 import type { AbortedTransaction } from "../../../../src/partition/transaction-state.ts";
-import { CONTROL_BIT } from "../../../../src/protocol/record-batch.ts";
+import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { buildBatch, iterateRecords } from "../../../../src/protocol/records.ts";
 import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
-import { crc32c, drain, drive, openStream, openWorld, STREAM_A, tryAppendBatch } from "../../storage/storage-harness.ts";
+import { crc32c, drain, drive, NO_LIMIT, openStream, openWorld, STREAM_A, tryAppendBatch } from "../../storage/storage-harness.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 const keyTables = loadAddon();
@@ -60,6 +60,9 @@ class Log {
   forkLimit = 0;
   limits: { readonly maxSpanMs?: number } = {};
   isWanted = true;
+  /** Where the newest checkpoint ends. */
+  stateEnd = Number.MAX_SAFE_INTEGER;
+  deleteRetentionMs = DELETE_RETENTION_MS;
   nowMs = 1_000_000;
 
   constructor(seed: number, world: Awaited<ReturnType<typeof openWorld>>) {
@@ -150,7 +153,9 @@ class Log {
     const limits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, ...this.limits };
     const onReplacing = (endOffset: number) => world.storage.noteCleaned(STREAM_A, endOffset);
     const rules = {
-      deleteRetentionMs: DELETE_RETENTION_MS,
+      endOffset: ranges.at(-1)!.endOffset,
+      stateEnd: this.stateEnd,
+      deleteRetentionMs: this.deleteRetentionMs,
       mapBytes,
       purgedEnd,
       policy: "compact",
@@ -162,6 +167,7 @@ class Log {
     const result = await drive(world.clock, cleanPartition({ ...plan, ...rules }, options, new AbortController().signal));
     expect(result.mapBytes).toBeLessThanOrEqual(Math.max(mapBytes, 16 * 24));
     if (!result.isComplete) return;
+    expect(result.endOffset).toBeGreaterThan(this.cleanedEnd);
     this.cleanedEnd = result.endOffset;
     this.purgedEnd = purgedEnd;
   }
@@ -343,4 +349,79 @@ test("a run ends when its topic is no longer compacted", async () => {
   await log.clean(1 << 20);
   expect((await log.read()).records.map(({ offset }) => offset)).toEqual([0, 1]);
   expect(log.cleanedEnd).toBe(0);
+});
+
+/** One batch and one upload. A key in capitals is a tombstone for that key. */
+async function putBatch(log: Log, keys: readonly string[], codec = 0): Promise<void> {
+  const baseOffset = log.stream.nextOffset;
+  const records = keys.map((key) => ({
+    timestamp: 5n,
+    key: bytesOf(key.toLowerCase()),
+    value: bytesOf(key === key.toLowerCase() ? "v" : null),
+  }));
+  const packing = codec === 0 ? {} : { codec: { id: codec, compress: (payload: Uint8Array) => compress(codec, payload, undefined) } };
+  const bytes = buildBatch({ records, baseOffset: BigInt(baseOffset), partitionLeaderEpoch: TERM, ...packing }, crc32c);
+  const batch = { baseOffset, lastOffset: baseOffset + keys.length - 1, maxTimestampMs: 5, bytes };
+  expect(tryAppendBatch(log.world, log.stream, batch, TERM)).toBe(true);
+  await drive(log.world.clock, log.world.storage.flushToObjects());
+}
+
+async function listBatches(log: Log): Promise<readonly StoredBatch[]> {
+  const batches: StoredBatch[] = [];
+  for (let offset = 0; offset < log.stream.nextOffset; offset = batches.at(-1)!.lastOffset + 1) {
+    const bytes = await drain(await drive(log.world.clock, log.stream.read(offset, NO_LIMIT)));
+    forEachBatch(bytes, viewOf(bytes), (batch) => batches.push(batch));
+  }
+  return batches;
+}
+
+const openLog = async (seed: number) => new Log(seed, await openWorld({ deviceBlocks: 2_048, streams: [STREAM_A] }));
+
+test.each([0, GZIP])("one batch of codec %d with more keys than the map takes is compacted in several runs", async (codec) => {
+  const log = await openLog(9);
+  const keys = Array.from({ length: 50 }, (_, at) => `k${at}`);
+  await putBatch(log, ["gone"]);
+  await putBatch(log, [...keys, ...keys, "GONE"], codec);
+  for (let runs = 0; log.cleanedEnd < log.stream.nextOffset; runs++) {
+    expect(runs).toBeLessThan(10);
+    // The tombstone must not expire before a run has got to its key.
+    log.nowMs += 2 * DELETE_RETENTION_MS;
+    await log.clean(0);
+    expect(lastOf((await log.read()).records).has("gone")).toBe(false);
+  }
+  expect((await log.read()).records.map(({ offset }) => offset)).toEqual(Array.from({ length: 51 }, (_, at) => 51 + at));
+});
+
+test("uploads of which nothing is left leave no empty batches", async () => {
+  const log = await openLog(10);
+  await fill(log, ["k", "k", "k", "k"]);
+  await log.clean(1 << 20);
+  expect(await listBatches(log)).toMatchObject([{ baseOffset: 3, recordCount: 1 }]);
+});
+
+test("above the checkpoint, every batch of a producer keeps its header, and every marker its record", async () => {
+  const log = await openLog(11);
+  for (let count = 0; count < 200 || log.open.size > 0; count++) log.write();
+  await drive(log.world.clock, log.world.storage.flushToObjects());
+  log.stateEnd = 100;
+  const describe = async () =>
+    (await listBatches(log))
+      .filter(({ lastOffset, producerId }) => lastOffset >= log.stateEnd && producerId >= 0)
+      .map(({ baseOffset, lastOffset, producerId, baseSequence, attributes, recordCount }) => {
+        return [baseOffset, lastOffset, producerId, baseSequence, attributes & TRANSACTIONAL_BIT, attributes & CONTROL_BIT && recordCount];
+      });
+  const before = await describe();
+  await log.clean(1 << 20);
+  expect((await log.read()).records.length).toBeLessThanOrEqual(KEYS);
+  expect(await describe()).toEqual(before);
+});
+
+test("the largest delete.retention.ms keeps a tombstone, with its timestamp", async () => {
+  const log = await openLog(12);
+  log.deleteRetentionMs = Number("9223372036854775807");
+  for (const key of ["K", "other", "more"]) {
+    await putBatch(log, [key]);
+    await log.clean(1 << 20);
+  }
+  expect((await log.read()).records[0]).toMatchObject({ key: "k", value: null, timestampMs: 5 });
 });
