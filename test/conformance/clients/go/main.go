@@ -4,6 +4,7 @@
 //	clients franz-go|sarama consume BOOTSTRAP TOPIC COUNT[,COUNT...]
 //	clients franz-go|sarama transact BOOTSTRAP INPUT OUTPUT ID
 //	clients franz-go|sarama login ...   (login.go)
+//	clients franz-go|sarama|kafka-go read BOOTSTRAP READ...   (read.go)
 //
 // SARAMA_VERSION names the protocol version that Sarama speaks; empty is its default.
 package main
@@ -29,6 +30,10 @@ type client interface {
 }
 
 func main() {
+	if len(os.Args) > 4 && os.Args[2] == "read" {
+		readAll(os.Args[1], os.Args[3], os.Args[4:])
+		return
+	}
 	clients := map[string]client{"franz-go": franz{}, "sarama": saramaClient{}}
 	if len(os.Args) < 6 || clients[os.Args[1]] == nil {
 		fatal(fmt.Errorf("usage: clients franz-go|sarama produce|consume|transact BOOTSTRAP TOPIC ..."))
