@@ -249,9 +249,9 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     name: "fork-of-half-compacted-past",
     scenario: "forks",
     harm: "a topic is forked while a run of log compaction has replaced some of its objects",
-    file: EVALUATE,
-    find: "    if (forkLimit > known) this.add(",
-    replace: "    if (endOffset !== undefined && forkLimit > known) this.add(",
+    file: REWRITER,
+    find: "{ ...cleaning, endOffset: range.endOffset };",
+    replace: "{ ...cleaning, endOffset: undefined, forkLimit: 0 };",
   },
   {
     name: "fork-within-compacting-transaction",

@@ -353,7 +353,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Log compaction has been below at most. Its runs replace one object after the other, and note how far they have come with the last one. */
+  /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
   #findCleanedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }

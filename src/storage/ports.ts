@@ -71,7 +71,7 @@ export interface ObjectReplacement {
 export interface RangeCleaning {
   /** The topic's own setting `cleanup.policy`, as the run has seen it: with another one nothing is replaced. */
   readonly policy: string | undefined;
-  /** Below it, no record is superseded by another one below it. undefined: the run goes on. */
+  /** Below it, no record is superseded by another one below it. undefined: it stays where it is. */
   readonly endOffset: number | undefined;
   /** A log that ended below it would lack records: others have superseded them that lie, or are committed, behind its end. */
   readonly forkLimit: number;

@@ -75,7 +75,8 @@ run("tombstones of a quiet topic expire, also after a restart, and timestamps in
   await using first = await startOverGaps(folder.path);
   using before = await KafkaConnection.open(first.kafkaPort);
   await createTopicRaw(before, "restarted", { configs: { ...EAGER_TOPIC, "delete.retention.ms": "1500" } });
-  await createTopicRaw(before, "future", { configs: { ...EAGER_TOPIC, "delete.retention.ms": "50" } });
+  const lags = { "min.compaction.lag.ms": "50", "max.compaction.lag.ms": "100" };
+  await createTopicRaw(before, "future", { configs: { ...EAGER_TOPIC, ...lags, "delete.retention.ms": "50" } });
   await produceBatch(before, "future", 0, batchOf(["a=1", "k=1", "k"], {}, Date.now() + 3_000_000));
   await untilOnly(before, "future", ["a=1"]);
   await produceBatch(before, "restarted", 0, batchOf(["k=1", "k"]));

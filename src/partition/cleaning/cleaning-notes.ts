@@ -18,12 +18,31 @@ export class CleaningNotes {
   #dirtySinceMs: number | undefined;
   /** The earliest delete horizon below the cleaned end. Undefined: not known. */
   #horizonMs: number | undefined;
+  #minLagMs = 0;
+  #agedEnd = 0;
+  /** An end of the log that was seen at `sinceMs`, and becomes the aged end next. */
+  #aging: { readonly endOffset: number; readonly sinceMs: number } | undefined;
   #failures = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** When a record was first seen that no run has seen. Ranges cannot tell: they have producers' timestamps, and only the newest one. */
   get dirtySinceMs(): number | undefined {
     return this.#dirtySinceMs;
+  }
+
+  /** Records below it have been in the log for `min.compaction.lag.ms`, even if their timestamps lie in the future. */
+  get agedEnd(): number {
+    return this.#agedEnd;
+  }
+
+  age(endOffset: number, minLagMs: number, nowMs: number): void {
+    if (minLagMs !== this.#minLagMs) {
+      this.#minLagMs = minLagMs;
+      this.#agedEnd = 0;
+    }
+    if (this.#aging !== undefined && nowMs - this.#aging.sinceMs < minLagMs) return;
+    this.#agedEnd = this.#aging?.endOffset ?? 0;
+    this.#aging = { endOffset, sinceMs: nowMs };
   }
 
   look(cleanedEnd: number, isDirty: boolean, nowMs: number): void {

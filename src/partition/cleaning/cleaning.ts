@@ -57,14 +57,15 @@ const FEW_RANGES = 16;
 /** Looking at all partitions may take longer than a run over one. */
 const LIST_AGAIN_MS = 5_000;
 
-/** Leading ranges that may be cleaned: below `limit`, and old enough. Without a least age, also those whose records lie in the future. */
+/** Leading ranges that may be cleaned: below `limit`, and old enough by their timestamps or below `agedEnd`. A least age of 0 allows all. */
 export function findCleanable(
   ranges: readonly CommittedRange[],
   limit: number,
   minLagMs: number,
   nowMs: number,
+  agedEnd = 0,
 ): readonly CommittedRange[] {
-  const isYoung = (range: CommittedRange): boolean => minLagMs > 0 && nowMs - range.maxTimestampMs < minLagMs;
+  const isYoung = (range: CommittedRange): boolean => minLagMs > 0 && range.endOffset > agedEnd && nowMs - range.maxTimestampMs < minLagMs;
   const first = ranges.findIndex((range) => range.endOffset > limit || isYoung(range));
   return first < 0 ? ranges : ranges.slice(0, first);
 }
@@ -229,6 +230,7 @@ export class Cleaning {
       const notes = this.#notes.get(streamKey(stream)) ?? new CleaningNotes();
       allNotes.set(streamKey(stream), notes);
       notes.look(cleanedEnd, dirty.length > 0, nowMs);
+      notes.age(all.at(-1)?.endOffset ?? 0, rules.compaction.minLagMs, nowMs);
       if (notes.isPaused(clock.monotonicMs())) continue;
       const cleanable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
       const dirtyRatio = judge(cleanable, cleanedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
@@ -249,7 +251,7 @@ export class Cleaning {
     nowMs: number,
   ): readonly CommittedRange[] {
     const { metadata, isMergedSoon } = this.#options;
-    const cleanable = findCleanable(all, limit, compaction.minLagMs, nowMs);
+    const cleanable = findCleanable(all, limit, compaction.minLagMs, nowMs, notes.agedEnd);
     const cleanedEnd = metadata.getCleanedEnd(stream);
     const ageMs = findAge(findDirty(cleanable, cleanedEnd), nowMs, notes.dirtySinceMs);
     return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs) ? cleanable : leaveToMerging(cleanable, cleanedEnd, isMergedSoon);

@@ -147,7 +147,8 @@ export class Rewriter {
           objectKeys: output.ranges.map((old) => old.objectKey),
           checkpointKey: undefined,
         };
-        const told = next === undefined ? cleaning : { ...cleaning, endOffset: undefined };
+        // Each object counts: a long run may never reach its end, because merges replace its last ranges or its broker restarts.
+        const told = next === undefined ? cleaning : { ...cleaning, endOffset: range.endOffset };
         const request = { objectKey, objectSizeBytes: bytes.length, replacements: [replacement], cleaning: told };
         rules.onReplacing();
         const [isAccepted] = await this.#options.replacements.replaceRanges(request);

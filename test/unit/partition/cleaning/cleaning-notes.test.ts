@@ -30,3 +30,13 @@ test("a partition that keeps failing is tried less often, and never given up", (
   }
   expect(triedAt).toEqual([1, 2, 3, 6, 13, 28, 59, 122, 185, 248]);
 });
+
+test("offsets are aged only when they have been seen for the least age that holds now", () => {
+  const notes = new CleaningNotes();
+  const agedAt = (endOffset: number, minLagMs: number, nowMs: number): number => {
+    notes.age(endOffset, minLagMs, nowMs);
+    return notes.agedEnd;
+  };
+  expect([agedAt(10, 100, 0), agedAt(20, 100, 99), agedAt(30, 100, 100), agedAt(40, 100, 199)]).toEqual([0, 0, 10, 10]);
+  expect([agedAt(40, 1_000, 200), agedAt(40, 1_000, 1_100)]).toEqual([0, 30]);
+});

@@ -425,3 +425,13 @@ test("the largest delete.retention.ms keeps a tombstone, with its timestamp", as
   }
   expect((await log.read()).records[0]).toMatchObject({ key: "k", value: null, timestampMs: 5 });
 });
+
+test("a batch that cannot be decompressed is a trouble of its partition, which does not end the broker", async () => {
+  const log = await openLog(13);
+  const codec = { id: GZIP, compress: (payload: Uint8Array) => payload };
+  const bytes = buildBatch({ records: [{ timestamp: 5n, key: bytesOf("k"), value: null }], codec }, crc32c);
+  expect(tryAppendBatch(log.world, log.stream, { baseOffset: 0, lastOffset: 0, maxTimestampMs: 5, bytes }, TERM)).toBe(true);
+  await drive(log.world.clock, log.world.storage.flushToObjects());
+  await expect(log.clean(1 << 20)).rejects.toMatchObject({ code: "batch-unreadable" });
+  expect(log.world.storage.heldBytes).toBe(0);
+});

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import type { GetOptions } from "../../../../src/objectstore/object-store.ts";
 import type { RewriteRules } from "../../../../src/storage/clean/rewriter.ts";
+import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { GateStore } from "../gate-store.ts";
 import { drive, makeBatch, openStream, openWorld, STREAM_A, STREAM_B, tryAppendBatch } from "../storage-harness.ts";
@@ -101,4 +102,18 @@ test("nothing is replaced when the wish ends while the last object is written", 
   );
   expect(result).toMatchObject({ isComplete: false, objectCount: 1 });
   expect(world.metadata.getRanges(STREAM_A)).toEqual(ranges);
+});
+
+test("each object tells the metadata log how far the run has come", async () => {
+  const { world } = await openFilled();
+  const told: unknown[] = [];
+  const replaceRanges = (request: ObjectReplacement) => {
+    told.push(request.cleaning);
+    return world.metadata.replaceRanges(request);
+  };
+  const rewriter = world.storage.createRewriter({ ...world.metadata, replaceRanges } as typeof world.metadata, RATE);
+  const rules = { ...keepAll, limits: { ...UNLIMITED, maxBytes: 80 } };
+  const cleaning = { policy: "compact", endOffset: 11, forkLimit: 12 };
+  await drive(world.clock, rewriter.rewrite(STREAM_A, [...world.metadata.getRanges(STREAM_A)], rules, cleaning, signal));
+  expect(told).toEqual([4, 8, 11].map((endOffset) => ({ ...cleaning, endOffset })));
 });
