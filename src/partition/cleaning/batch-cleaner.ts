@@ -52,13 +52,13 @@ const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
 /** Records of a batch, decompressed. Throws the Trouble "batch-unreadable". */
-export function openRecords(bytes: Uint8Array, { attributes, baseOffset }: StoredBatch, decompress: Decompress): Uint8Array {
+export function openRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array {
   const codec = attributes & COMPRESSION_MASK;
   if (codec === CODEC_NONE) return bytes.subarray(BATCH_HEADER_BYTES);
   try {
     return decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_RECORDS_BYTES);
   } catch (error) {
-    const message = `the batch at offset ${baseOffset} cannot be decompressed: ${messageOf(error)}`;
+    const message = `the batch at offset ${readStoredBatch(viewOf(bytes), 0).baseOffset} cannot be decompressed: ${messageOf(error)}`;
     throw new Trouble({ code: "batch-unreadable", message, retryable: true });
   }
 }
@@ -67,7 +67,7 @@ export function openRecords(bytes: Uint8Array, { attributes, baseOffset }: Store
 export function findHorizon(bytes: Uint8Array, decompress: Decompress): number {
   const batch = readStoredBatch(viewOf(bytes), 0);
   if ((batch.attributes & DELETE_HORIZON_BIT) === 0) return Number.POSITIVE_INFINITY;
-  const records = openRecords(bytes, batch, decompress);
+  const records = openRecords(bytes, batch.attributes, decompress);
   startWalk(0);
   for (let index = 0; index < batch.recordCount; index++) {
     if (nextRecord(records, records.length)?.valueLength === -1) return batch.baseTimestampMs;
@@ -83,7 +83,7 @@ export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uin
   const batch = readStoredBatch(viewOf(bytes), 0);
   if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;
   if (batch.recordCount === 0 || options.isAborted(batch)) return undefined;
-  const all = openRecords(bytes, batch, options.decompress);
+  const all = openRecords(bytes, batch.attributes, options.decompress);
   const hasHorizon = (batch.attributes & DELETE_HORIZON_BIT) !== 0;
   const isNoted = batch.lastOffset < options.endOffset;
   const isPastHorizon = isNoted && hasHorizon && options.nowMs > batch.baseTimestampMs;

@@ -123,7 +123,7 @@ async function noteKeys(
     if (isControl) open.delete(batch.producerId);
     else if ((batch.attributes & TRANSACTIONAL_BIT) !== 0) open.add(batch.producerId);
     const isPassed = batch.lastOffset < cleanedEnd || isControl || batch.recordCount === 0 || isAborted(batch);
-    if (!isPassed) fullAt = noteBatch(map, openRecords(bytes, batch, decompress), batch, cleanedEnd);
+    if (!isPassed) fullAt = noteBatch(map, openRecords(bytes, batch.attributes, decompress), batch, cleanedEnd);
     return fullAt === undefined;
   };
   const dirty = plan.ranges.filter(({ endOffset }) => endOffset > cleanedEnd);
