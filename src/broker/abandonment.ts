@@ -1,6 +1,7 @@
 /**
  * Opens the partitions of a WAL that is lost for good again: `weir wal abandon`. What was acknowledged and not uploaded is lost with it. Consumers may have read
- * some of that, so each partition continues behind a gap (`partition/offset-gap.ts`). The partitions' next owners end the transactions that are open there.
+ * some of that, so each partition continues behind a gap (`partition/offset-gap.ts`). A transaction that is open there gets its marker behind the gap
+ * if its commit is proven now, because the coordinator's log may be rewritten before a broker asks. The partitions' next owners end all others.
  *
  * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object store, nothing depends on
  * that WAL any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they
@@ -16,6 +17,8 @@ import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { findWalPlace } from "../metadata/wal-places.ts";
+import { patchOffsetAndEpoch, viewOf } from "../partition/batch-layout.ts";
+import { makeMarker } from "../partition/control-batch.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/empty-batch.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
@@ -67,10 +70,11 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
-    if (!accept({ nodeId, partitions, transactions }) || partitions.length === 0) return;
+    if (!accept({ nodeId, partitions, transactions }) || (partitions.length === 0 && !awaitsHandOver(image, nodeId))) return;
     await liveness.refuseWriting();
     const expectedEpoch = broker?.brokerEpoch;
-    await continueWithout({ config, world, cluster: await cluster.reopenAs(nodeId), walIds, expectedEpoch, isClusterLost: false });
+    const step = { config, world, walIds, transactions, expectedEpoch, isClusterLost: false };
+    await continueWithout({ ...step, cluster: await cluster.reopenAs(nodeId) });
   } finally {
     await undo.run();
   }
@@ -84,12 +88,20 @@ function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] 
   return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && findWalPlace(image, walId) === "memory:");
 }
 
+/** An earlier attempt has made the gaps, and has reached no broker that takes the partitions. */
+function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
+  const broker = image.getBroker(nodeId);
+  if (broker === undefined || !isEmptyWalNoted(image, broker) || findWalPlace(image, broker.walId) !== "memory:") return false;
+  return image.hasPartitionsOf(broker.walId) && listServing(image).length > 0;
+}
+
 export interface ContinueStep {
   readonly config: Config;
   readonly world: World;
   /** Opened as the broker whose WALs are lost. */
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
+  readonly transactions: readonly TransactionAtGap[];
   /** Of the registration that was checked. A broker that has started since is not fenced. */
   readonly expectedEpoch: number | undefined;
   /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
@@ -115,6 +127,10 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
     undo.push(() => metadata.close({ signOff: true, isWalEmpty }));
     // Until the registration, running brokers may have placed new partitions on the lost WAL.
     const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
+    const commits = Map.groupBy(
+      step.transactions.filter(({ outcome }) => outcome === "commit"),
+      (transaction) => streamKey(transaction),
+    );
     const owned = { config, world, nodeId, metadata, wasKnown: false };
     const opened = await openOwnWal({ ...owned, device });
     // `skipOffsets` opens the partitions.
@@ -124,7 +140,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
 
     const work = async (): Promise<void> => {
       for (const walId of walIds) await metadata.abandonWal(walId);
-      for (const id of lost.values()) await skipOffsets(id, metadata, storage, world);
+      for (const [key, id] of lost) await skipOffsets(id, commits.get(key) ?? [], { metadata, storage, world });
       await storage.flushToObjects();
       const ids = [...ownership.list()];
       if (!isClusterLost && listServing(metadata.image).length > 0) {
@@ -137,6 +153,10 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
     await Promise.race([work(), fenced]);
   } finally {
     await undo.run();
+  }
+  if (!isClusterLost && awaitsHandOver(metadata.image, nodeId)) {
+    const message = "no other broker has answered; the partitions are offline until a broker starts, or until this command is repeated";
+    world.logger.warn("recovery.unassigned", message, { nodeId });
   }
   if (!listUnfinished(metadata.image, nodeId).includes(header.walId)) return;
   throw new Trouble({
@@ -166,14 +186,15 @@ function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
   return [...image.parts.topicsById.values()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
 }
 
-/** Nobody else may have appended: the partition has a term of its own here. */
-async function skipOffsets(
-  { topicId, partition }: StreamId,
-  metadata: BrokerMetadata,
-  storage: LocalStorage,
-  { crc32c }: World,
-): Promise<void> {
-  const id = { topicId, partition };
+interface SkipStep {
+  readonly metadata: BrokerMetadata;
+  readonly storage: LocalStorage;
+  readonly world: World;
+}
+
+/** Appends the gap, and the markers of `commits`. Nobody else may have appended: the partition has a term of its own here. */
+async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
+  const { metadata, storage, world } = step;
   const view = metadata.image.getPartition(topicId, partition);
   // Deleted meanwhile.
   if (view === undefined) return;
@@ -181,18 +202,24 @@ async function skipOffsets(
   // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
   // The next owner reads these batches like all others.
-  const stream = storage.openStream(id, {
-    term,
-    committedEndOffset,
-    logStartOffset,
-    checkpointSource: { takeCheckpoint: () => undefined },
-  });
-  for (let skipped = 0; skipped < SKIPPED_OFFSETS; skipped += MAX_EMPTY_OFFSETS) {
-    const baseOffset = committedEndOffset + skipped;
-    const source = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, term }, crc32c);
+  const checkpointSource = { takeCheckpoint: () => undefined };
+  const stream = storage.openStream({ topicId, partition }, { term, committedEndOffset, logStartOffset, checkpointSource });
+  const append = async (source: Uint8Array, offsets: number, maxTimestampMs: number): Promise<void> => {
     const reservation = await storage.reserve(source.length, 1);
-    const place = { baseOffset, lastOffset: baseOffset + MAX_EMPTY_OFFSETS - 1, maxTimestampMs: NO_TIMESTAMP, term };
+    const baseOffset = stream.nextOffset;
+    patchOffsetAndEpoch(viewOf(source), 0, baseOffset, term);
+    const place = { baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs, term };
     stream.append({ ...place, source, start: 0, end: source.length }, reservation);
     reservation.release();
+  };
+  while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS) {
+    const batch = makeEmptyBatch({ baseOffset: stream.nextOffset, offsets: MAX_EMPTY_OFFSETS, term }, world.crc32c);
+    await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
+  }
+  for (const commit of commits) {
+    // A last upload has arrived since the transactions were listed. Another one may be open now.
+    if (commit.committedEndOffset !== committedEndOffset) continue;
+    const nowMs = world.clock.wallMs();
+    await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);
   }
 }

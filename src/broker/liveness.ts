@@ -96,7 +96,7 @@ export class Liveness {
       throw refused("wal-present", `WAL ${walId} is not lost: it is at ${wal.place}`, remedy);
     }
     if (wal.kind === "uncertain" && !this.#options.isForced) {
-      const remedy = "run the command as a user who can read it; if the WAL is certainly lost, repeat the command with --force";
+      const remedy = "repeat the command when it can be read; if the WAL is certainly lost, repeat the command with --force";
       throw refused("wal-present", `WAL ${walId} may be on this machine: ${wal.reason}`, remedy);
     }
   }

@@ -81,6 +81,12 @@ export function listServing(image: ClusterImage): readonly BrokerState[] {
   return [...image.parts.brokersById.values()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
 }
 
+/** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */
+export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
+  if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;
+  return [...image.parts.wals.values()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));
+}
+
 /** The other living brokers that can be reached. */
 export function listPeers(image: ClusterImage, nodeId: number): readonly PeerPlace[] {
   const places: PeerPlace[] = [];

@@ -1,6 +1,6 @@
 /**
- * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the bucket. The
- * partitions' next owners end these transactions by the same rules (`transaction/reconciliation.ts`).
+ * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the bucket.
+ * `abandonment.ts` writes the markers of proven commits. The partitions' next owners end all others (`transaction/reconciliation.ts`).
  */
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
@@ -27,12 +27,15 @@ import { hashText, limitSizes } from "./owned-partitions.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
 
-export interface TransactionAtGap {
+export interface TransactionAtGap extends StreamId {
   readonly topic: string;
-  readonly partition: number;
   readonly firstOffset: number;
   readonly producerId: number;
   readonly producerEpoch: number;
+  /** Of the producer's last marker in the partition; -1 before the first. */
+  readonly coordinatorEpoch: number;
+  /** The transaction is open at this offset. */
+  readonly committedEndOffset: number;
   /** null: no uploaded record of a coordinator names the producer. */
   readonly transactionalId: string | null;
   /** "undecided": the answer is in a WAL that is not given up, or cannot be read now. */
@@ -90,10 +93,11 @@ class TransactionFinder {
     const listed: TransactionAtGap[] = [];
     for (const each of found) {
       const { id, topic, open, history } = each;
-      const { firstOffset, producerId, producerEpoch } = open;
+      const { firstOffset, producerId, producerEpoch, coordinatorEpoch } = open;
+      const place = { ...id, topic, firstOffset, committedEndOffset: this.#ranges.getCommittedEnd(id) };
       const outcome = await this.#judge(each, isAllFinal || final.has(history));
       const transactionalId = history.transactionalId ?? null;
-      listed.push({ topic, partition: id.partition, firstOffset, producerId, producerEpoch, transactionalId, outcome });
+      listed.push({ ...place, producerId, producerEpoch, coordinatorEpoch, transactionalId, outcome });
     }
     return listed.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition || a.firstOffset - b.firstOffset);
   }

@@ -57,7 +57,7 @@ export async function restoreCluster(
       const walIds = wals.filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
       if (walIds.length === 0) continue;
       try {
-        await continueWithout({ config, world, cluster: await open(nodeId), walIds, expectedEpoch, isClusterLost: true });
+        await continueWithout({ config, world, cluster: await open(nodeId), walIds, transactions, expectedEpoch, isClusterLost: true });
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         troubles.push(error);

@@ -17,8 +17,8 @@ export type WalFinding =
   | { readonly kind: "uncertain"; readonly reason: string };
 
 const ANSWER_WITHIN_MS = 10_000;
-/** These errors show that no usable WAL is at a place. A failed volume is the usual reason to give one up. */
-const NO_WAL_CODES = ["wal-device-missing", "wal-device-unsuitable", "wal-device-mounted", "wal-device-io", "wal-header-damaged"];
+/** These errors show that no usable WAL is at a place. A read error does not, because it may pass. */
+const NO_WAL_CODES = ["wal-device-missing", "wal-device-unsuitable", "wal-device-mounted", "wal-header-damaged"];
 
 export class WalSearch {
   readonly #world: World;

@@ -67,7 +67,7 @@ import { AccessWatch, readStance } from "./access-watch.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
 import { PeerClusterAdmin } from "./cluster-admin.ts";
 import { letVisitorsIn, makeVisitors, startHttp } from "./http-side.ts";
-import { followMembers, passOnSlots } from "./membership.ts";
+import { followMembers, isWalMissing, passOnSlots } from "./membership.ts";
 import { MoveQueue } from "./move-queue.ts";
 import { MoveTurns } from "./move-turns.ts";
 import { hashText, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "./owned-partitions.ts";
@@ -446,6 +446,7 @@ function assemble(step: AssembleStep): BrokerParts {
   const markers = new LocalMarkerWriter({ ...shared, groups: offsetMarkers });
   const transactions: TransactionCoordinator = new TransactionCoordinator({
     ...shared,
+    keepsHistory: () => isWalMissing(metadata.image, peers, config.nodeId),
     markers: new ClusterMarkerWriter({ local: markers, peers, metadata, nodeId: config.nodeId }),
   });
   const clusterGate = new ClusterGate({ local: transactions, metadata, peers, nodeId: config.nodeId });

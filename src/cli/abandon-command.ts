@@ -23,11 +23,14 @@ export async function runAbandon({ walId, isLossAccepted, isForced, output, ...o
 
 function describe(walId: string, { nodeId, partitions, transactions }: Loss): string {
   if (partitions.length === 0) return `no partition depends on WAL ${walId} of broker ${nodeId}: nothing is lost with it`;
+  const commits = transactions.filter(({ outcome }) => outcome === "commit");
+  const countMarkers = (topic: string, partition: number): number =>
+    commits.filter((commit) => commit.topic === topic && commit.partition === partition).length;
   const rows = partitions.map(({ topic, partition, committedEndOffset }) => [
     topic,
     partition,
     committedEndOffset,
-    committedEndOffset + SKIPPED_OFFSETS,
+    committedEndOffset + SKIPPED_OFFSETS + countMarkers(topic, partition),
   ]);
   const table = renderTable(["topic", "partition", "lost from", "continues at"], rows);
   return `WAL ${walId} of broker ${nodeId}: records that were not uploaded are lost\n${table}${describeTransactions(transactions)}`.trimEnd();

@@ -59,6 +59,6 @@ export function describeTransactions(transactions: readonly TransactionAtGap[]):
   ]);
   const table = renderTable(["transactional id", "producer id", "epoch", "topic", "partition", "first offset", "outcome"], rows);
   const title =
-    "these transactions are open where the loss begins; brokers commit those that their coordinator has committed, and abort the others";
+    "these transactions are open where the loss begins; those that their coordinator has committed are committed, all others are aborted";
   return `\n${title}\n${table}`;
 }

@@ -45,6 +45,8 @@ export interface LogRewritesOptions {
   readonly rewriteAboveBytes?: number | undefined;
   /** Where logs lie in objects. Given where other brokers may have to load them: then a short log that lies in many objects is rewritten too. */
   readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
+  /** While it is true, a log is rewritten only for its size. */
+  readonly keepsHistory?: (() => boolean) | undefined;
 }
 
 /** A log below this is loaded in a fraction of a second. */
@@ -149,10 +151,11 @@ export class LogRewrite<Item extends StateRecord> {
 
   /** Once after each upload: what a rewrite would free, if that lies in many objects. Otherwise 0. */
   #findScatteredBytes(): number {
-    const { movingRanges } = this.#shared.options;
+    const { movingRanges, keepsHistory } = this.#shared.options;
     const { log } = this.#log;
     if (movingRanges === undefined || log.stream.committedEndOffset <= this.#countedEnd) return 0;
     this.#countedEnd = log.stream.committedEndOffset;
+    if (keepsHistory?.() === true) return 0;
     const freeable = movingRanges
       .getRanges(log)
       .filter(({ endOffset }) => endOffset > log.logStartOffset && endOffset <= log.lastStableOffset);

@@ -1,10 +1,13 @@
 /**
  * Gaps: the offsets that a partition skips after its WAL was lost (`broker/abandonment.ts`). Consumers may have read lost records, so their offsets are never
- * assigned again. A gap is stored as batches without records, under a leader epoch of its own. It has no other trace in the bucket.
+ * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
+ * under that epoch. A gap has no other trace in the bucket.
  */
+import type { CommittedRange } from "../storage/ports.ts";
 import type { StoredBatch } from "./batch-layout.ts";
-import { MAX_EMPTY_OFFSETS } from "./empty-batch.ts";
+import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "./empty-batch.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
+import { MAX_PRODUCERS_PER_PARTITION } from "./producer-state.ts";
 
 /** The length of a gap. It is more than a WAL can hold of one partition, and more than a partition grows during one transaction. */
 export const SKIPPED_OFFSETS = 2 ** 32;
@@ -13,9 +16,16 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
   return recordCount === 0 && producerId < 0 && lastOffset - baseOffset + 1 === MAX_EMPTY_OFFSETS;
 }
 
+/** The range holds nothing but a gap, or half of one. */
+export function isGapRange({ baseOffset, endOffset, maxTimestampMs }: CommittedRange): boolean {
+  return maxTimestampMs === NO_TIMESTAMP && (endOffset - baseOffset) % MAX_EMPTY_OFFSETS === 0;
+}
+
 /** The end of the newest gap that the leader epochs show, or 0. */
 export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
-  const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean =>
-    index > 0 && startOffset - epochs[index - 1]!.startOffset === SKIPPED_OFFSETS;
+  const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean => {
+    const markerCount = startOffset - (epochs[index - 1]?.startOffset ?? startOffset) - SKIPPED_OFFSETS;
+    return markerCount >= 0 && markerCount <= MAX_PRODUCERS_PER_PARTITION;
+  };
   return epochs.findLast(isBehindGap)?.startOffset ?? 0;
 }

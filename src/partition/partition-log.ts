@@ -221,7 +221,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** A batch above the checkpoint, found in the stream at opening. `bytes` holds it. */
   replayBatch(batch: StoredBatch, bytes: Uint8Array, nowMs: number): void {
     if (batch.leaderEpoch >= (this.#epochs.latest ?? 0)) this.#epochs.assign(batch.leaderEpoch, batch.baseOffset);
-    if (isGapBatch(batch)) this.#producers.noteGap(batch.lastOffset + 1);
+    const { gapEndOffset } = this.#producers;
+    const isMarkerOfGap = gapEndOffset > 0 && batch.baseOffset === gapEndOffset && (batch.attributes & CONTROL_BIT) !== 0;
+    if (isMarkerOfGap || isGapBatch(batch)) this.#producers.noteGap(batch.lastOffset + 1);
     if (batch.producerId >= 0) {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {

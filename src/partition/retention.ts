@@ -15,6 +15,7 @@ import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { isGapRange } from "./offset-gap.ts";
 import type { Ownership } from "./ownership.ts";
 import type { TopicRulesCache } from "./topic-rules.ts";
 
@@ -70,7 +71,8 @@ export function findRetainedStart(
     const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
     if (!hasExpired && !isSurplus) break;
     sizeBytes -= range.sizeBytes;
-    start = range.endOffset;
+    // A gap has no age, and goes with the records behind it. Until then, consumers whose position lies in it are not reset.
+    if (!isGapRange(range)) start = range.endOffset;
   }
   return start;
 }

@@ -27,6 +27,8 @@ export const EVENTS = {
   "takeover.interrupted":
     "A takeover has released the WAL, because the object store is unavailable or the broker has registered again. It begins again by itself.",
   "recovery.waiting": "A takeover or a recovery command waits for the object store.",
+  "recovery.unassigned":
+    "`weir wal abandon` has reached no broker that takes the partitions. Start a broker, or repeat the command where the brokers' `peer.listener` can be reached.",
   "recovery.resumed": "The object store answers again, and the takeover or recovery command continues.",
   "peer.silent": "Another broker does not answer, but its process lives. Nothing is moved.",
   "peer.killed":

@@ -51,6 +51,8 @@ interface Doubt {
 }
 
 const ANSWER_WITHIN_MS = 10_000;
+/** The default of transaction.max.timeout.ms. */
+const IN_USE_MS = 900_000;
 const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
 /** After a start, coordinators need a moment to load. That is not worth a warning. */
 const QUIET_FAILURES = 10;
@@ -93,14 +95,17 @@ export class Reconciliation {
 
   /** These partitions do not wait for a client, because the coordinator's log loses its history when it is rewritten. */
   async #openBehindGaps(ids: readonly StreamId[]): Promise<void> {
-    const { metadata, partitions, ranges } = this.#options;
+    const { clock, metadata, partitions, ranges } = this.#options;
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     for (const id of ids) {
       if (this.#closing.signal.aborted) return;
       const committedEnd = ranges.getCommittedEnd(id);
       if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
       const newest = ranges.findRange(id, committedEnd - 1);
-      if (newest === undefined || committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
+      if (newest === undefined) continue;
+      // A producer may be in a transaction whose records an earlier release has added to one that is open at the gap.
+      const isInUse = clock.wallMs() - newest.maxTimestampMs < IN_USE_MS;
+      if (!isInUse && committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
       await partitions.open(id.topicId, id.partition).catch((error) => {
         // The first request tries again, and says why it fails.
         if (!(error instanceof Trouble)) throw error;

@@ -62,6 +62,8 @@ export interface TransactionCoordinatorOptions {
   /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
+  /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */
+  readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
 }
 
 export class TransactionCoordinator implements TransactionGate {

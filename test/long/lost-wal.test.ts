@@ -1,11 +1,12 @@
 /** Losses of WALs that take longer to stage: a lost transaction coordinator, several brokers, brokers that cannot be reached, and an interrupted command. */
 import { expect } from "bun:test";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { ErrorCodes } from "../../src/protocol/error-codes.ts";
 import { readStableOffset, readWhenStable, SETTINGS, SplitProducer, startPair } from "../conformance/lost-transactions.ts";
+import { readCommitted } from "../conformance/transactions-raw.ts";
 import { askUntil, LossStage, walIdOf } from "../support/loss-stage.ts";
 import { getFreePorts } from "../support/ports.ts";
-import { createTopicRaw, fetchAll, produceValues } from "../support/raw-client.ts";
+import { createTopicRaw, produceValues } from "../support/raw-client.ts";
 import { hasTool, isRoot, testIf } from "../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
 
@@ -67,10 +68,13 @@ testWeir("a restore of several brokers says how each open transaction ends, and 
 
   const { exitCode, stdout } = await stage.run([...RESTORE, "--output", "json"]);
   expect(exitCode).toBe(0);
-  const connection = await stage.connect(await stage.start(3, "new", SETTINGS));
+  const restored = await stage.start(3, "new", SETTINGS);
+  const connection = await stage.connect(restored);
   expect(await readWhenStable(connection, "aborted")).toEqual(["earlier"]);
   expect(await readWhenStable(connection, "committed")).toEqual(["earlier", "open"]);
   expect(await readWhenStable(connection, "decided-too-late")).toEqual(["earlier"]);
+  // The command has written that marker itself, so it does not depend on what the coordinator's log holds later.
+  expect(restored.log()).not.toContain("outcome=commit");
   expect(JSON.parse(stdout).transactions).toMatchObject([
     { transactionalId: "aborted", topic: "aborted", firstOffset: 2, outcome: "abort" },
     { transactionalId: "committed", outcome: "commit" },
@@ -78,30 +82,43 @@ testWeir("a restore of several brokers says how each open transaction ends, and 
   ]);
 });
 
+testWeir("partitions that no broker could take are handed over by the repeated command, without a second gap", async () => {
+  await using stage = new LossStage();
+  const { leader, coordinator, toCoordinator } = await startPair(stage, ["orders"]);
+  coordinator.child.kill("SIGSTOP");
+  await stage.lose(leader, "leader");
+  const abandon = ["wal", "abandon", walIdOf(leader), "--accept-data-loss"];
+  expect(await stage.run(abandon)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining("recovery.unassigned") });
+  coordinator.child.kill("SIGCONT");
+  expect(await stage.run(abandon)).toMatchObject({ exitCode: 0, stderr: "" });
+  const produce = () => produceValues(toCoordinator, "orders", 0, ["next"]);
+  expect(await askUntil(produce, ({ errorCode }) => errorCode === 0)).toEqual({ errorCode: 0, baseOffset: SKIPPED });
+});
+
 testWeir("an interrupted command is completed by its repetition, and a WAL that comes back assigns no offset twice", async () => {
   await using stage = new LossStage();
   const first = await stage.start(1, "wal");
   const before = await stage.connect(first);
-  // So many partitions that the command is still at work when it is ended.
-  await createTopicRaw(before, "orders", { partitions: 5_000 });
+  await createTopicRaw(before, "orders");
   await produceValues(before, "orders", 0, ["lost"]);
   await first.kill();
   renameSync(stage.path("wal"), stage.path("away"));
-  const countSlots = () => readdirSync(stage.path("store"), { recursive: true }).filter((name) => /meta\/log\/\d+$/.test(`${name}`)).length;
-  const slotsBefore = countSlots();
+  // A file in the place of the folder for segment objects: the command can do everything but upload the gap.
+  const obstacle = stage.path(`store/${/clusterId=(\S+)/.exec(first.log())?.[1]}/data`);
+  writeFileSync(obstacle, "");
   const abandon = ["wal", "abandon", walIdOf(first), "--accept-data-loss"];
-  const command = Bun.spawn([weirExecutable, ...abandon, "--override", `object.store=file:${stage.path("store")}`], { stdout: "ignore" });
-  // The registration, the opening of the WAL in memory, and the move of the partitions to it.
-  while (countSlots() < slotsBefore + 3 && command.exitCode === null) await Bun.sleep(0);
+  const words = [weirExecutable, ...abandon, "--override", `object.store=file:${stage.path("store")}`];
+  const command = Bun.spawn(words, { stdout: "ignore", stderr: "pipe" });
+  await command.stderr.getReader().read();
   command.kill("SIGKILL");
   await command.exited;
+  rmSync(obstacle);
 
   expect(await stage.run(abandon)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("CONTINUES AT") });
   expect(await stage.run(abandon)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("nothing is lost") });
   const after = await stage.connect(await stage.start(1, "away"));
-  const { errorCode, baseOffset } = await produceValues(after, "orders", 0, ["next"]);
-  expect([errorCode, baseOffset % SKIPPED, baseOffset > 0]).toEqual([0, 0, true]);
-  expect(await fetchAll(after, "orders", 0, baseOffset)).toHaveLength(1);
+  expect(await produceValues(after, "orders", 0, ["next"])).toEqual({ errorCode: 0, baseOffset: SKIPPED });
+  expect((await readCommitted(after, "orders")).values).toEqual(["next"]);
 });
 
 testIf(hasWeir && isRoot && hasTool("unshare"), "needs dist/weir, root and unshare")(

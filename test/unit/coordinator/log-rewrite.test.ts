@@ -79,15 +79,16 @@ test("a metadata log that cannot be reached is asked again", async () => {
 });
 
 test.each([
-  [11, 300, 0],
-  [12, 300, 1],
-  [12, 1, 0],
-])("a short log that lies in %d objects with %d bytes each is rewritten %d times", async (count, sizeBytes, rewrites) => {
+  [11, 300, 0, false],
+  [12, 300, 1, false],
+  [12, 1, 0, false],
+  [12, 300, 0, true],
+])("a short log in %d objects of %d bytes is rewritten %d times (history kept: %p)", async (count, sizeBytes, rewrites, isKept) => {
   const around = newSurroundings(1 << 20);
   around.metadata.addTopic("t", 100);
   const h = new ShardHarness(around);
   const ranges = Array.from({ length: count }, (_, at) => ({ baseOffset: at, endOffset: at + 1, sizeBytes }));
-  Object.assign(h.log.rewrites.options, { movingRanges: { getRanges: () => ranges } });
+  Object.assign(h.log.rewrites.options, { movingRanges: { getRanges: () => ranges }, keepsHistory: () => isKept });
   await h.shard.load();
   for (let round = 0; round < 40; round++) await commit(h, "g", BigInt(round));
   h.log.upload();

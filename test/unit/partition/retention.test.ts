@@ -37,6 +37,14 @@ describe("the retained start", () => {
     expect(at(5_000, 7_001, 15)).toBe(20);
   });
 
+  test("the gap of a lost WAL stays until the records behind it expire", () => {
+    const [before, gap, behind] = rangesOf(1_000, -1, 9_000);
+    const gapEnd = 10 + 2 ** 32;
+    const ranges = [before!, { ...gap!, endOffset: gapEnd }, { ...behind!, baseOffset: gapEnd, endOffset: gapEnd + 10 }];
+    const at = (nowMs: number) => findRetainedStart(ranges, 0, { ...NO_LIMIT, retentionMs: 5_000 }, nowMs);
+    expect([at(8_000), at(15_000)]).toEqual([10, gapEnd + 10]);
+  });
+
   test("by size: while the rest is at least as large as the limit", () => {
     const ranges = rangesOf(1, 1, 1, 1);
     const at = (retentionBytes: number, start = 0) => findRetainedStart(ranges, start, { ...NO_LIMIT, retentionBytes }, 2);
