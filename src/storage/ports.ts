@@ -86,7 +86,7 @@ export interface ObjectSummary {
   readonly references: number;
 }
 
-export interface ObjectReplacementPort {
+export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffObject"> {
   /** False: the cluster's format does not know replacements yet. */
   readonly canReplace: boolean;
   /** Undefined: the metadata log does not know the object. */

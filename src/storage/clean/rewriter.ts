@@ -136,8 +136,11 @@ export class Rewriter {
         const objectKey = await this.#options.writer.write(bytes, signal);
         total.writtenBytes += bytes.length;
         total.objectCount += 1;
-        // Writing may have waited for the store for long. An object that nobody names is removed as what a crash leaves behind.
-        if (!rules.isWanted()) return { ...total, isComplete: false };
+        // Writing may have waited for the store for long. The object may hold the records of a topic that was deleted meanwhile.
+        if (!rules.isWanted()) {
+          await this.#options.replacements.writeOffObject(objectKey);
+          return { ...total, isComplete: false };
+        }
         const replacement = {
           stream,
           baseOffset: output.ranges[0]!.baseOffset,

@@ -1,7 +1,15 @@
 /** Dead data leaves the bucket: a whole broker under the virtual clock, judged by what its bucket holds and what its clients read. */
 import { expect, test } from "bun:test";
+import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
+import {
+  newOffsetCommitRequest,
+  newOffsetCommitRequestPartition,
+  newOffsetCommitRequestTopic,
+  offsetCommitApi,
+} from "../../../../src/protocol/messages/offset-commit.ts";
 import { AgingBroker, DAY_MS, HOUR_MS, labelOf, MINUTE_MS } from "../../../bench/storage-cost/aging-broker.ts";
-import { deleteRecordsRaw, deleteTopicRaw, fetchAll, initProducerId } from "../../../support/raw-client.ts";
+import { deleteRecordsRaw, deleteTopicRaw, fetchAll, initProducerId, produceBatch } from "../../../support/raw-client.ts";
+import { makeBatch } from "../../support/record-batches.ts";
 
 const UPLOAD_MS = 11_000;
 /** Most tests wait hours instead of days. */
@@ -208,6 +216,55 @@ test("an old copy that a second merge has left in a live object leaves when its 
     await deleteTopicRaw(broker.connection, "quiet");
     await broker.clock.sleep(REMOVAL_MS);
     expect(await broker.listStoredLabels()).toEqual(["large"]);
+  }));
+
+const COMPACTED = { "cleanup.policy": "compact", "max.compaction.lag.ms": String(2 * HOUR_MS) };
+
+async function produceVersions(broker: AgingBroker, topic: string): Promise<void> {
+  for (const label of labelsOf(topic, 0, 3)) {
+    const baseTimestamp = BigInt(Math.floor(broker.clock.wallMs()));
+    await produceBatch(broker.connection, topic, 0, makeBatch({ records: [{ key: "key", value: `${label};` }], baseTimestamp }));
+    await broker.clock.sleep(UPLOAD_MS);
+  }
+}
+
+test("values that log compaction has removed leave an object that another topic keeps alive", () =>
+  AgingBroker.run(SHORT, async (broker) => {
+    await fill(broker, { large: 50_000 });
+    await broker.createTopic("table", COMPACTED);
+    await produceVersions(broker, "table");
+    // The lag, then the time for a restore.
+    await broker.clock.sleep(3 * HOUR_MS + REMOVAL_MS);
+    expect(await broker.listStoredLabels()).toEqual([...labelsOf("large", 0, 6), "table-2"]);
+    await expectRest(broker);
+  }));
+
+test("what log compaction writes while its topic is deleted does not stay until the next restart", () =>
+  AgingBroker.run(SHORT, async (broker) => {
+    await broker.createTopic("table", COMPACTED);
+    await produceVersions(broker, "table");
+    const { store } = broker;
+    const createOnce = store.createOnce.bind(store);
+    store.createOnce = async (key, bytes) => {
+      if (key.includes("/data/") && !key.endsWith("-merged")) await deleteTopicRaw(broker.connection, "table");
+      return createOnce(key, bytes);
+    };
+    await broker.clock.sleep(REMOVAL_MS);
+    expect(await broker.listObjects()).toEqual([]);
+  }));
+
+test("a group's committed offsets do not keep the objects of a deleted topic", () =>
+  AgingBroker.run(NO_WAY_BACK, async (broker) => {
+    await broker.connection.request(findCoordinatorApi, 2, newFindCoordinatorRequest({ key: "group" }));
+    await broker.createTopic("quiet");
+    await fill(broker, { busy: 100_000 });
+    const topics = [newOffsetCommitRequestTopic({ name: "quiet", partitions: [newOffsetCommitRequestPartition({ committedOffset: 0n })] })];
+    const answer = await broker.connection.request(offsetCommitApi, 8, newOffsetCommitRequest({ groupId: "group", topics }));
+    expect(answer.topics[0]?.partitions[0]?.errorCode).toBe(0);
+    await broker.clock.sleep(HOUR_MS);
+    await deleteTopicRaw(broker.connection, "busy");
+    await broker.clock.sleep(HOUR_MS + 5 * MINUTE_MS);
+    expect(await broker.countDataBytes()).toBeWithin(1, 2_000);
   }));
 
 test("a damaged part keeps its object until it is restored, lets the other parts go, and is not read again and again", () =>
