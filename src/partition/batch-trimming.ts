@@ -3,6 +3,7 @@
  * log compaction, so that clients read it in the same way.
  */
 import type { Crc32c } from "../base/crc32c.ts";
+import { Trouble } from "../base/trouble.ts";
 import {
   ATTRIBUTES_AT,
   BATCH_HEADER_BYTES,
@@ -55,7 +56,8 @@ export function trimBatch(old: Uint8Array, offset: number, { compress, decompres
 function tryOpenRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array | undefined {
   try {
     return openRecords(bytes, attributes, decompress);
-  } catch {
+  } catch (error) {
+    if (!(error instanceof Trouble)) throw error;
     return undefined;
   }
 }
