@@ -58,7 +58,6 @@ export function describeTransactions(transactions: readonly TransactionAtGap[]):
     outcome,
   ]);
   const table = renderTable(["transactional id", "producer id", "epoch", "topic", "partition", "first offset", "outcome"], rows);
-  const title =
-    "these transactions are open where the loss begins; those that their coordinator has committed are committed, all others are aborted";
+  const title = "these transactions are open where the loss begins; each is aborted unless its coordinator proves a commit";
   return `\n${title}\n${table}`;
 }
