@@ -89,6 +89,19 @@ run("tombstones of a quiet topic expire, also after a restart, and timestamps in
   expect((await listOffset(connection, "restarted", 0, -1n)).offset).toBe(2n);
 });
 
+run("without max.compaction.lag.ms, the last record of a log stays even if it is a tombstone", async () => {
+  using folder = new TemporaryFolder("last-tombstone");
+  await using weir = await startOverGaps(folder.path);
+  using connection = await KafkaConnection.open(weir.kafkaPort);
+  const eager = { "segment.ms": "1", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "1" };
+  await createTopicRaw(connection, "table", { configs: { "cleanup.policy": "compact", ...eager } });
+  for (const word of ["a=1", "b=1", "a", "b"]) await produceBatch(connection, "table", 0, batchOf([word]));
+  await untilCompacted(weir, connection, "table");
+  await untilOnly(connection, "table", ["b"]);
+  await setConfigs(connection, TOPIC, "table", { "max.compaction.lag.ms": "1" });
+  await untilOnly(connection, "table", []);
+});
+
 run("a range and a batch with more keys than the key map takes are compacted", async () => {
   using folder = new TemporaryFolder("keys");
   await using weir = await startOverGaps(folder.path, { "log.cleaner.dedupe.buffer.size": "24000" });

@@ -42,6 +42,8 @@ export interface BatchCleanerOptions {
   readonly deleteRetentionMs: number;
   /** The keys of all records below it were noted, in this run or an earlier one. A tombstone above it may still have older values to delete. */
   readonly endOffset: number;
+  /** See `CleaningPlan`. */
+  readonly keptOffset: number;
   /** Called for each batch that keeps tombstones until a delete horizon. */
   readonly onHorizon: (horizonMs: number) => void;
 }
@@ -63,10 +65,10 @@ export function openRecords(bytes: Uint8Array, attributes: number, decompress: D
   }
 }
 
-/** The delete horizon of a batch that has tombstones. Infinity for all others. */
-export function findHorizon(bytes: Uint8Array, decompress: Decompress): number {
+/** The delete horizon of a batch below `keptOffset` that has tombstones. Infinity for all others. */
+export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: Decompress): number {
   const batch = readStoredBatch(viewOf(bytes), 0);
-  if ((batch.attributes & DELETE_HORIZON_BIT) === 0) return Number.POSITIVE_INFINITY;
+  if ((batch.attributes & DELETE_HORIZON_BIT) === 0 || batch.lastOffset >= keptOffset) return Number.POSITIVE_INFINITY;
   const records = openRecords(bytes, batch.attributes, decompress);
   startWalk(0);
   for (let index = 0; index < batch.recordCount; index++) {
@@ -86,13 +88,13 @@ export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uin
   const all = openRecords(bytes, batch.attributes, options.decompress);
   const hasHorizon = (batch.attributes & DELETE_HORIZON_BIT) !== 0;
   const isNoted = batch.lastOffset < options.endOffset;
-  const isPastHorizon = isNoted && hasHorizon && options.nowMs > batch.baseTimestampMs;
+  const mayExpire = isNoted && batch.lastOffset < options.keptOffset;
+  const isPastHorizon = mayExpire && hasHorizon && options.nowMs > batch.baseTimestampMs;
   const { kept, tombstones, maxTimestampDelta, records } = options.map.sift(all, batch.recordCount, batch.baseOffset, isPastHorizon);
   if (kept === 0) return undefined;
-  const keepsTombstones = isNoted && tombstones > 0;
-  const horizonMs = keepsTombstones && !hasHorizon ? chooseHorizon(batch, options) : undefined;
-  if (keepsTombstones && hasHorizon) options.onHorizon(batch.baseTimestampMs);
-  if (horizonMs !== undefined) options.onHorizon(horizonMs);
+  const horizonMs = isNoted && tombstones > 0 && !hasHorizon ? chooseHorizon(batch, options) : undefined;
+  const expiresMs = hasHorizon ? batch.baseTimestampMs : horizonMs;
+  if (mayExpire && tombstones > 0 && expiresMs !== undefined) options.onHorizon(expiresMs);
   if (kept === batch.recordCount && horizonMs === undefined) return bytes;
   const rest = { records: records ?? all, count: kept, maxTimestampMs: batch.baseTimestampMs + maxTimestampDelta };
   return writeBatch(bytes, batch, rest, horizonMs, options);

@@ -22,6 +22,7 @@ export class CleaningNotes {
   #agedEnd = 0;
   /** An end of the log that was seen at `sinceMs`, and becomes the aged end next. */
   #aging: { readonly endOffset: number; readonly sinceMs: number } | undefined;
+  #keepsLastBatch = false;
   #failures = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -61,6 +62,12 @@ export class CleaningNotes {
     this.#cleanedEnd = cleanedEnd;
     this.#horizonMs = horizonMs;
     this.#failures = 0;
+  }
+
+  /** While the last batch keeps its tombstones, their horizon is not noted. */
+  noteRule(keepsLastBatch: boolean): void {
+    if (this.#keepsLastBatch && !keepsLastBatch) this.#horizonMs = undefined;
+    this.#keepsLastBatch = keepsLastBatch;
   }
 
   /** What the tombstones below the cleaned end need now. */

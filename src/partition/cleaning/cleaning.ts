@@ -101,6 +101,14 @@ function findClean(ranges: readonly CommittedRange[], cleanedEnd: number): reado
   return ranges.filter((range) => range.baseOffset < cleanedEnd);
 }
 
+/**
+ * The last offset of the log. Kafka never compacts its last batch, and many programs load a table until they get the record at that offset.
+ * So its tombstones stay, unless `max.compaction.lag.ms` asks for removal within a time.
+ */
+function findKeptOffset(ranges: readonly CommittedRange[], { maxLagMs }: TopicRules["compaction"]): number {
+  return maxLagMs < Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : (ranges.at(-1)?.endOffset ?? 0) - 1;
+}
+
 function sizeOf(ranges: readonly CommittedRange[]): number {
   return ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
 }
@@ -230,6 +238,7 @@ export class Cleaning {
       const notes = this.#notes.get(streamKey(stream)) ?? new CleaningNotes();
       allNotes.set(streamKey(stream), notes);
       notes.look(cleanedEnd, dirty.length > 0, nowMs);
+      notes.noteRule(Number.isFinite(findKeptOffset(all, rules.compaction)));
       notes.age(all.at(-1)?.endOffset ?? 0, rules.compaction.minLagMs, nowMs);
       if (notes.isPaused(clock.monotonicMs())) continue;
       const cleanable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
@@ -259,7 +268,7 @@ export class Cleaning {
 
   /** True: the key map was full, so that another run can go on at once. */
   async #takeTurn(candidate: Candidate): Promise<boolean> {
-    const { logger, clock, metadata, ranges } = this.#options;
+    const { logger, clock, metadata, ranges, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
     const { signal } = this.#closing;
     try {
@@ -267,7 +276,9 @@ export class Cleaning {
       if (plan !== undefined) return await this.#clean(candidate, plan);
       if (candidate.tombstones !== "scan") return false;
       const cleanedEnd = metadata.getCleanedEnd(stream);
-      notes.noteHorizon(cleanedEnd, await scanHorizons(stream, findClean(ranges.getRanges(stream), cleanedEnd), this.#options, signal));
+      const all = ranges.getRanges(stream);
+      const scan = { stream, ranges: findClean(all, cleanedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
+      notes.noteHorizon(cleanedEnd, await scanHorizons(scan, this.#options, signal));
       return false;
     } catch (error) {
       if (signal.aborted) return false;
@@ -319,6 +330,7 @@ export class Cleaning {
       ranges: cleanable,
       cleanedEnd,
       endOffset,
+      keptOffset: findKeptOffset(all, rules.compaction),
       stateEnd: ranges.getStateEnd(stream),
       decidedEnd: log.highWatermark,
       aborted: log.listAborted(0, limit),

@@ -49,6 +49,8 @@ export interface CleaningPlan {
   readonly cleanedEnd: number;
   /** The end of the last range. Or `cleanedEnd`, for a run that only removes expired tombstones. */
   readonly endOffset: number;
+  /** The batch at this offset keeps its tombstones or its marker. Infinity: none does. */
+  readonly keptOffset: number;
   /** Where the newest checkpoint ends. */
   readonly stateEnd: number;
   /** All transactions with records in the ranges have ended below it. */
@@ -89,7 +91,7 @@ export async function cleanPartition(plan: CleaningPlan, options: PartitionClean
 }
 
 async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionCleanerOptions, signal: AbortSignal): Promise<CleaningResult> {
-  const { stream, nowMs, deleteRetentionMs, policy, limits, isWanted } = plan;
+  const { stream, nowMs, deleteRetentionMs, keptOffset, policy, limits, isWanted } = plan;
   const isAborted = makeAbortedSearch(plan.aborted);
   const { endOffset, forkLimit } = await noteKeys(map, plan, isAborted, options, signal);
   const ranges = plan.ranges.filter(({ baseOffset }) => baseOffset < endOffset);
@@ -97,7 +99,7 @@ async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionClea
   const onHorizon = (batchHorizonMs: number): void => {
     horizonMs = Math.min(horizonMs, batchHorizonMs);
   };
-  const rules = makeRules(plan, { ...options, map, isAborted, nowMs, deleteRetentionMs, endOffset, onHorizon });
+  const rules = makeRules(plan, { ...options, map, isAborted, nowMs, deleteRetentionMs, endOffset, keptOffset, onHorizon });
   const onReplacing = (): void => plan.onReplacing(endOffset);
   const cleaning = { policy, endOffset, forkLimit };
   const result = await options.rewriter.rewrite(stream, ranges, { ...rules, limits, isWanted, onReplacing }, cleaning, signal);
@@ -156,7 +158,7 @@ function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }
 
 /** The second pass: what becomes of each batch, in offset order. */
 function makeRules({ stateEnd, purgedEnd }: CleaningPlan, options: BatchCleanerOptions): Pick<RewriteRules, "clean" | "empty"> {
-  const { endOffset, crc32c } = options;
+  const { endOffset, keptOffset, crc32c } = options;
   /** Producers of which records are left in a transaction that has not ended yet. */
   const remaining = new Set<number>();
   let lastEpoch = -1;
@@ -169,7 +171,8 @@ function makeRules({ stateEnd, purgedEnd }: CleaningPlan, options: BatchCleanerO
     lastEpoch = batch.leaderEpoch;
     let bytes = cleanBatch(old, options);
     if ((batch.attributes & CONTROL_BIT) !== 0) {
-      const isNeeded = isReplayed || (batch.baseOffset >= purgedEnd && readMarker(old, view, batch)?.isCommit === false);
+      const isTold = batch.baseOffset >= purgedEnd && readMarker(old, view, batch)?.isCommit === false;
+      const isNeeded = isTold || isReplayed || batch.baseOffset >= keptOffset;
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
     if (bytes !== undefined) return { bytes, maxTimestampMs: readStoredBatch(viewOf(bytes), 0).maxTimestampMs };
@@ -181,14 +184,13 @@ function makeRules({ stateEnd, purgedEnd }: CleaningPlan, options: BatchCleanerO
 
 /** The earliest delete horizon of the tombstones in the ranges. Infinity: there is none. Rejects with a Trouble. */
 export async function scanHorizons(
-  stream: StreamId,
-  ranges: readonly CommittedRange[],
+  { stream, ranges, keptOffset }: Pick<CleaningPlan, "stream" | "ranges" | "keptOffset">,
   { rewriter, decompress }: PartitionCleanerOptions,
   signal: AbortSignal,
 ): Promise<number> {
   let horizonMs = Number.POSITIVE_INFINITY;
   const visit = (bytes: Uint8Array): boolean => {
-    horizonMs = Math.min(horizonMs, findHorizon(bytes, decompress));
+    horizonMs = Math.min(horizonMs, findHorizon(bytes, keptOffset, decompress));
     return true;
   };
   await rewriter.scan(stream, ranges, visit, signal);

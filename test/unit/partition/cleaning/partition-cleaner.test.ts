@@ -154,6 +154,7 @@ class Log {
     const onReplacing = (endOffset: number) => world.storage.noteCleaned(STREAM_A, endOffset);
     const rules = {
       endOffset: ranges.at(-1)!.endOffset,
+      keptOffset: Number.POSITIVE_INFINITY,
       stateEnd: this.stateEnd,
       deleteRetentionMs: this.deleteRetentionMs,
       mapBytes,
