@@ -1,8 +1,12 @@
 /** A run of log compaction over the partitions of a broker. */
 import { expect, test } from "bun:test";
+import type { Clock } from "../../../../src/base/clock.ts";
+import { Trouble } from "../../../../src/base/trouble.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { Cleaning, type CleaningOptions } from "../../../../src/partition/cleaning/cleaning.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
+import { PartitionLog } from "../../../../src/partition/partition-log.ts";
+import { buildBatch } from "../../../../src/protocol/records.ts";
 import type { Rewriter } from "../../../../src/storage/clean/rewriter.ts";
 import type { CommittedRange, CommittedRangesPort } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
@@ -11,6 +15,7 @@ import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage } from "../../support/fake-storage.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
 
 const LARGE: CommittedRange = { objectKey: "object", baseOffset: 0, endOffset: 100, maxTimestampMs: 0, sizeBytes: 1 << 30 };
 
@@ -103,4 +108,32 @@ test("many small ranges wait for their merge, but not longer than segment.ms and
   expect(await isOpened({ "segment.ms": never })).toBe(false);
   expect(await isOpened({ "segment.ms": "1000" })).toBe(true);
   expect(await isOpened({ "segment.ms": never, "max.compaction.lag.ms": "1000" })).toBe(true);
+});
+
+test("neither a partition that never catches up nor one that fails keeps the others from their turns", async () => {
+  const [BEHIND, DAMAGED, HEALTHY] = [0, 1, 2];
+  const { api, options } = openDue(3, { "log.cleaner.dedupe.buffer.size": "0", "log.cleaner.backoff.ms": "1000" });
+  const records = Array.from({ length: 100 }, (_, key) => ({ timestamp: 0n, key: Uint8Array.of(key), value: null }));
+  const offsets = { lastStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
+  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const turns: number[] = [];
+  let nowMs = 0;
+  const rewriter = {
+    scan: async ({ partition }: StreamId, _ranges: unknown, visit: (batch: Uint8Array) => boolean) => {
+      turns.push(partition);
+      nowMs += 1_000;
+      if (turns.length === 30) cleaning.close();
+      if (partition === DAMAGED) throw new Trouble({ code: "segment-damaged", message: "wrong CRC32C", retryable: true });
+      if (partition === BEHIND) visit(buildBatch({ records }, tableCrc32c));
+    },
+    rewrite: async () => ({ isComplete: true, readBytes: 0, writtenBytes: 0, objectCount: 1, bufferBytes: 0 }),
+  } as unknown as Rewriter;
+  const clock = { monotonicMs: () => nowMs, wallMs: () => api.clock.wallMs(), schedule: () => ({ cancel: () => {} }) } as unknown as Clock;
+  const partitions = Object.create(api.partitions, { open: { value: async () => log } });
+  const cleaning: Cleaning = new Cleaning({ ...options, rewriter, partitions, clock });
+  await cleaning.run();
+  const countOf = (partition: number): number => turns.filter((each) => each === partition).length;
+  expect(countOf(HEALTHY)).toBeGreaterThan(5);
+  expect(countOf(DAMAGED)).toBeGreaterThan(1);
+  expect(countOf(DAMAGED)).toBeLessThan(countOf(HEALTHY));
 });
