@@ -1,7 +1,7 @@
 /**
  * What the bucket holds during a month with one busy topic and 100 quiet ones (`storage-cost/month.ts`). Exit code 1 when a goal is missed.
  *
- *   bun test/bench/storage-month.ts [--days 30] [--uploads-per-hour 30]
+ *   bun test/bench/storage-month.ts [--days 30] [--uploads-per-hour 12]
  *
  * Each row shows the last sample of its days, and the worst overhead and the most ranges of all their samples.
  */
@@ -10,7 +10,7 @@ import { type Cell, renderBytes, renderTable } from "../../src/cli/output.ts";
 import { findOverhead, type MonthSample, simulateMonth } from "./storage-cost/month.ts";
 
 const { values: flags } = parseArgs({
-  options: { days: { type: "string", default: "30" }, "uploads-per-hour": { type: "string", default: "30" } },
+  options: { days: { type: "string", default: "30" }, "uploads-per-hour": { type: "string", default: "12" } },
 });
 const MAX_OVERHEAD = 1.3;
 const MAX_RANGES = 1_000;

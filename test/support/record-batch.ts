@@ -15,7 +15,7 @@ const crcTable = Uint32Array.from({ length: 256 }, (_, index) => {
 /** CRC-32C (Castagnoli), bit by table. */
 export function crc32c(bytes: Uint8Array): number {
   let crc = 0xffffffff;
-  for (const byte of bytes) crc = (crcTable[(crc ^ byte) & 0xff] ?? 0) ^ (crc >>> 8);
+  for (let at = 0; at < bytes.length; at++) crc = (crcTable[(crc ^ bytes[at]!) & 0xff] ?? 0) ^ (crc >>> 8);
   return (crc ^ 0xffffffff) >>> 0;
 }
 
