@@ -4,7 +4,7 @@
  *   bun test/bench/storage-cost.ts [--partitions 1] [--hours 24] [--producers compressed|plain] [--keys 0] [--scale 1] [--set NAME=VALUE ...]
  *
  * 1 MB/s is written to a broker of which only clock, object store, WAL device and network are simulated. `--keys`: the topic is compacted and has so many keys. `--set merge.interval.ms=-1`
- * shows what merging saves. `--filled 720` adds the metadata of so many hours first, as merges leave it.
+ * shows what merging saves. `--filled 720` adds the metadata of so many hours first, as merges leave it, without the objects: use it with `--hours 0`.
  *
  * Each row has the requests and the sent bytes since the one before.
  *

@@ -1,9 +1,14 @@
-/** Objects in memory, of which the sizes alone stay once nobody reads them any more: so that a month of objects fits. */
+/** Objects in memory, of which the sizes and indexes alone stay once nobody reads them any more: so that a month of objects fits. */
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { GetOptions, KeptObject, ListPage, ObjectInfo, PutResult } from "../../../src/objectstore/object-store.ts";
 import { StoreDecorator } from "../../../src/objectstore/store-decorator.ts";
+import { FOOTER_BYTES } from "../../../src/storage/segment/segment-format.ts";
 
-const NOTHING = new Uint8Array(0);
+/** The index and the footer of a segment object. */
+function tailOf(object: Uint8Array): Uint8Array {
+  const indexBytes = new DataView(object.buffer, object.byteOffset).getUint32(object.length - FOOTER_BYTES + 8);
+  return Uint8Array.from(object.subarray(-(indexBytes + FOOTER_BYTES)));
+}
 
 export class SparseStore extends StoreDecorator {
   /** Objects that are written and never read. */
@@ -24,7 +29,8 @@ export class SparseStore extends StoreDecorator {
 
   /** Nobody reads it again. */
   async forget(key: string): Promise<void> {
-    if ((this.#sizes.get(key) ?? 0) > 0) await this.inner.put(key, NOTHING);
+    const stored = await this.inner.head(key);
+    if (stored !== undefined && stored.sizeBytes === this.#sizes.get(key)) await this.inner.put(key, tailOf((await this.inner.get(key))!));
   }
 
   #note(key: string, sizeBytes: number): void {
@@ -33,7 +39,7 @@ export class SparseStore extends StoreDecorator {
   }
 
   async createOnce(key: string, bytes: Uint8Array): Promise<PutResult> {
-    const result = await this.inner.createOnce(key, this.#isUnread(key) ? NOTHING : bytes);
+    const result = await this.inner.createOnce(key, this.#isUnread(key) ? tailOf(bytes) : bytes);
     if (result.outcome === "created") this.#note(key, bytes.length);
     return result;
   }
@@ -49,8 +55,9 @@ export class SparseStore extends StoreDecorator {
     return bytes;
   }
 
-  getTail(key: string, lengthBytes: number): Promise<{ bytes: Uint8Array; sizeBytes: number } | undefined> {
-    return this.inner.getTail(key, lengthBytes);
+  async getTail(key: string, lengthBytes: number): Promise<{ bytes: Uint8Array; sizeBytes: number } | undefined> {
+    const tail = await this.inner.getTail(key, lengthBytes);
+    return tail && { ...tail, sizeBytes: this.#sizes.get(key)! };
   }
 
   head(key: string): Promise<ObjectInfo | undefined> {

@@ -304,3 +304,17 @@ test("a partition that is merged 200 times has a few dozen ranges at most, and i
     expect(await read(broker, "log")).toEqual(labelsOf("log", 0, 400));
     await expectRest(broker);
   }));
+
+test("a partition whose segment.ms keeps its merged ranges apart still has no more than 600", () =>
+  AgingBroker.run(["merge.interval.ms=60000", ...NO_WAY_BACK], async (broker) => {
+    await broker.createTopic("log", { "segment.ms": "1000" });
+    let most = 0;
+    for (const label of labelsOf("log", 0, 1_300)) {
+      await broker.produce("log", { values: [`${label};`] });
+      await broker.clock.sleep(MINUTE_MS / 2);
+      most = Math.max(most, broker.countRanges("log"));
+    }
+    expect(most).toBeWithin(590, 605);
+    await broker.restart(NO_WAY_BACK);
+    expect(await read(broker, "log")).toEqual(labelsOf("log", 0, 1_300));
+  }));
