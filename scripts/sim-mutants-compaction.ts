@@ -79,7 +79,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     scenario: "compaction",
     harm: "a record of a transaction that is open, and is aborted later, supersedes the committed one before it",
     file: CLEANING,
-    find: "const limit = log.lastStableOffset;",
+    find: "const limit = log.uploadedStableOffset;",
     replace: "const limit = log.highWatermark;",
   },
   {

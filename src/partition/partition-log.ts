@@ -173,6 +173,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return firstUnstableOffset < highWatermark ? Math.max(firstUnstableOffset, this.#logStartOffset) : highWatermark;
   }
 
+  /**
+   * The last stable offset as far as uploaded markers decide it. Log compaction stays below it: a transaction whose marker is lost with a WAL can be aborted,
+   * and then the records that it has superseded are needed again.
+   */
+  get uploadedStableOffset(): number {
+    const first = this.#transactions.findFirstWithoutUploadedMarker(this.stream.committedEndOffset);
+    return Math.min(this.lastStableOffset, Math.max(first, this.#logStartOffset));
+  }
+
   /** A batch or marker of it is remembered: which sequence is its next is certain. */
   knowsProducer(producerId: number): boolean {
     return this.#producers.knowsSequence(producerId);
@@ -253,7 +262,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     // After a gap, a producer that is not known may have lost its first batches for good.
     const endsWithGap = this.logEndOffset > 0 && this.#producers.gapEndOffset === this.logEndOffset;
     if (this.term > (this.#epochs.latest ?? 0) && !endsWithGap) this.#arrivedMs = ownedSinceMs;
-    this.#transactions.onDurable(this.highWatermark);
+    this.#transactions.onDurable(this.highWatermark, this.stream.committedEndOffset);
     this.#transactions.trimTo(this.#logStartOffset);
     this.#toldStableEnd = this.lastStableOffset;
     this.#isStableBehind = this.#toldStableEnd < this.highWatermark;
@@ -419,7 +428,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       head = 0;
     }
     this.#pendingHead = head;
-    this.#transactions.onDurable(durableEnd);
+    this.#transactions.onDurable(durableEnd, this.stream.committedEndOffset);
     const stableEnd = this.lastStableOffset;
     const hasMoved = stableEnd > this.#toldStableEnd;
     const followsReleases = stableEnd === durableEnd && !this.#isStableBehind;

@@ -29,6 +29,8 @@ export class TransactionState {
   readonly #open = new Map<number, number>();
   /** Ended, marker not durable; in order of marker. */
   #ended: EndedTransaction[] = [];
+  /** Ended, marker durable, and possibly only in the WAL; in order of marker. */
+  readonly #notUploaded: EndedTransaction[] = [];
   #aborted: AbortedTransaction[] = [];
   /** Least first offset of what is open or ended and not durable; Infinity when there is none. */
   #firstUnstable = Number.POSITIVE_INFINITY;
@@ -60,15 +62,27 @@ export class TransactionState {
     this.#aborted.push({ producerId, firstOffset, lastOffset: markerOffset, lastStableOffset: nextOpen ?? markerOffset + 1 });
   }
 
-  /** Markers below `durableEndOffset` are durable. */
-  onDurable(durableEndOffset: number): void {
+  /** Markers below `durableEndOffset` are durable, and those below `committedEndOffset` are uploaded. */
+  onDurable(durableEndOffset: number, committedEndOffset: number): void {
     let count = 0;
     while (count < this.#ended.length && (this.#ended[count] as EndedTransaction).markerOffset < durableEndOffset) count += 1;
     if (count === 0) return;
-    this.#ended.splice(0, count);
+    for (const ended of this.#ended.splice(0, count)) this.#notUploaded.push(ended);
+    this.#forgetUploaded(committedEndOffset);
     let first = this.#open.keys().next().value ?? Number.POSITIVE_INFINITY;
     for (const { firstOffset } of this.#ended) if (firstOffset < first) first = firstOffset;
     this.#firstUnstable = first;
+  }
+
+  /** The first offset of the earliest transaction that would be open if the WAL were lost now. Infinity when there is none. */
+  findFirstWithoutUploadedMarker(committedEndOffset: number): number {
+    this.#forgetUploaded(committedEndOffset);
+    return this.#notUploaded.reduce((first, { firstOffset }) => Math.min(first, firstOffset), this.#firstUnstable);
+  }
+
+  #forgetUploaded(committedEndOffset: number): void {
+    const kept = this.#notUploaded.findIndex(({ markerOffset }) => markerOffset >= committedEndOffset);
+    if (kept !== 0) this.#notUploaded.splice(0, kept < 0 ? this.#notUploaded.length : kept);
   }
 
   /** Aborted transactions that may have records in [fromOffset, endOffset), in order of their markers. */

@@ -318,7 +318,7 @@ export class Cleaning {
     if (!(log instanceof PartitionLog) || topic === undefined) return undefined;
     const rules = topicRules.get(topic);
     const nowMs = clock.wallMs();
-    const limit = log.lastStableOffset;
+    const limit = log.uploadedStableOffset;
     const all = ranges.getRanges(stream);
     const cleanedEnd = metadata.getCleanedEnd(stream);
     const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);

@@ -3,7 +3,8 @@
  * first notes the newest offset of each key in the part that no run has seen yet, as far as the key map reaches. The second rewrites the log from
  * its start to there, without what is superseded.
  *
- * Only this removes records. It leaves alone what is not in objects, above the last stable offset, or younger than `min.compaction.lag.ms`.
+ * Only this removes records. It leaves alone what is not in objects, younger than `min.compaction.lag.ms`, or at or above a transaction
+ * whose marker is not in objects.
  * Aborted records go. The marker that commits a transaction goes with the last of its records. The marker of an aborted one goes in a later run,
  * when readers are no longer told of the transaction: without the marker they would skip all that its producer has committed since.
  *

@@ -48,6 +48,23 @@ describe("the last stable offset", () => {
     expect(await fetchCommitted(api, 5)).toMatchObject({ nextOffset: 6, aborted: [] });
   });
 
+  test("for log compaction it passes a transaction only when the marker is uploaded, also after a restart", async () => {
+    const { api, log, topicId } = await harness();
+    await produce(api, { producerId: -1, sequence: -1, isTransactional: false });
+    await produce(api, { producerId: 7, sequence: 0 });
+    await produce(api, { producerId: 8, sequence: 0 });
+    expect(endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: true })).toBe("appended at 3");
+    expect(endTransaction(api, log, { producerId: 8, producerEpoch: 1, isCommit: true })).toBe("appended at 4");
+    api.storage.stream(topicId, 0).committedEndOffset = 3;
+    expect([log.lastStableOffset, log.uploadedStableOffset]).toEqual([5, 1]);
+    const again = await restart(api, topicId);
+    const uploadTo = (offset: number): number => {
+      again.api.storage.stream(topicId, 0).committedEndOffset = offset;
+      return again.log.uploadedStableOffset;
+    };
+    expect([uploadTo(3), uploadTo(4), uploadTo(5)]).toEqual([1, 2, 5]);
+  });
+
   test("R4: an abort races with a read_committed fetch: as long as the marker is not durable nothing of it is seen", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
