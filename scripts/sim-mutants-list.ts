@@ -8,6 +8,7 @@ import type { Mutant } from "./mutants-list.ts";
 import { CLUSTER_MUTANTS } from "./sim-mutants-cluster.ts";
 import { COMPACTION_MUTANTS } from "./sim-mutants-compaction.ts";
 import { CONSUMER_MUTANTS } from "./sim-mutants-consumers.ts";
+import { RECOVERY_MUTANTS } from "./sim-mutants-recovery.ts";
 import { REWRITE_MUTANTS } from "./sim-mutants-rewrites.ts";
 import { TRANSACTION_MUTANTS } from "./sim-mutants-transactions.ts";
 
@@ -479,4 +480,5 @@ export const SIM_MUTANTS: readonly SimMutant[] = [
   ...REWRITE_MUTANTS,
   ...COMPACTION_MUTANTS,
   ...CLUSTER_MUTANTS,
+  ...RECOVERY_MUTANTS,
 ];

@@ -1,15 +1,20 @@
 /**
  * Many fresh seeds of the simulator, resumable:
  *
- *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit] [--minutes M] [--several] [--scenario NAME] [--state FILE] [--short] [--report]
+ *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit] [--minutes M] [--several|--recovery]
+ *                       [--scenario NAME] [--state FILE] [--short] [--report]
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
- * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit begins anew. `--from commit` picks seeds that nobody has run by the commit
+ * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, begins anew.
+ * `--from commit` picks seeds that nobody has run by the commit
  * at hand, which anybody can compute again. With --report it only adds up.
  *
  * `--several` runs the scenarios of several brokers alone, `cluster-long` and `cluster-standby` most of all, and keeps a state file of its own (`soak-several-COMMIT.jsonl`). Its report adds
  * how often partitions and dead brokers' work went to other brokers.
+ *
+ * `--recovery` does the same for the scenarios with `weir restore`, `weir wal abandon` and reboots (`soak-recovery-COMMIT.jsonl`). Its client
+ * needs 10 operations a second, because partitions are offline for a large part of the time.
  *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
@@ -22,9 +27,10 @@ import { execFileSync, fork } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
+import { DISASTER_KINDS } from "../test/sim/disasters.ts";
 import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "../test/sim/faults.ts";
 import { freshSeed, seedOfCommit } from "../test/sim/fresh-seeds.ts";
-import { SCENARIOS } from "../test/sim/scenarios.ts";
+import { SCENARIOS, type Scenario } from "../test/sim/scenarios.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 
 interface SoakLine {
@@ -45,7 +51,6 @@ interface SoakLine {
   readonly findings: readonly string[];
 }
 
-const MIN_OPERATIONS_PER_SECOND = 20;
 const MIN_STRIKES = 100;
 const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 15_000;
@@ -67,16 +72,52 @@ const { values } = parseArgs({
     workers: { type: "string", default: "1" },
     scenario: { type: "string" },
     several: { type: "boolean", default: false },
+    recovery: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
     report: { type: "boolean", default: false },
     worker: { type: "boolean", default: false },
   },
 });
 
+interface SoakKind {
+  /** Of its state file. */
+  readonly prefix: string;
+  readonly shareOf: (scenario: Scenario) => number;
+  /** Of each client, in a run that counts. */
+  readonly minOperationsPerSecond: number;
+  /** What must have struck often. */
+  readonly faults: readonly string[];
+  readonly crashPoints: readonly string[];
+}
+
+/** Several brokers mostly die at rest. Where one dies is what a soak of one broker is about. */
+const KINDS = {
+  all: {
+    prefix: "soak",
+    shareOf: ({ soakShare }) => soakShare,
+    minOperationsPerSecond: 20,
+    faults: FAULT_KINDS,
+    crashPoints: CRASH_POINTS,
+  },
+  several: {
+    prefix: "soak-several",
+    shareOf: ({ nodes }) => nodes?.soakShare ?? 0,
+    minOperationsPerSecond: 20,
+    faults: FAULT_KINDS.filter((fault) => !LONE_BROKER_FAULTS.has(fault)),
+    crashPoints: [],
+  },
+  recovery: {
+    prefix: "soak-recovery",
+    shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
+    minOperationsPerSecond: 10,
+    faults: DISASTER_KINDS,
+    crashPoints: [],
+  },
+} satisfies Record<string, SoakKind>;
+const kind: SoakKind = KINDS[values.recovery ? "recovery" : values.several ? "several" : "all"];
+
 /** Which scenario the n-th seed runs: each as often as its share says. */
-const ROUND = SCENARIOS.flatMap(({ name, soakShare, nodes }) =>
-  Array.from({ length: values.several ? (nodes?.soakShare ?? 0) : soakShare }, () => name),
-);
+const ROUND = SCENARIOS.flatMap((scenario) => Array.from({ length: kind.shareOf(scenario) }, () => scenario.name));
 
 /** "" where there is no repository. */
 function git(...args: string[]): string {
@@ -96,7 +137,7 @@ function readState(path: string): SoakLine[] {
 }
 
 const counts = ({ windowMs, leastOperations, faults }: SoakLine): boolean =>
-  windowMs > 0 && leastOperations >= (MIN_OPERATIONS_PER_SECOND * windowMs) / 1000 && faults >= windowMs / 60_000;
+  windowMs > 0 && leastOperations >= (kind.minOperationsPerSecond * windowMs) / 1000 && faults >= windowMs / 60_000;
 
 const sumOf = (lines: readonly SoakLine[], pick: (line: SoakLine) => number): number => lines.reduce((sum, line) => sum + pick(line), 0);
 const hoursOf = (lines: readonly SoakLine[]): number => sumOf(lines, ({ windowMs }) => windowMs) / HOUR_MS;
@@ -194,7 +235,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
         // The runtime's last compiler costs a quarter of the CPU time at first. Only workers of several brokers live long enough to gain from it.
-        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: values.several ? "1" : "0" },
+        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: kind === KINDS.all ? "0" : "1" },
       });
       let seed = 0;
       let left = SEEDS_PER_WORKER;
@@ -250,9 +291,7 @@ function report(lines: readonly SoakLine[]): string[] {
     }
     return names.filter((name) => (sums.get(name) ?? 0) < MIN_STRIKES);
   };
-  const faultKinds = values.several ? FAULT_KINDS.filter((kind) => !LONE_BROKER_FAULTS.has(kind)) : FAULT_KINDS;
-  // Several brokers mostly die at rest: where one dies is what a soak of one broker is about.
-  const rare = [...show("fault", faultKinds, strikes), ...show("crash point", values.several ? [] : CRASH_POINTS, crashPoints)];
+  const rare = [...show("fault", kind.faults, strikes), ...show("crash point", kind.crashPoints, crashPoints)];
   const failed = lines.filter((line) => line.findings.length > 0);
   const operations = sumOf(lines, (line) => line.operations);
   console.log(
@@ -280,7 +319,9 @@ function report(lines: readonly SoakLine[]): string[] {
 async function main(): Promise<void> {
   const commit = git("log", "-1", "--format=%h", "--", ...SIMULATED) || "unknown";
   const isModified = git("status", "--porcelain", "--", ...SIMULATED) !== "";
-  const path = values.state ?? `build/sim/soak-${values.several ? "several-" : ""}${commit}.jsonl`;
+  // Hours that ran with changes must not count for the commit, nor for other changes.
+  const changes = isModified ? `-${Bun.hash(git("diff", "HEAD", "--", ...SIMULATED)).toString(16)}` : "";
+  const path = values.state ?? `build/sim/${kind.prefix}-${commit}${changes}.jsonl`;
   const lines = readState(path);
   if (!values.report) {
     mkdirSync(dirname(path), { recursive: true });

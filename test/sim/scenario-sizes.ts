@@ -68,6 +68,18 @@ export function pickForkSizes(random: SeededRandom): Sizes {
   return { ...sizes, settings: [...(sizes.settings ?? []), "log.retention.check.interval.ms=1000"] };
 }
 
+/** Tails are seconds long, and compaction, merges and retention run between the losses. */
+export function pickRecoverySizes(random: SeededRandom): Sizes {
+  const sizes = pickTransactionSizes(random);
+  const settings = [
+    ...(sizes.settings ?? []),
+    "log.cleaner.backoff.ms=3000",
+    "log.retention.check.interval.ms=5000",
+    "merge.interval.ms=45000",
+  ];
+  return { ...sizes, uploadIntervalMs: random.pick([4_000, 8_000]), snapshotEverySlots: random.pick([20, 100]), settings };
+}
+
 /** Sessions are short, so that members are expelled within seconds, and there are few coordinators' partitions. */
 export function pickGroupSizes(random: SeededRandom): Sizes {
   const sessionMs = String(CONSUMER_SESSION_MS);

@@ -1,11 +1,13 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
 import { ACL_FORMAT, FIRST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
+import type { DisasterPlan } from "./disasters.ts";
 import { CALM, type FaultRates } from "./faults.ts";
 import type { NodeActions } from "./node-nemesis.ts";
 import {
   pickForkSizes,
   pickGroupSizes,
+  pickRecoverySizes,
   pickRestlessSizes,
   pickRewriteBytes,
   pickSizes,
@@ -97,6 +99,8 @@ export interface Scenario {
     readonly earlierFormat?: number;
     /** Somebody who can read the bucket speaks as a broker (`sim-outsider.ts`). */
     readonly hasOutsider?: boolean;
+    /** Volumes and machines are lost, and the recovery commands run (`disasters.ts`). The clients are those of `sim-recovery.ts`. */
+    readonly disasters?: DisasterPlan;
     /** Of a round of `soak.ts --several`, so many seeds run this. */
     readonly soakShare: number;
   };
@@ -279,6 +283,32 @@ const clusterCompaction: Scenario = {
   soakShare: 2,
   pickSizes: pickTableSizes,
 };
+
+const DISASTERS: DisasterPlan["weights"] = { loseVolume: 5, loseCluster: 3, reboot: 2, rebootWithoutVolume: 2, mistake: 1 };
+
+/** A volume or a machine is lost about twice a minute, among the usual faults. */
+const clusterRecovery = {
+  ...cluster,
+  name: "cluster-recovery",
+  producers: 0,
+  consumers: 0,
+  members: 0,
+  partitions: 1,
+  largestSkewMs: 0,
+  churnsTopics: false,
+  nodes: {
+    ...cluster.nodes,
+    actions: { ...cluster.nodes.actions, blankVolume: 0 },
+    commandEveryMs: 25_000,
+    disasters: { everyMs: 25_000, soakShare: 9, weights: DISASTERS },
+    soakShare: 0,
+  },
+  rates: { walBitFlip: 0.001, walError: 0.001 },
+  everyMs: 25_000,
+  pauseMs: 95,
+  soakShare: 0,
+  pickSizes: pickRecoverySizes,
+} satisfies Scenario;
 
 export const SCENARIOS: readonly Scenario[] = [
   mixed,
@@ -529,6 +559,16 @@ export const SCENARIOS: readonly Scenario[] = [
     pickSizes: (random) => ({ ...pickSizes(random), firstFormat: FIRST_FORMAT }),
   },
   { ...clusterBystanders, name: "cluster-outsider", nodes: { ...clusterBystanders.nodes, hasOutsider: true } },
+  clusterRecovery,
+  {
+    // The next disaster strikes while the cluster is still recovering from the last one.
+    ...clusterRecovery,
+    name: "cluster-disasters",
+    nodes: { ...clusterRecovery.nodes, hasStandby: true, disasters: { everyMs: 5_000, soakShare: 1, weights: DISASTERS } },
+    everyMs: 8_000,
+    pauseMs: 50,
+    pickSizes: (random) => ({ ...pickRecoverySizes(random), uploadIntervalMs: 1_500 }),
+  },
 ];
 
 export function getScenario(name: string | undefined): Scenario {

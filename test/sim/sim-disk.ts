@@ -79,6 +79,10 @@ export class SimDisk {
     return device;
   }
 
+  get holdingProcess(): SimProcess | undefined {
+    return this.holder?.process;
+  }
+
   isHeldBy(device: SimWalDevice): boolean {
     return this.holder === device;
   }
@@ -164,8 +168,8 @@ export class SimDisk {
 export class SimWalDevice implements WalDevice {
   readonly description = "sim: volume";
   readonly capacityBytes: number;
+  readonly process: SimProcess;
   private readonly disk: SimDisk;
-  private readonly process: SimProcess;
   private readonly faults: Faults;
   private inFlight: WriteInFlight[] = [];
   private isFenced = false;

@@ -18,7 +18,7 @@ import type { SimBrokers } from "./sim-cluster.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { EarlierReleases } from "./sim-releases.ts";
 import type { HostAndPort, Target } from "./sim-routes.ts";
-import { makeSimConfig } from "./sim-world.ts";
+import { makeSimConfig, type SimMachine } from "./sim-world.ts";
 
 const KILLED_EXIT_CODE = 137;
 const FAILED_EXIT_CODE = 1;
@@ -34,7 +34,8 @@ const RETURN_EVERY_MS = 2_000;
 export interface SimNode {
   readonly nodeId: number;
   readonly host: string;
-  readonly machineId: string;
+  /** The boot id of its machine. */
+  machineId: string;
   readonly walPath: string;
   /** The volume that is mounted. */
   disk: SimDisk;
@@ -43,6 +44,8 @@ export interface SimNode {
   current: Incarnation | undefined;
   /** Nobody starts it before. */
   awayUntilMs: number;
+  /** Nobody starts it while this is above 0: an operator keeps it stopped. */
+  holds: number;
   /** Nobody starts it any more. */
   isGivenUp: boolean;
   /** As in `LaunchStep`. */
@@ -72,6 +75,9 @@ export class SimNodes implements SimBrokers {
   private readonly ownership: OwnershipWatch;
   private readonly releases = new EarlierReleases();
   private readonly processes = new Map<number, SimProcess>();
+  /** The boot id under which each living process was started. */
+  readonly #machines = new Map<SimProcess, string>();
+  #boots = 0;
   /** See `Scenario.nodes`. */
   private readonly startsOnce: boolean;
   private readonly hasStandby: boolean;
@@ -110,6 +116,7 @@ export class SimNodes implements SimBrokers {
         unmounted: undefined,
         current: undefined,
         awayUntilMs: 0,
+        holds: 0,
         isGivenUp: false,
         readsFormat: nodeId === 1 ? earlierFormat : undefined,
       };
@@ -167,7 +174,7 @@ export class SimNodes implements SimBrokers {
     for (const node of this.nodes) {
       node.current?.process.wake();
       node.awayUntilMs = 0;
-      if (node.current === undefined && !node.isGivenUp) this.startNode(node);
+      if (node.current === undefined && !node.isGivenUp && node.holds === 0) this.startNode(node);
     }
   }
 
@@ -198,6 +205,40 @@ export class SimNodes implements SimBrokers {
     this.options.scheduler.post(undefined, forMs, "operator.return-volume", () => this.returnVolume(node));
   }
 
+  /** The broker dies, and a blank volume takes the place of its own for good. */
+  loseVolume(node: SimNode): void {
+    this.options.faults.strikes.hit("wal.lost");
+    const lost = node.disk;
+    node.disk = new SimDisk(lost.bytes.length, true);
+    node.current?.process.kill("volume lost");
+    lost.holdingProcess?.kill("volume lost");
+  }
+
+  /** All processes of the machine die, and it comes back with another boot id. */
+  reboot(machineId: string): void {
+    this.options.faults.strikes.hit("machine.reboot");
+    for (const [process, id] of [...this.#machines]) if (id === machineId) process.kill("reboot");
+    const next = `boot-${++this.#boots}`;
+    for (const node of this.nodes) if (node.machineId === machineId) node.machineId = next;
+  }
+
+  /** The supervisor does not start the broker again until `release`. */
+  hold(node: SimNode): void {
+    node.holds++;
+  }
+
+  release(node: SimNode): void {
+    if (--node.holds === 0) this.#startLater(node);
+  }
+
+  /** A process for a command that an operator gives on this machine. `getWorld` is called within the process. */
+  makeCommand(name: string, machineId: string): { readonly process: SimProcess; readonly getWorld: () => World } {
+    const host = this.nodes.find((node) => node.machineId === machineId)?.host ?? "operator";
+    const process = this.makeProcess(`${name}.${++this.starts}`, host);
+    const machine = this.#join(process, machineId, "memory:");
+    return { process, getWorld: () => this.launcher.makeWorld({ process, bucket: this.bucket, disk: new SimDisk(0), machine }) };
+  }
+
   private returnVolume(node: SimNode): void {
     if (node.unmounted === undefined) return;
     this.drain(node);
@@ -213,22 +254,27 @@ export class SimNodes implements SimBrokers {
 
   private startNode(node: SimNode): void {
     const process = this.makeProcess(`broker-${node.nodeId}.${++this.starts}`, node.host);
-    this.processes.set(process.number, process);
     const { bucket } = this;
     const { nodeId, disk, walPath, readsFormat } = node;
-    const { machineId } = node;
-    const machine = { machineId, walPlace: `file:${walPath}`, findDisk: this.findDisk, neighbours: this.neighboursOf(process, machineId) };
+    const machine = this.#join(process, node.machineId, `file:${walPath}`);
     const incarnation = this.launcher.launch({ process, nodeId, bucket, disk, machine, readsFormat, onTrouble: () => {} });
     node.current = incarnation;
     process.deathListeners.add(() => this.died(node, process));
     if (readsFormat !== undefined) this.releases.add(process, readsFormat);
   }
 
-  private readonly findDisk = (walPath: string): SimDisk => {
-    const node = this.nodes.find((each) => each.walPath === walPath);
-    if (node === undefined) throw new Error(`no volume ${walPath}`);
-    return node.disk;
-  };
+  /** Makes the process one of this machine. */
+  #join(process: SimProcess, machineId: string, walPlace: string): SimMachine {
+    this.processes.set(process.number, process);
+    this.#machines.set(process, machineId);
+    process.deathListeners.add(() => this.#machines.delete(process));
+    const findDisk = (walPath: string): SimDisk => {
+      const node = this.nodes.find((each) => each.walPath === walPath && each.machineId === machineId);
+      if (node !== undefined) return node.disk;
+      throw new Trouble({ code: "wal-device-missing", message: `WAL ${walPath}: no such file`, retryable: false });
+    };
+    return { machineId, walPlace, findDisk, neighbours: this.neighboursOf(process, machineId) };
+  }
 
   private died(node: SimNode, process: SimProcess): void {
     const { scheduler, faults } = this.options;
@@ -241,9 +287,14 @@ export class SimNodes implements SimBrokers {
       node.unmounted = undefined;
       scheduler.remember(`${node.host} has its own volume again`);
     }
+    this.#startLater(node);
+  }
+
+  #startLater(node: SimNode): void {
+    const { scheduler } = this.options;
     const delayMs = 20 + this.random.nextFloat() * (this.random.chance(10) ? 3000 : 300);
     const startWhenDue = (): void => {
-      if (node.current !== undefined) return;
+      if (node.current !== undefined || node.holds > 0) return;
       if (node.awayUntilMs <= scheduler.nowMs) this.startNode(node);
       else scheduler.post(undefined, node.awayUntilMs - scheduler.nowMs, "supervisor.start", startWhenDue);
     };
@@ -261,7 +312,7 @@ export class SimNodes implements SimBrokers {
     };
     own.deathListeners.add(dismiss);
     return {
-      isNear: (member) => member.machineId === machineId,
+      isNear: (member) => member.machineId === machineId && member.walPlace !== "memory:",
       look: (member) => {
         const state = find(member)?.state;
         if (state === "running") return "running";
@@ -289,8 +340,7 @@ export class SimNodes implements SimBrokers {
 
   private makeEvacuator(name: string, parent: SimProcess, machineId: string): Evacuator {
     const process = this.makeProcess(name, parent.host);
-    this.processes.set(process.number, process);
-    const machine = { machineId, walPlace: "memory:", findDisk: this.findDisk, neighbours: this.neighboursOf(process, machineId) };
+    const machine = this.#join(process, machineId, "memory:");
     let world: World | undefined;
     let standby: Standby | undefined;
     const getParts = () => {

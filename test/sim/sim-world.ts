@@ -21,6 +21,7 @@ import type { Faults } from "./faults.ts";
 import type { SimProcess } from "./process.ts";
 import { useCrc } from "./sim-batch.ts";
 import type { SimDisk, SimWalDevice } from "./sim-disk.ts";
+import { openForReading } from "./sim-disk-reader.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { SimPeerTransport } from "./sim-peer-transport.ts";
 import { SimStore } from "./sim-store.ts";
@@ -131,9 +132,10 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     allocateRing: () => makeRing(process, faults, sizes.ringBytes),
     openObjectStore: async () => new RetryingStore(new SimStore(bucket, process, faults), process.clock, process.random),
     hasWal: () => true,
-    openWalDevice: async (existing) => {
+    openWalDevice: async (existing, options) => {
       const chosen = existing === undefined || existing.kind === "memory" ? disk : machine?.findDisk(existing.path);
       if (chosen === undefined) throw new Error("there is no other volume");
+      if (options?.isReadOnly === true) return openForReading(chosen, process, faults);
       device = chosen.open(process, faults);
       return device;
     },

@@ -5,6 +5,7 @@
 import { assert } from "../../src/base/assert.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./bucket-audit.ts";
+import { Disasters } from "./disasters.ts";
 import { CALM, Faults, STORMY } from "./faults.ts";
 import { type Finding, History, type LogModel } from "./history.ts";
 import { Nemesis } from "./nemesis.ts";
@@ -24,6 +25,7 @@ import { SimNetwork } from "./sim-network.ts";
 import { SimNodes } from "./sim-nodes.ts";
 import { SimOperator } from "./sim-operator.ts";
 import { runOutsider } from "./sim-outsider.ts";
+import { SimRecovery } from "./sim-recovery.ts";
 import { type HostAndPort, SimRoutes } from "./sim-routes.ts";
 import { SimTables } from "./sim-tables.ts";
 import { SimTransactions } from "./sim-transactions.ts";
@@ -112,6 +114,9 @@ class Simulation {
   private readonly transactions: SimTransactions;
   private readonly tables: SimTables;
   private readonly consumerGroups: SimConsumerGroups;
+  /** Both exist in scenarios with the recovery commands. */
+  readonly #recovery: SimRecovery | undefined;
+  readonly #disasters: Disasters | undefined;
   private operator: SimOperator | undefined;
   private group: GroupModel | undefined;
   private readonly unfinished = new Set<string>();
@@ -179,6 +184,18 @@ class Simulation {
       begin: (name, work) => this.begin(name, work),
       restart: () => this.brokers.restart("takeover"),
     });
+    if (this.nodes !== undefined && nodes?.disasters !== undefined) {
+      const begin = (name: string, work: Promise<void>): void => this.begin(name, work);
+      const recovery = new SimRecovery({ history, client: this.lasting("recovery", 0), keeper: this.place("keeper"), begin });
+      this.#recovery = recovery;
+      this.#disasters = new Disasters({
+        ...launcherOptions,
+        plan: nodes.disasters,
+        process: this.nodes.makeProcess("disasters", "disasters"),
+        cluster: this.nodes,
+        announce: (loss) => recovery.announce(loss),
+      });
+    }
     const auditor = this.brokers.makeProcess("auditor", "auditor");
     // What an auditor finds is no client's finding.
     this.audit = new BucketAudit(this.brokers.bucket, auditor, (anomaly, detail) => {
@@ -228,10 +245,12 @@ class Simulation {
     await this.transactions.prepare(driver);
     await this.tables.prepare(driver);
     await this.consumerGroups.prepare(driver);
+    await this.#recovery?.prepare(driver);
     this.startClients();
     this.auditOften();
     this.faults.rates = { ...STORMY, ...this.scenario.rates };
     this.nemesis.start();
+    if (this.#disasters !== undefined) this.begin("disasters", this.#disasters.run());
     if (this.scenario.churnsTopics) this.begin("churn", this.churn());
     const beginMs = this.scheduler.nowMs;
     await driver.process.clock.sleep(this.minutes * 60_000);
@@ -249,7 +268,9 @@ class Simulation {
   }
 
   private startClients(): void {
-    const logs = TOPICS.flatMap((topic) =>
+    // Readers of these topics expect every offset. Where WALs are lost, the topics stay empty.
+    const topics = this.#disasters === undefined ? TOPICS : [];
+    const logs = topics.flatMap((topic) =>
       Array.from({ length: this.scenario.partitions }, (_, partition) => this.history.log(topic, partition)),
     );
     const parts = this.apart(logs);
@@ -281,6 +302,7 @@ class Simulation {
     this.transactions.start();
     this.tables.start();
     this.consumerGroups.start();
+    this.#recovery?.start();
     if (this.scenario.nodes !== undefined) {
       if (this.consumers.length > 0) this.startRoamer(logs);
       this.operator = new SimOperator(this.place("operator"), this.scenario.nodes);
@@ -373,6 +395,7 @@ class Simulation {
     this.scheduler.remember("everything heals");
     this.history.disturbedMs = this.scheduler.nowMs;
     this.nemesis.stop();
+    this.#disasters?.stop();
     this.faults.heal();
     this.network.heal(this.scheduler.nowMs);
     this.healedMs = this.scheduler.nowMs;
@@ -388,6 +411,7 @@ class Simulation {
     for (const admin of this.admins) admin.stop();
     this.transactions.stop();
     this.tables.stop();
+    this.#recovery?.stop();
     this.operator?.stop();
     await this.consumerGroups.settle(driver);
     this.consumerGroups.stop();
@@ -405,6 +429,7 @@ class Simulation {
     for (const consumer of this.consumers) consumer.checkComplete();
     await this.tables.checkEnd(driver);
     await this.transactions.whenEnded(driver);
+    await this.#recovery?.checkEnd(driver);
     await this.operator?.settle();
     await sleep(Math.max(0, this.healedMs + LATE_REQUEST_MS - this.scheduler.nowMs));
     this.brokers.restart("last restart");
@@ -413,6 +438,7 @@ class Simulation {
     for (const admin of this.admins) await admin.check();
     await this.tables.checkEnd(driver);
     await this.transactions.checkEnd(driver);
+    await this.#recovery?.checkEnd(driver);
     await this.consumerGroups.checkEnd(driver);
     await sleep(SWEEP_MS);
     // No client sees them.

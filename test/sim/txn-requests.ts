@@ -21,7 +21,6 @@ import {
 } from "../../src/protocol/messages/txn-offset-commit.ts";
 import type { BatchHead } from "./sim-batch.ts";
 import type { TxnChannel } from "./txn-channel.ts";
-import type { TxnSlot } from "./txn-model.ts";
 
 export const GROUP = "sim-transform";
 export const FETCH_VERSION = 12;
@@ -36,6 +35,11 @@ export interface ProducerName {
 export interface PartitionName {
   readonly topic: string;
   readonly partition: number;
+}
+
+/** A producer that commits offsets for the partition that it consumes. */
+interface Consuming {
+  readonly input: PartitionName;
 }
 
 export interface BatchToSend<Log extends PartitionName = PartitionName> {
@@ -71,7 +75,7 @@ export async function addPartitions(channel: TxnChannel, name: ProducerName, log
   return codesOf(answer);
 }
 
-export function offsetCommitRequest(name: ProducerName, { input }: TxnSlot, offset: number): TxnOffsetCommitRequest {
+export function offsetCommitRequest(name: ProducerName, { input }: Consuming, offset: number): TxnOffsetCommitRequest {
   const partitions = [
     newTxnOffsetCommitRequestPartition({ partitionIndex: input.partition, committedOffset: BigInt(offset), committedMetadata: "" }),
   ];
@@ -98,16 +102,15 @@ export async function findCoordinators(channel: TxnChannel, transactionalId: str
 /** What the group has committed for a slot's input: -1 for nothing. `isStable` waits for transactions under way to end (KIP-447). */
 export async function readOffset(
   channel: TxnChannel,
-  { input }: TxnSlot,
+  { input }: Consuming,
   isStable: boolean,
+  onTry?: () => void,
 ): Promise<{ readonly offset: number; readonly isCurrent: boolean }> {
   const topics = [newOffsetFetchRequestTopic({ name: input.topic, partitionIndexes: [input.partition] })];
   const request = newOffsetFetchRequest({ groupId: GROUP, topics, requireStable: isStable });
   const partOf = (answer: ReturnType<typeof offsetFetchApi.readResponse>) => answer.topics[0]?.partitions[0];
-  const { answer, isCurrent } = await channel.ask({ groupId: GROUP }, "offset-fetch", offsetFetchApi, 7, request, (one) => [
-    one.errorCode,
-    partOf(one)?.errorCode ?? -1,
-  ]);
+  const codesOf = (one: ReturnType<typeof offsetFetchApi.readResponse>) => [one.errorCode, partOf(one)?.errorCode ?? -1];
+  const { answer, isCurrent } = await channel.ask({ groupId: GROUP }, "offset-fetch", offsetFetchApi, 7, request, codesOf, onTry);
   return { offset: Number(partOf(answer)?.committedOffset ?? -1n), isCurrent };
 }
 

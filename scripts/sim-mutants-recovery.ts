@@ -1,0 +1,56 @@
+/** Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator must notice; part of `sim-mutants-list.ts`. */
+import type { SimMutant } from "./sim-mutants-list.ts";
+
+const ABANDONMENT = "src/broker/abandonment.ts";
+const WHERE = { scenario: "cluster-recovery", minutes: 2 };
+
+export const RECOVERY_MUTANTS: readonly SimMutant[] = [
+  {
+    ...WHERE,
+    name: "recovery-log-start-in-tail",
+    harm: "DeleteRecords has moved the log start into the lost tail, the commands fail, and all partitions stay offline",
+    file: ABANDONMENT,
+    find: "Math.min(view.logStartOffset, committedEndOffset)",
+    replace: "view.logStartOffset",
+  },
+  {
+    ...WHERE,
+    name: "recovery-keeps-transaction-open",
+    harm: "a transaction whose marker was lost stays open, or is ended by the marker of the next one",
+    file: "src/partition/partition-log.ts",
+    find: "  #isOpenAtGap(producerId: number): boolean {\n",
+    replace: "  #isOpenAtGap(producerId: number): boolean {\n    if (producerId >= 0) return false;\n",
+  },
+  {
+    ...WHERE,
+    name: "recovery-trusts-old-coordinator",
+    harm: "a coordinator that has lost its tail goes on with outdated epochs and transactions",
+    file: "src/transaction/transaction-shard.ts",
+    find: "onGap: () => this.#forgetAll(),",
+    replace: "onGap: () => {},",
+  },
+  {
+    ...WHERE,
+    name: "recovery-without-gap",
+    harm: "a partition continues at its committed end, so that offsets of lost records are assigned again",
+    file: ABANDONMENT,
+    find: "while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS)",
+    replace: "while (stream.nextOffset < committedEndOffset)",
+  },
+  {
+    ...WHERE,
+    name: "recovery-discards-intact-wal",
+    harm: "after a reboot the commands do not find a WAL that is there, and discard it",
+    file: "src/broker/wal-search.ts",
+    find: "if (found === walId) return",
+    replace: "if (found === walId && (await this.#isLocked(place))) return",
+  },
+  {
+    ...WHERE,
+    name: "recovery-after-early-compaction",
+    harm: "compaction trusts a commit marker that is only in the WAL, and the key has no value when that is lost",
+    file: "src/partition/cleaning/cleaning.ts",
+    find: "const limit = log.uploadedStableOffset;",
+    replace: "const limit = log.lastStableOffset;",
+  },
+];
