@@ -26,7 +26,7 @@ import { type StreamId, streamKey } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
 import { BATCH_PARTITIONS } from "./departure.ts";
-import { findCluster, refused, watchFence } from "./existing-cluster.ts";
+import { findCluster, getPatience, refused, watchFence } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listServing } from "./membership.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
@@ -74,7 +74,8 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     await liveness.refuseWriting();
     const expectedEpoch = broker?.brokerEpoch;
     const step = { config, world, walIds, transactions, expectedEpoch, isClusterLost: false };
-    await continueWithout({ ...step, cluster: await cluster.reopenAs(nodeId) });
+    const current = await getPatience(world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
+    await continueWithout({ ...step, cluster: current });
   } finally {
     await undo.run();
   }
@@ -124,7 +125,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   try {
     const fenced = watchFence(metadata);
     let isWalEmpty = false;
-    undo.push(() => metadata.close({ signOff: true, isWalEmpty }));
+    undo.push(() => metadata.close({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty }));
     // Until the registration, running brokers may have placed new partitions on the lost WAL.
     const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
     const commits = Map.groupBy(

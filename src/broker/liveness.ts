@@ -15,7 +15,7 @@ import { hasSignedOff } from "../controller/registration.ts";
 import { readMemberNote } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { refused } from "./existing-cluster.ts";
+import { getPatience, refused } from "./existing-cluster.ts";
 import { acceptsConnections, askListeners } from "./peer-check.ts";
 import { WalSearch } from "./wal-search.ts";
 import type { World } from "./world.ts";
@@ -108,7 +108,13 @@ export class Liveness {
     const steps = Math.ceil(Math.min(config.uploadIntervalMs + UPLOAD_MS, LONGEST_WATCH_MS) / WATCH_STEP_MS);
     for (let step = 0; step < steps; step++) {
       await world.clock.sleep(WATCH_STEP_MS);
-      await cluster.reach(cluster.image.slot + 1);
+      let attempts = 0;
+      await getPatience(world).run("reading the metadata log", () => {
+        attempts++;
+        return cluster.reach(cluster.image.slot + 1);
+      });
+      // A living broker cannot write during an outage either, so the watch begins again after one.
+      if (attempts > 1) step = -1;
       for (const { nodeId, brokerEpoch, lastSequence } of this.#silent) {
         const now = cluster.image.getBroker(nodeId);
         if (now?.brokerEpoch !== brokerEpoch || now.lastSequence !== lastSequence)

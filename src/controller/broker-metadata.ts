@@ -277,20 +277,22 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   /**
    * Ends polling and pending changes. With enough new slots a last snapshot is taken, so that the next start reads few. `signOff`: this broker stops for good
    * as far as it knows, so that another node id may use the cluster (`sole-broker.ts`). `isWalEmpty`: nothing of its partitions lies in its WAL alone, so that they may continue with another one.
+   * `waitsForStore`: the sign-off is the purpose of this process, so it waits out an outage of the object store.
    */
-  async close({ signOff = false, isWalEmpty = false } = {}): Promise<void> {
+  async close({ signOff = false, isWalEmpty = false, waitsForStore = false } = {}): Promise<void> {
     const { channel, collector, controller } = this.#deps;
     collector.close();
     await this.#keeper.close();
-    if (signOff) await this.#signOff(isWalEmpty);
+    if (signOff) await this.#signOff(isWalEmpty, waitsForStore);
     channel.fail(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
     await controller.close();
   }
 
   /** A stop does not wait long for a store that is unavailable: without the sign-off, this node id alone can use the cluster next. */
-  async #signOff(isWalEmpty: boolean): Promise<void> {
+  async #signOff(isWalEmpty: boolean, waitsForStore: boolean): Promise<void> {
     try {
-      await this.#withDeadline(this.#deps.channel.signOff(isWalEmpty), SIGN_OFF_WITHIN_MS);
+      const signing = this.#deps.channel.signOff(isWalEmpty);
+      await (waitsForStore ? signing : this.#withDeadline(signing, SIGN_OFF_WITHIN_MS));
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       const message = "the stop could not be recorded in the object store: keep this WAL, and start the broker with it again";

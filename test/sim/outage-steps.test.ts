@@ -3,5 +3,5 @@ import { expect, test } from "bun:test";
 import { OPERATIONS, runWithOutages } from "./outage-steps.ts";
 
 test.each(Object.keys(OPERATIONS))("%s finishes after an outage", (name) => {
-  expect(runWithOutages(name, 3, 23)).toBeGreaterThan(0);
+  expect(runWithOutages(name, 3, 37)).toBeGreaterThan(0);
 });

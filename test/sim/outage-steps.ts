@@ -6,13 +6,13 @@ import { expect } from "bun:test";
 import { abandonWal } from "../../src/broker/abandonment.ts";
 import { evacuate } from "../../src/broker/evacuation.ts";
 import { restoreCluster } from "../../src/broker/restoration.ts";
+import { ErrorCodes } from "../../src/protocol/error-codes.ts";
 import type { Faults } from "./faults.ts";
-import { type Command, ScriptedCluster } from "./scripted-cluster.ts";
+import { COMMAND_HOST, type Command, ScriptedCluster } from "./scripted-cluster.ts";
 
 /** Longer than every limit of the broker. */
 const OUTAGE_MS = 150_000;
-/** A start waits 25 s for its WAL. */
-const RESTART_AFTER_MS = 1_000;
+const DURING_AFTER_MS = 1_000;
 
 interface Operation {
   /** Before the requests are counted. */
@@ -84,8 +84,16 @@ export const OPERATIONS: Readonly<Record<string, Operation & { readonly machines
     machines: ["a", "a"],
     begin: (cluster) => {
       const partition = cluster.listOwners("t").indexOf(2);
-      cluster.reassign(2, "t", partition, 1);
-      return () => cluster.listOwners("t")[partition] === 1;
+      let isAccepted = false;
+      return () => {
+        // A request that cannot be stored in time is refused, and its client repeats it.
+        if (!isAccepted) {
+          const errorCode = cluster.reassign(2, "t", partition, 1);
+          expect([ErrorCodes.NONE, ErrorCodes.REQUEST_TIMED_OUT] as number[]).toContain(errorCode);
+          isAccepted = errorCode === ErrorCodes.NONE;
+        }
+        return cluster.listOwners("t")[partition] === 1;
+      };
     },
   },
   start: {
@@ -119,19 +127,17 @@ export const OPERATIONS: Readonly<Record<string, Operation & { readonly machines
   },
 };
 
-/** Counts the requests of all processes: the simulated store asks `isStoreDown` once for each. */
+/** Counts the requests of one host, or of all. The simulated store asks `hostsWithoutStore` once for each. */
 class Outage {
   hasBegun = false;
   isOver = false;
 
-  constructor(faults: Faults, atRequest: number) {
+  constructor(faults: Faults, atRequest: number, countedHost: string | undefined) {
     let count = 0;
-    Object.defineProperty(faults, "isStoreDown", {
-      get: (): boolean => {
-        this.hasBegun ||= ++count === atRequest;
-        return this.hasBegun && !this.isOver;
-      },
-    });
+    faults.hostsWithoutStore.has = (host) => {
+      if (host === (countedHost ?? host)) this.hasBegun ||= ++count === atRequest;
+      return this.hasBegun && !this.isOver;
+    };
   }
 }
 
@@ -142,13 +148,13 @@ export function runWithOutage(name: string, atRequest: number): boolean {
   cluster.createTopic(1, "t", 4);
   cluster.produce("t", "before");
   prepare?.(cluster);
-  const outage = new Outage(cluster.faults, atRequest);
+  const outage = new Outage(cluster.faults, atRequest, name.startsWith("weir ") ? COMMAND_HOST : undefined);
   const isFinished = begin(cluster);
   const what = `"${name}" with an outage from request ${atRequest}`;
   cluster.runUntil(`${what} meets it`, () => outage.hasBegun || isFinished());
   if (!outage.hasBegun) return false;
 
-  cluster.run(RESTART_AFTER_MS);
+  cluster.run(DURING_AFTER_MS);
   during?.(cluster);
   cluster.run(OUTAGE_MS);
   outage.isOver = true;

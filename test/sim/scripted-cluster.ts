@@ -26,6 +26,7 @@ import { makeSimConfig, type Sizes } from "./sim-world.ts";
 
 /** Later than any test ends. */
 export const NEVER_MS = 1e9;
+export const COMMAND_HOST = "operator";
 const PATIENCE_MS = 120_000;
 const SEED = 5;
 
@@ -143,7 +144,7 @@ export class ScriptedCluster {
   /** On `machineId`, from where no process of a broker can be seen. */
   runCommand(machineId: string, command: (config: Config, world: World) => Promise<unknown>): Command {
     const { brokers } = this;
-    const process = brokers.makeProcess("command", "operator");
+    const process = brokers.makeProcess("command", COMMAND_HOST);
     const neighbours: Neighbours = {
       isNear: (member) => member.machineId === machineId,
       look: () => "unknown",
@@ -195,13 +196,14 @@ export class ScriptedCluster {
     return this.listOwners(topic);
   }
 
-  reassign(nodeId: number, topic: string, partitionIndex: number, toNodeId: number): void {
+  /** Answers the error code. */
+  reassign(nodeId: number, topic: string, partitionIndex: number, toNodeId: number): number {
     const topics = [
       newReassignableTopic({ name: topic, partitions: [newReassignablePartition({ partitionIndex, replicas: [toNodeId] })] }),
     ];
     const request = newAlterPartitionReassignmentsRequest({ topics, timeoutMs: 4_000 });
     const answer = this.ask(nodeId, (connection) => connection.request(alterPartitionReassignmentsApi, 0, request));
-    expect(answer.responses[0]?.partitions[0]?.errorCode).toBe(0);
+    return answer.responses[0]?.partitions[0]?.errorCode ?? answer.errorCode;
   }
 
   /** One record to each partition. */

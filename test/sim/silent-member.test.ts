@@ -82,7 +82,7 @@ test("a reassignment to a silent broker waits, and ends when the broker answers 
   const cluster = startCluster();
   const partition = cluster.listOwners("t").indexOf(1);
   cluster.network.cutOff(cluster.getNode(LOST).host, cluster.scheduler.nowMs + 20_000);
-  cluster.reassign(1, "t", partition, LOST);
+  expect(cluster.reassign(1, "t", partition, LOST)).toBe(0);
   cluster.run(15_000);
   expect(cluster.listOwners("t")[partition]).toBe(1);
   cluster.runUntil("the partition has moved", () => cluster.listOwners("t")[partition] === LOST);
