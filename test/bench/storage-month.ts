@@ -21,7 +21,8 @@ const daysPerRow = Math.ceil(days / ROWS);
 const samples: MonthSample[] = [];
 await simulateMonth({ hours: days * 24, uploadsPerHour: Number(flags["uploads-per-hour"]), onSample: (sample) => samples.push(sample) });
 
-const rows = [...Map.groupBy(samples, ({ hour }) => Math.ceil(hour / 24 / daysPerRow) * daysPerRow)].map(([day, own]): readonly Cell[] => {
+const lastDayOf = ({ hour }: MonthSample): number => Math.min(days, Math.ceil(hour / 24 / daysPerRow) * daysPerRow);
+const rows = [...Map.groupBy(samples, lastDayOf)].map(([day, own]): readonly Cell[] => {
   const { liveBytes, bucketBytes, replacedBytes, metadataBytes, objectCount, sentBytes, producedBytes } = own.at(-1)!;
   const overhead = Math.max(...own.map(findOverhead)).toFixed(2);
   const rangeCount = Math.max(...own.map((sample) => sample.rangeCount));
