@@ -7,7 +7,7 @@ const WHERE = { scenario: "cluster-recovery", minutes: 2 };
 export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   {
     ...WHERE,
-    name: "recovery-log-start-in-tail",
+    name: "abandon-log-start-in-tail",
     harm: "DeleteRecords has moved the log start into the lost tail, the commands fail, and all partitions stay offline",
     file: ABANDONMENT,
     find: "Math.min(view.logStartOffset, committedEndOffset)",
@@ -15,7 +15,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   },
   {
     ...WHERE,
-    name: "recovery-keeps-transaction-open",
+    name: "abandon-keeps-transaction-open",
     harm: "a transaction whose marker was lost stays open, or is ended by the marker of the next one",
     file: "src/partition/partition-log.ts",
     find: "  #isOpenAtGap(producerId: number): boolean {\n",
@@ -23,7 +23,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   },
   {
     ...WHERE,
-    name: "recovery-trusts-old-coordinator",
+    name: "abandon-trusts-old-coordinator",
     harm: "a coordinator that has lost its tail goes on with outdated epochs and transactions",
     file: "src/transaction/transaction-shard.ts",
     find: "onGap: () => this.#forgetAll(),",
@@ -31,7 +31,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   },
   {
     ...WHERE,
-    name: "recovery-without-gap",
+    name: "abandon-without-gap",
     harm: "a partition continues at its committed end, so that offsets of lost records are assigned again",
     file: ABANDONMENT,
     find: "while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS)",
@@ -39,7 +39,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   },
   {
     ...WHERE,
-    name: "recovery-discards-intact-wal",
+    name: "abandon-discards-intact-wal",
     harm: "after a reboot the commands do not find a WAL that is there, and discard it",
     file: "src/broker/wal-search.ts",
     find: "if (found === walId) return",
@@ -47,7 +47,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
   },
   {
     ...WHERE,
-    name: "recovery-after-early-compaction",
+    name: "abandon-after-early-compaction",
     harm: "compaction trusts a commit marker that is only in the WAL, and the key has no value when that is lost",
     file: "src/partition/cleaning/cleaning.ts",
     find: "const limit = log.uploadedStableOffset;",

@@ -5,9 +5,9 @@
  *
  * LAST_RECORD is -1 if no record is expected. For each read, a program prints the read, "=", and the offsets that it was given.
  */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { hasTool, mustRunTool, repositoryRoot } from "../support/tools.ts";
+import { python, whyNoPythonClient } from "../support/installed-tools.ts";
+import { hasTool, mustRunTool } from "../support/tools.ts";
 import { hasKafkaTools, noKafkaTools, prepareGo, runJavaProgram } from "./clients.ts";
 
 export interface GapReader {
@@ -21,7 +21,6 @@ export interface GapReader {
 }
 
 const folder = join(import.meta.dir, "clients");
-const python = join(repositoryRoot, "build", "venv", "bin", "python");
 const run = async (command: readonly string[]): Promise<readonly string[]> =>
   (await mustRunTool(command, { timeoutMs: 120_000 })).trim().split("\n");
 
@@ -33,7 +32,7 @@ const goReader = (name: string): GapReader => ({
 
 const pythonReader = (name: string): GapReader => ({
   name,
-  missing: existsSync(python) ? undefined : "needs build/venv with the Python clients (see .ci/run)",
+  missing: whyNoPythonClient(name),
   read: (args) => run([python, join(folder, "python", "gap_reader.py"), name, ...args]),
 });
 
