@@ -59,6 +59,8 @@ interface Found {
 
 const NOBODY = -1;
 const PARALLEL_READS = 16;
+/** Bytes that were damaged on their way must not hide a transaction, or the proof of its commit. */
+const READ_TRIES = 3;
 
 /** A partition that cannot be read is logged and left out. */
 export async function listOpenTransactions(search: TransactionSearch): Promise<readonly TransactionAtGap[]> {
@@ -110,7 +112,7 @@ class TransactionFinder {
     const found: Found[] = [];
     const work = async (): Promise<void> => {
       for (const { topic, ...id } of waiting) {
-        for (const open of (await this.#read(id, async (log) => log.listOpenTransactions())) ?? []) {
+        for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
           // A fork aborts what was open in its source, with or without a loss.
           if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
           found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });
@@ -145,7 +147,11 @@ class TransactionFinder {
 
   async #judge({ id, open, history }: Found, isFinal: boolean): Promise<TransactionAtGap["outcome"]> {
     const isCleaned = this.#image.getPartition(id.topicId, id.partition)?.compaction !== undefined;
-    const candidates = await this.#read(id, (log) => findCandidates(history.endings, { log, open, ranges: this.#ranges, isCleaned }));
+    const candidates = await this.#read(
+      id,
+      (log) => findCandidates(history.endings, { log, open, ranges: this.#ranges, isCleaned }),
+      READ_TRIES,
+    );
     if (candidates === undefined) return "undecided";
     if (isProvenCommit(candidates, open)) return "commit";
     return isFinal || candidates.includes("abort") ? "abort" : "undecided";
@@ -155,11 +161,13 @@ class TransactionFinder {
     return this.#search.walIds.includes(this.#image.getPartitionState(topicId, partition)!.ownerWalId);
   }
 
-  async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>): Promise<Result | undefined> {
+  /** With more than one try, `look` must have no side effects. */
+  async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
     try {
       return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, look);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
+      if (tries > 1) return await this.#read(id, look, tries - 1);
       const fields = { topic: this.#image.getTopicById(id.topicId)!.name, partition: id.partition, code: error.code };
       this.#search.world.logger.warn("partition.open-failed", `open transactions may be missing in the list: ${error.message}`, fields);
       return undefined;
