@@ -12,6 +12,12 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
     file: ABANDONMENT,
     find: "Math.min(view.logStartOffset, committedEndOffset)",
     replace: "view.logStartOffset",
+    also: [
+      {
+        find: "const baseOffset = stream.nextOffset;",
+        replace: "const baseOffset = stream.nextOffset === logStartOffset ? committedEndOffset : stream.nextOffset;",
+      },
+    ],
   },
   {
     ...WHERE,
