@@ -118,6 +118,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     file: REWRITER,
     find: "    if (this.#removed !== undefined) {",
     replace: "    if (this.#removed !== undefined && this.#pending.length === 0) {",
+    also: [{ file: PARTITION_CLEANER, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" }],
   },
   {
     name: "cleaned-range-without-times",
