@@ -118,7 +118,11 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     file: REWRITER,
     find: "    if (this.#removed !== undefined) {",
     replace: "    if (this.#removed !== undefined && this.#pending.length === 0) {",
-    also: [{ file: PARTITION_CLEANER, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" }],
+    also: [
+      { file: PARTITION_CLEANER, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
+      // So that it is met often.
+      { find: "output.hasRoom(next, rules.limits)) continue;", replace: "output.ranges.length < 2) continue;" },
+    ],
   },
   {
     name: "cleaned-range-without-times",
