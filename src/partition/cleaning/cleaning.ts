@@ -219,7 +219,7 @@ export class Cleaning {
 
   /** The dirtiest first. */
   async #listDue(): Promise<readonly Candidate[]> {
-    const { metadata, ownership, topicRules, ranges, clock } = this.#options;
+    const { metadata, ownership, topicRules, clock } = this.#options;
     const nowMs = clock.wallMs();
     const turns = new Turns(clock);
     const due: Candidate[] = [];
@@ -231,7 +231,7 @@ export class Cleaning {
       if (topic === undefined || topic.isInternal) continue;
       const rules = topicRules.get(topic);
       if (!rules.isCompacted) continue;
-      const all = ranges.getRanges(stream);
+      const all = this.#getRanges(stream);
       const cleanedEnd = metadata.getCleanedEnd(stream);
       const dirty = findDirty(all, cleanedEnd);
       dirtyBytes += sizeOf(dirty);
@@ -251,6 +251,15 @@ export class Cleaning {
     return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
   }
 
+  /** A fork that was made at its source's log start may have a range below it, whose batches merging has removed from the object. */
+  #getRanges(stream: StreamId): readonly CommittedRange[] {
+    const { metadata, ranges } = this.#options;
+    const all = ranges.getRanges(stream);
+    if (all[0]?.storedAs === undefined) return all;
+    const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
+    return all.filter(({ storedAs, endOffset }) => storedAs === undefined || endOffset > logStartOffset);
+  }
+
   /** What a run of now would clean. */
   #selectRanges(
     { stream, notes }: Pick<Candidate, "stream" | "notes">,
@@ -268,7 +277,7 @@ export class Cleaning {
 
   /** True: the key map was full, so that another run can go on at once. */
   async #takeTurn(candidate: Candidate): Promise<boolean> {
-    const { logger, clock, metadata, ranges, topicRules } = this.#options;
+    const { logger, clock, metadata, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
     const { signal } = this.#closing;
     try {
@@ -276,7 +285,7 @@ export class Cleaning {
       if (plan !== undefined) return await this.#clean(candidate, plan);
       if (candidate.tombstones !== "scan") return false;
       const cleanedEnd = metadata.getCleanedEnd(stream);
-      const all = ranges.getRanges(stream);
+      const all = this.#getRanges(stream);
       const scan = { stream, ranges: findClean(all, cleanedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
       notes.noteHorizon(cleanedEnd, await scanHorizons(scan, this.#options, signal));
       return false;
@@ -319,7 +328,7 @@ export class Cleaning {
     const rules = topicRules.get(topic);
     const nowMs = clock.wallMs();
     const limit = log.uploadedStableOffset;
-    const all = ranges.getRanges(stream);
+    const all = this.#getRanges(stream);
     const cleanedEnd = metadata.getCleanedEnd(stream);
     const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);
     const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, cleanedEnd);

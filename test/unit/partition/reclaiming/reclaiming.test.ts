@@ -8,7 +8,7 @@ import {
   offsetCommitApi,
 } from "../../../../src/protocol/messages/offset-commit.ts";
 import { AgingBroker, DAY_MS, HOUR_MS, labelOf, MINUTE_MS } from "../../../bench/storage-cost/aging-broker.ts";
-import { deleteRecordsRaw, deleteTopicRaw, fetchAll, initProducerId, produceBatch } from "../../../support/raw-client.ts";
+import { deleteRecordsRaw, deleteTopicRaw, fetchAll, initProducerId, listOffset, produceBatch } from "../../../support/raw-client.ts";
 import { makeBatch } from "../../support/record-batches.ts";
 
 const UPLOAD_MS = 11_000;
@@ -317,4 +317,20 @@ test("a partition whose segment.ms keeps its merged ranges apart still has no mo
     expect(most).toBeWithin(590, 605);
     await broker.restart(NO_WAY_BACK);
     expect(await read(broker, "log")).toEqual(labelsOf("log", 0, 1_300));
+  }));
+
+test("a fork at the log start of a trimmed range is compacted, although none of the range's batches is stored", () =>
+  AgingBroker.run(SHORT, async (broker) => {
+    await broker.createTopic("source");
+    for (const label of labelsOf("source", 0, 4)) await broker.produce("source", { values: [broker.makeValue(label, 2_000)] });
+    await broker.clock.sleep(UPLOAD_MS);
+    await deleteRecordsRaw(broker.connection, "source", 2);
+    await broker.clock.sleep(REMOVAL_MS);
+    expect(await broker.listStoredLabels()).toEqual(labelsOf("source", 2, 4));
+    await broker.createTopic("fork", { ...COMPACTED, "max.compaction.lag.ms": "1000", "weir.fork.source": "source", "weir.fork.at": "2" });
+    await produceVersions(broker, "fork");
+    await broker.clock.sleep(MINUTE_MS);
+    expect(broker.running.logger.names()).not.toContain("compaction.failed");
+    expect(await read(broker, "fork", 2)).toEqual(["fork-2"]);
+    for (const time of [0n, -3n]) expect(await listOffset(broker.connection, "fork", 0, time)).toMatchObject({ errorCode: 0, offset: 4n });
   }));
