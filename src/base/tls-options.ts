@@ -1,5 +1,6 @@
 /** TLS settings as the runtime's sockets and its `fetch` take them. Each check is stated, so that no environment variable decides it. */
 import { constants } from "node:crypto";
+import { createSecureContext } from "node:tls";
 import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
 import { messageOf } from "./trouble.ts";
@@ -30,9 +31,20 @@ export function toServerOptions({ cert, key, ca, clientAuth, minVersion, maxVers
   };
 }
 
-export function toClientOptions(host: string, { ca, identity, verify, version }: ClientTls): RuntimeTls {
+export function toClientOptions(host: string, { ca, identity, verify, version, ciphers }: ClientTls): RuntimeTls {
   const versions = version === undefined ? {} : { minVersion: VERSION_NUMBERS[version], maxVersion: VERSION_NUMBERS[version] };
-  return { ...toAnchors(ca), ...identity, ...versions, serverName: host, rejectUnauthorized: verify === "host" };
+  const suites = ciphers === undefined ? {} : { ciphers };
+  return { ...toAnchors(ca), ...identity, ...versions, ...suites, serverName: host, rejectUnauthorized: verify === "host" };
+}
+
+/** Whether the runtime can read this list in OpenSSL's syntax, and has a suite of it. */
+export function isUsableCipherList(ciphers: string): boolean {
+  try {
+    createSecureContext({ ciphers });
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** For every `fetch`. BUN_CONFIG_VERBOSE_FETCH would print the headers, which hold credentials. */

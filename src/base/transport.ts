@@ -58,6 +58,8 @@ export interface ClientTls {
   readonly verify: "host" | "chain" | "nothing";
   /** The one version that may be used. Undefined: TLS 1.2 or 1.3. */
   readonly version?: TlsVersion;
+  /** As in `TlsSettings`. */
+  readonly ciphers?: string;
 }
 
 export interface ListenOptions {

@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { SystemClock } from "../base/system-clock.ts";
+import { isUsableCipherList } from "../base/tls-options.ts";
 import type { ClientTls } from "../base/transport.ts";
+import { chooseClientSuites } from "../config/cipher-suites.ts";
 import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig, type TruststoreConfig } from "../config/store-settings.ts";
 import { splitList } from "../config/values.ts";
 import { loadIdentity, loadTrusted, type ReadFile } from "../security/certificates.ts";
@@ -32,7 +34,7 @@ export function readClientTls(take: Take, readFile?: ReadFile): ClientTls {
     ca: loadAuthorities(truststore, readFile),
     ...(hasIdentity ? { identity: loadIdentity({ keystore }, readFile, new SystemClock().wallMs()) } : {}),
     verify,
-    ...readVersion(take),
+    ...readHandshake(take),
   };
 }
 
@@ -55,12 +57,20 @@ function readStores(take: Take): StoresConfig {
 }
 
 /** Versions before TLS 1.2 are never used. `ssl.protocol=TLSv1.2` turns TLS 1.3 off, as in Java. */
-function readVersion(take: Take): Pick<ClientTls, "version"> {
+function readHandshake(take: Take): Pick<ClientTls, "version" | "ciphers"> {
   const listed = take("ssl.enabled.protocols") || "TLSv1.2,TLSv1.3";
   const versions = take("ssl.protocol") === "TLSv1.2" ? (["TLSv1.2"] as const) : (["TLSv1.2", "TLSv1.3"] as const);
-  const [version, other] = versions.filter((each) => splitList(listed).includes(each));
-  if (version === undefined) throw usage(`invalid client setting ssl.enabled.protocols=${listed}`, `list ${versions.join(" or ")}`);
-  return other === undefined ? { version } : {};
+  const enabled = versions.filter((each) => splitList(listed).includes(each));
+  if (enabled.length === 0) throw usage(`invalid client setting ssl.enabled.protocols=${listed}`, `list ${versions.join(" or ")}`);
+  const { ciphers, versions: ofSuites } = chooseClientSuites(take("ssl.cipher.suites") ?? "");
+  if (ciphers !== undefined && !isUsableCipherList(ciphers)) {
+    throw usage("Weir's client cannot use the list in ssl.cipher.suites", "list suites by name, such as ECDHE-RSA-AES256-GCM-SHA384");
+  }
+  const [version, other] = enabled.filter((each) => ofSuites.includes(each));
+  if (version === undefined) {
+    throw usage(`ssl.cipher.suites has no usable suite for ${enabled.join(" or ")}`, "add suites, or change ssl.enabled.protocols");
+  }
+  return { ...(other === undefined ? { version } : {}), ...(ciphers === undefined ? {} : { ciphers }) };
 }
 
 function readVerification(take: Take): ClientTls["verify"] {

@@ -38,3 +38,17 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
     versions: [...(of12.length > 0 ? (["TLSv1.2"] as const) : []), ...(of13.length > 0 ? (["TLSv1.3"] as const) : [])],
   };
 }
+
+/**
+ * For a command, whose file is shared with other clients. It uses those suites of the list that the library can be held to. A list without
+ * Java's names is librdkafka's, which is in OpenSSL's syntax and restricts only TLS 1.2.
+ */
+export function chooseClientSuites(text: string): CipherChoice {
+  // The library has no security levels. The lowest two ask for nothing that it would not check anyway.
+  const names = splitList(text.replace(/:?@SECLEVEL=[01]/, ""));
+  if (!names.some((name) => /^(TLS|SSL)_/.test(name))) return { ciphers: names.join(":") || undefined, versions: ["TLSv1.2", "TLSv1.3"] };
+  const hasAllOf13 = TLS_13.every((name) => names.includes(name));
+  const usable = names.filter((name) => TLS_12.has(name) || (hasAllOf13 && TLS_13.includes(name)));
+  // Without a usable suite, the error says which lists are possible.
+  return parseCipherSuites(usable.length === 0 ? text : usable.join(","), "client settings");
+}

@@ -235,6 +235,22 @@ test("a command keeps to its ssl.enabled.protocols", async () => {
   expect(() => askWith("TLSv1.1")).toThrow("ssl.enabled.protocols");
 });
 
+test("a command keeps to its ssl.cipher.suites", async () => {
+  const suitesOf = (cipher: string): string => `TLS_ECDHE_ECDSA_WITH_${cipher},TLS_ECDHE_RSA_WITH_${cipher}`;
+  using server = serve("suites", { "ssl.cipher.suites": suitesOf("AES_256_GCM_SHA384") });
+  const askWith = (suites: string): Promise<string> => {
+    const { ca: _, ...tls } = readClientTls((key) => (key === "ssl.cipher.suites" ? suites : undefined));
+    return ask(server.port, tls);
+  };
+  const withUnusable = `TLS_AES_256_GCM_SHA384,TLS_DHE_RSA_WITH_AES_256_GCM_SHA384,${suitesOf("AES_256_GCM_SHA384")}`;
+  expect(await askWith(withUnusable)).toBe("User:ANONYMOUS");
+  expect(await askWith("ECDHE+AESGCM:!AES128:@SECLEVEL=1")).toBe("User:ANONYMOUS");
+  await expect(askWith(suitesOf("AES_128_GCM_SHA256"))).rejects.toThrow();
+  await expect(askWith("ECDHE+AESGCM:!AES256")).rejects.toThrow();
+  await expect(askWith("TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384,TLS_CHACHA20_POLY1305_SHA256")).rejects.toThrow();
+  for (const unusable of ["TLS_AES_256_GCM_SHA384", "nonsense"]) expect(() => askWith(unusable)).toThrow("ssl.cipher.suites");
+});
+
 describe("a new certificate in the file", () => {
   test("and its key in another file count when both have arrived", async () => {
     const keyFile = write("apart.key", identity.key);
