@@ -84,8 +84,8 @@ export class ImageVariables {
 
   addTls(plan: ListenerPlan): void {
     if (plan.hasTls) {
-      this.#addSecretsDirectory();
       this.#addClientAuth(CLIENT_AUTH, this.#take("KAFKA_TLS_CLIENT_AUTH"));
+      this.#addSecretsDirectory();
       if (this.#isBitnami) this.#addBitnamiStores();
     } else if (!plan.hasTlsController) this.#refuseClientAuth("KAFKA_TLS_CLIENT_AUTH", "no listener has TLS");
     for (const variable of new Set(Object.keys(this.#environment).map((name) => name.replace(/_FILE$/, "")))) {
@@ -115,6 +115,9 @@ export class ImageVariables {
 
   /** Users of PLAIN become entries of the listeners that have none. Gives the users of SCRAM. */
   addUsers(listeners: readonly SaslListener[]): readonly ImageUser[] {
+    const lacksUsers = ({ name, mechanisms }: SaslListener): boolean =>
+      mechanisms.some((each) => each.startsWith("scram") || (each === "plain" && !this.#isAnySet([jaasKeyOf(name, each)])));
+    if (!listeners.some(lacksUsers)) return [];
     const clients = this.#takeUsers("KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS");
     // Brokers do not log in to each other here, but administrators use this account too.
     const brokerListener = (this.#given.get(BROKER_LOGIN.listener)?.value ?? "INTERNAL").trim().toLowerCase();
@@ -139,15 +142,18 @@ export class ImageVariables {
   }
 
   #addSecretsDirectory(): void {
-    for (const [variable, key] of SECRET_FILES) {
+    // The images open the trust store only to check clients, so its files need not exist otherwise.
+    const checksClients = [...this.#given].some(([key, { value }]) => key.endsWith(CLIENT_AUTH) && !/^(none)?$/i.test(value.trim()));
+    const isNeeded = ([, key]: readonly [string, string]): boolean => checksClients || !key.includes("trust");
+    for (const [variable, key] of SECRET_FILES.filter(isNeeded)) {
       const name = this.#environment[variable];
       if (!name || this.#isAnySet(key.includes("trust") ? TRUST_STORE : KEY_STORE)) continue;
       this.used.add(variable);
       this.#given.set(key, { value: join(SECRETS_DIRECTORY, name), source: sourceOfVariable(variable) });
     }
-    for (const [variable, key] of PASSWORD_FILES) {
+    for (const [variable, key] of PASSWORD_FILES.filter(isNeeded)) {
       const name = this.#environment[variable];
-      if (!name) continue;
+      if (!name || this.#isOfPemFile(key)) continue;
       const path = join(SECRETS_DIRECTORY, name);
       // A store that is named by its own setting may need no password, and the image's directory need not exist then.
       const store = key.includes("trust") ? "KAFKA_SSL_TRUSTSTORE_FILENAME" : "KAFKA_SSL_KEYSTORE_FILENAME";
@@ -178,7 +184,7 @@ export class ImageVariables {
     }
     const password = this.#take("KAFKA_CERTIFICATE_PASSWORD");
     const keys = isPem ? ["ssl.key.password"] : ["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"];
-    for (const key of keys) this.#fill(key, () => password);
+    for (const key of keys.filter((each) => !this.#isOfPemFile(each))) this.#fill(key, () => password);
     // Unlike Kafka, this image asks for client certificates unless it is told otherwise.
     if (keyStore !== undefined) this.#fill(CLIENT_AUTH, () => ({ value: "required", source: "default of KAFKA_TLS_CLIENT_AUTH" }));
   }
@@ -216,6 +222,20 @@ export class ImageVariables {
       .map((directory) => join(directory, name))
       .find((each) => exists(this.#files, each));
     return path === undefined ? undefined : { value: path, source: "the directory of Bitnami's image" };
+  }
+
+  /** The images give a password to every store, but a PEM file has none as a whole and is refused with one. */
+  #isOfPemFile(passwordKey: string): boolean {
+    if (!passwordKey.endsWith("store.password")) return false;
+    const locationKey = passwordKey.replace(/password$/, "location");
+    return [...this.#given].some(([key, { value }]) => {
+      try {
+        return key.endsWith(locationKey) && Buffer.from(this.#files.read(value.trim())).includes("-----BEGIN");
+      } catch {
+        // The listener reports a store that cannot be read.
+        return false;
+      }
+    });
   }
 
   #isAnySet(keys: readonly string[]): boolean {

@@ -53,8 +53,10 @@ type Given = Map<string, SetValue & { readonly shownKey?: string }>;
 export function loadConfig(input: ConfigInput): LoadedConfig {
   const world = { environment: input.environment, files: input.files ?? NO_FILES };
   const [ofFile, variables, ofCommandLine] = [readFileSettings(input.file), readEnvironment(input.environment), readCommandLine(input)];
-  const providers = new ConfigProviders([...ofFile, ...variables, ...ofCommandLine], world);
-  const environment = sortVariables(variables, providers);
+  const all = [...ofFile, ...variables, ...ofCommandLine];
+  const providers = new ConfigProviders(all, world);
+  const keys = all.filter(({ value }) => value.trim() !== "").map(({ key }) => key);
+  const environment = sortVariables(variables, keys, providers);
   const settings = [...ofFile, ...environment.settings, ...ofCommandLine];
   return providers.hidingValues(() => build(input, { settings, environment, providers, world }));
 }
@@ -117,7 +119,7 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
   const config = new BrokerConfig(values, input.memoryLimitBytes, input.hostName);
   const idleEntries = forListeners(() => {
     refuseSecurityVariables(ignored, plan);
-    if (plan.hasTls || plan.hasSasl) for (const each of unknown) refuseUnknownSecurityKey(each);
+    if (plan.hasTls || plan.hasSasl) for (const each of unknown) refuseUnknownSecurityKey(each, plan);
     refuseIgnoredSecurity(given, plan);
     readAuthorizerSettings(config);
     return checkJaasEntries(values, plan.listSaslListeners(values));
@@ -186,7 +188,7 @@ function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: L
       if (isGuarded && isSecurityKey(key)) normaliseValue(setting, value, unknown.subject);
     } else if (!/^KAFKA_TLS_(.+_)?CLIENT_AUTH(_FILE)?$/.test(variable) && !isSecurityKey(key.replace(/\.file$/, ""))) {
       refuseMistypedKey(unknown);
-      if (isGuarded && /^(KAFKA_CFG|WEIR)_/.test(variable)) refuseUnknownSecurityKey(unknown);
+      if (isGuarded && /^(KAFKA_CFG|WEIR)_/.test(variable)) refuseUnknownSecurityKey(unknown, plan);
     }
   }
 }

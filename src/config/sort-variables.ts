@@ -15,18 +15,37 @@ export interface SortedVariables {
   readonly ignored: readonly EnvironmentSetting[];
 }
 
-export function sortVariables(variables: readonly EnvironmentSetting[], providers: ConfigProviders): SortedVariables {
+/** `allKeys`: the keys of all sources. */
+export function sortVariables(
+  variables: readonly EnvironmentSetting[],
+  allKeys: readonly string[],
+  providers: ConfigProviders,
+): SortedVariables {
+  const ofClients = listStoreVariablesOfClients(variables, allKeys);
   const settings: GivenValue[] = [];
   const ignored: EnvironmentSetting[] = [];
   for (const each of variables) {
     const { key, value, variable } = each;
     const setting = findSetting(key);
     const isForeign = setting !== undefined && variable.startsWith("KAFKA_") && isOfAnotherProgram(setting, value, providers);
-    if (hasFreePart(key) || (setting !== undefined && !isForeign)) {
+    if (hasFreePart(key) || (setting !== undefined && !isForeign && !ofClients.includes(variable))) {
       settings.push({ key, value, source: sourceOfVariable(variable), shownKey: key });
     } else ignored.push(each);
   }
   return { settings, ignored };
+}
+
+/**
+ * Applications name their own files with librdkafka's names, often in an environment file that the broker shares. A broker takes these
+ * variables only for a store that it needs and does not get by one of Kafka's names.
+ */
+function listStoreVariablesOfClients(variables: readonly EnvironmentSetting[], allKeys: readonly string[]): readonly string[] {
+  const has = (pattern: RegExp): boolean => allKeys.some((key) => pattern.test(key));
+  const identity = ["KAFKA_SSL_CERTIFICATE_LOCATION", "KAFKA_SSL_KEY_LOCATION"];
+  const hasTwoIdentities =
+    variables.some(({ variable }) => variable === identity[0]) && has(/^ssl\.keystore\.(location|filename|certificate\.chain)$/);
+  const needsAuthority = has(/client\.auth(\.file)?$/) && !has(/^ssl\.truststore\.(location|filename|certificates)$/);
+  return [...(hasTwoIdentities ? identity : []), ...(needsAuthority ? [] : ["KAFKA_SSL_CA_LOCATION"])];
 }
 
 /** Settings that clients have under the same name, with other values: KAFKA_COMPRESSION_TYPE=none is an application's. */

@@ -98,6 +98,7 @@ describe("the variables of Confluent's and Apache's images", () => {
     KAFKA_SSL_KEY_CREDENTIALS: "key",
     KAFKA_SSL_TRUSTSTORE_FILENAME: "trust.jks",
     KAFKA_SSL_TRUSTSTORE_CREDENTIALS: "trust",
+    KAFKA_SSL_CLIENT_AUTH: "required",
   };
   const files = { "/etc/kafka/secrets/store": "1\n", "/etc/kafka/secrets/key": "2\r\n", "/etc/kafka/secrets/trust": "3" };
 
@@ -134,4 +135,69 @@ test.each(["KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT", "KAFKA_LISTENER_NAME_SASL__
 test("every security setting can come from a file", () => {
   const environment = { KAFKA_DELEGATION_TOKEN_SECRET_KEY_FILE: "/key", KAFKA_SSL_KEY_PASSWORD_FILE: "/of/an/application" };
   expect(load({ environment, files: { "/key": "s3cret\n" } }).config.get("delegation.token.secret.key")).toBe("s3cret");
+});
+
+describe("variables that guard nothing do not stop the start", () => {
+  const lines = ["listeners=SSL://a:1", "ssl.keystore.location=/broker.pem"];
+  const ofApplication = {
+    KAFKA_SSL_CA_LOCATION: "/app/ca.pem",
+    KAFKA_SSL_CERTIFICATE_LOCATION: "/app/client.pem",
+    KAFKA_SSL_KEY_LOCATION: "/app/client.key",
+  };
+
+  test("an application's files in a shared environment", () => {
+    expect(tlsOf({ lines, environment: ofApplication })).toMatchObject({
+      keystore: { location: "/broker.pem", keyLocation: undefined },
+      truststore: { location: undefined },
+    });
+    expect(warningsOf({ lines, environment: ofApplication })).toContain("KAFKA_SSL_CA_LOCATION");
+  });
+
+  test("an application's files do not replace the stores of Confluent's image", () => {
+    const environment = { ...ofApplication, KAFKA_LISTENERS: "SSL://a:1", KAFKA_SSL_CLIENT_AUTH: "required" };
+    const stores = { KAFKA_SSL_KEYSTORE_FILENAME: "key.jks", KAFKA_SSL_TRUSTSTORE_FILENAME: "trust.jks" };
+    expect(tlsOf({ environment: { ...environment, ...stores } })).toMatchObject({
+      keystore: { location: "/etc/kafka/secrets/key.jks", keyLocation: undefined },
+      truststore: { location: "/etc/kafka/secrets/trust.jks" },
+    });
+    expect(tlsOf({ environment })).toMatchObject({
+      keystore: { location: "/app/client.pem", keyLocation: "/app/client.key" },
+      truststore: { location: "/app/ca.pem" },
+    });
+  });
+
+  test("the trust store of Confluent's image without client certificates", () => {
+    const environment = { KAFKA_SSL_TRUSTSTORE_FILENAME: "absent.jks", KAFKA_SSL_TRUSTSTORE_CREDENTIALS: "absent" };
+    expect(tlsOf({ lines, environment })?.truststore.location).toBeUndefined();
+  });
+
+  test.each(["KAFKA_SUPERUSER_PASSWORD", "KAFKA_SSL_KEYSTORE_PASSWD"])("%s, which a provider reads", (variable) => {
+    const ofProvider = ["config.providers=env", `ssl.key.password=\${env:${variable}}`];
+    expect(tlsOf({ lines: [...lines, ...ofProvider], environment: { [variable]: "s3cret" } })?.keystore.keyPassword).toBe("s3cret");
+  });
+
+  test("an invented switch for what the listeners have", () => {
+    expect(warningsOf({ lines, environment: { KAFKA_CFG_SSL_ENABLED: "true" } })).toContain("KAFKA_CFG_SSL_ENABLED");
+    expect(refusalOf({ lines, environment: { KAFKA_CFG_SASL_ENABLED: "true" } })).toContain("KAFKA_CFG_SASL_ENABLED");
+  });
+
+  test("an image's password beside a PEM file", () => {
+    const files = { "/broker.pem": "-----BEGIN CERTIFICATE-----", "/trust.jks": "", "/etc/kafka/secrets/store": "1" };
+    const environment = { KAFKA_CERTIFICATE_PASSWORD: "s3cret", KAFKA_SSL_KEYSTORE_CREDENTIALS: "store" };
+    expect(tlsOf({ lines: [...lines, "ssl.truststore.location=/trust.jks"], environment, files })).toMatchObject({
+      keystore: { password: undefined, keyPassword: "s3cret" },
+      truststore: { password: "s3cret" },
+    });
+  });
+
+  test("Bitnami's users without passwords, where the listener has an entry of its own", () => {
+    const environment = {
+      KAFKA_CFG_LISTENERS: "SASL_PLAINTEXT://a:1",
+      KAFKA_CFG_SASL_ENABLED_MECHANISMS: "PLAIN",
+      KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG: `${PLAIN} required user_a="x";`,
+      KAFKA_CFG_SASL_SERVER_AUTHN_ASYNC_ENABLE: "true",
+      KAFKA_CLIENT_USERS: "a",
+    };
+    expect(plainOptionsOf({ environment })).toEqual({ user_a: "x" });
+  });
 });
