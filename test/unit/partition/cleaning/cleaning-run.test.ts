@@ -114,7 +114,7 @@ test("neither a partition that never catches up nor one that fails keeps the oth
   const [BEHIND, DAMAGED, HEALTHY] = [0, 1, 2];
   const { api, options } = openDue(3, { "log.cleaner.dedupe.buffer.size": "0", "log.cleaner.backoff.ms": "1000" });
   const records = Array.from({ length: 100 }, (_, key) => ({ timestamp: 0n, key: Uint8Array.of(key), value: null }));
-  const offsets = { lastStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
+  const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
   const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
   const turns: number[] = [];
   let nowMs = 0;

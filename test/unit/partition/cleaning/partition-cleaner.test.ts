@@ -436,3 +436,11 @@ test("a batch that cannot be decompressed is a trouble of its partition, which d
   await expect(log.clean(1 << 20)).rejects.toMatchObject({ code: "batch-unreadable" });
   expect(log.world.storage.heldBytes).toBe(0);
 });
+
+test("a range whose last batch is removed ends with an empty one", async () => {
+  const log = await openLog(14);
+  log.limits = { maxSpanMs: 100 };
+  await fill(log, ["a", "k", "k"]);
+  await log.clean(1 << 20);
+  expect((await listBatches(log)).map(({ recordCount }) => recordCount)).toEqual([1, 0, 1]);
+});
