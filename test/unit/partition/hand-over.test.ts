@@ -59,7 +59,7 @@ describe("a hand-over", () => {
     await write(cluster, a, topicId, 1, 0);
     await cluster.drive(a.handOver.handOver(ids, 2));
     await cluster.drive(b.metadata.reach(a.metadata.image.slot));
-    await cluster.clock.advance(100);
+    await cluster.drive(cluster.clock.sleep(100));
     expect(ids.map(({ partition }) => typeof b.partitions.find(topicId, partition))).toEqual([
       "undefined",
       "object",
