@@ -313,8 +313,9 @@ export class PartitionRegistry {
       if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
       let batches = 0;
       if (forkedEnd !== undefined) {
-        // Merging may have removed all of the source's batches, if they lie below the log start.
-        if (checkpoint !== undefined || forkedEnd > logStartOffset) batches = await this.#replay(log, stream, replayStart, forkedEnd);
+        // Without a checkpoint, merging may have removed the source's batches below the log start, even all of a range.
+        const sourceStart = checkpoint === undefined ? logStartOffset : replayStart;
+        batches = await this.#replay(log, stream, sourceStart, forkedEnd);
         log.leaveSource();
       }
       batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
