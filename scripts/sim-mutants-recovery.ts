@@ -1,4 +1,6 @@
-/** Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator must notice; part of `sim-mutants-list.ts`. */
+/**
+ * Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator must notice; part of `sim-mutants-list.ts`.
+ */
 import type { SimMutant } from "./sim-mutants-list.ts";
 
 const ABANDONMENT = "src/broker/abandonment.ts";
@@ -52,11 +54,14 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
     replace: "if (found === walId && (await this.#isLocked(place))) return",
   },
   {
-    ...WHERE,
     name: "abandon-after-early-compaction",
+    scenario: "cluster-disasters",
+    minutes: 2,
     harm: "compaction trusts a commit marker that is only in the WAL, and the key has no value when that is lost",
     file: "src/partition/cleaning/cleaning.ts",
     find: "const limit = log.uploadedStableOffset;",
     replace: "const limit = log.lastStableOffset;",
+    // So that it is met within minutes.
+    also: [{ file: "test/sim/scenario-sizes.ts", find: "log.cleaner.backoff.ms=3000", replace: "log.cleaner.backoff.ms=100" }],
   },
 ];

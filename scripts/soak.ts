@@ -1,20 +1,20 @@
 /**
  * Many fresh seeds of the simulator, resumable:
  *
- *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit] [--minutes M] [--several|--recovery]
- *                       [--scenario NAME] [--state FILE] [--short] [--report]
+ *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit]
+ *                       [--minutes M] [--several|--recovery] [--scenario NAME] [--state FILE] [--short] [--report]
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
  * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, begins anew.
- * `--from commit` picks seeds that nobody has run by the commit
- * at hand, which anybody can compute again. With --report it only adds up.
+ * `--from commit` picks seeds that nobody has run by the commit at hand, which anybody can compute again.
+ * With --report it only adds up.
  *
  * `--several` runs the scenarios of several brokers alone, `cluster-long` and `cluster-standby` most of all, and keeps a state file of its own (`soak-several-COMMIT.jsonl`). Its report adds
  * how often partitions and dead brokers' work went to other brokers.
  *
- * `--recovery` does the same for the scenarios with `weir restore`, `weir wal abandon` and reboots (`soak-recovery-COMMIT.jsonl`). Its client
- * needs 10 operations a second, because partitions are offline for a large part of the time.
+ * `--recovery` does the same for the scenarios with `weir restore`, `weir wal abandon` and reboots (`soak-recovery-COMMIT.jsonl`). Its
+ * client needs 10 operations a second, because partitions are offline for a large part of the time.
  *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least

@@ -174,8 +174,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * The last stable offset as far as uploaded markers decide it. Log compaction stays below it: a transaction whose marker is lost with a WAL can be aborted,
-   * and then the records that it has superseded are needed again.
+   * The last stable offset as far as uploaded markers decide it. Log compaction stays below it: a transaction whose marker is lost with a
+   * WAL can be aborted, and then the records that it has superseded are needed again.
    */
   get uploadedStableOffset(): number {
     const first = this.#transactions.findFirstWithoutUploadedMarker(this.stream.committedEndOffset);

@@ -4,8 +4,8 @@
  *
  * A partition moves when a member begins in it: it had another's records last, or the offset does not follow the member's own last one.
  *
- * A member on librdkafka drops the records that its library repeats at a rebalance. These are counted, and each must be one that the member has just processed
- * in a partition that it has kept.
+ * A member on librdkafka drops the records that its library repeats at a rebalance. These are counted, and each must be one that the member
+ * has just processed in a partition that it has kept.
  */
 import type { MemberEvent } from "./groups-members.ts";
 
@@ -20,7 +20,10 @@ export interface GroupVerdict {
   readonly problems: readonly string[];
 }
 
-/** A poll of a member on librdkafka has 50 records at most. A second rebalance can add the records of a second poll to those that come again. */
+/**
+ * A poll of a member on librdkafka has 50 records at most. A second rebalance can add the records of a second poll to those that come
+ * again.
+ */
 const MAX_REPEATED_RECORDS = 2 * 50;
 
 export type JudgedEvent = Pick<MemberEvent, "kind" | "atUs" | "member" | "partition" | "offset">;

@@ -1,6 +1,7 @@
 /**
- * Buckets and WALs that earlier releases left after kill -9 (`test/fixtures/release-*`): this release opens them completely and goes on where the clients
- * stopped. For commit 7466fd3 the broker's clock says that the kill was a moment ago, or the open transactions and the groups would have expired.
+ * Buckets and WALs that earlier releases left after kill -9 (`test/fixtures/release-*`): this release opens them completely and goes on
+ * where the clients stopped. For commit 7466fd3 the broker's clock says that the kill was a moment ago, or the open transactions and the
+ * groups would have expired.
  */
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * Loses volumes and machines, reboots machines, and then does what the manual tells an operator to do: `weir wal abandon` for one WAL, `weir restore` for all.
- * The commands are processes of the simulated world, which meet its faults and may die at any effect. The operator repeats them until they succeed.
- * By mistake they are also given for WALs that are intact.
+ * Loses volumes and machines, reboots machines, and then does what the manual tells an operator to do: `weir wal abandon` for one WAL,
+ * `weir restore` for all. The commands are processes of the simulated world, which meet its faults and may die at any effect. The operator
+ * repeats them until they succeed. By mistake they are also given for WALs that are intact.
  *
  *   discarded-wal  a command is ready to discard a WAL that is intact on its machine
  *   wrong-loss     a command announces the loss of records that were uploaded

@@ -83,6 +83,18 @@ test("a committed transaction may be aborted only if its marker was lost and the
   expect(story.read()).toEqual(["lost-write"]);
 });
 
+test("a commit that is requested after the loss may be in doubt only with a shared epoch, and not after the abort", () => {
+  const story = new Story();
+  const { write } = story.write(0, "committed");
+  story.model.announce(story.log.name, { from: 1, lostMs: -2, doubtfulProducerIds: new Set([PRODUCER_ID]) });
+  write.commitSentMs = -1;
+  expect(story.read()).toEqual(["lost-write"]);
+  write.sharesEpoch = true;
+  expect(story.read()).toEqual([]);
+  write.commitSentMs = 1;
+  expect(story.read()).toEqual(["lost-write"]);
+});
+
 test("a lost record supersedes nothing in a compacted log", () => {
   const story = new Story(true);
   story.write(0);

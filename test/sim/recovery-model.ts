@@ -1,6 +1,6 @@
 /**
- * What clients may expect of logs whose WALs are lost now and then. `weir restore` and `weir wal abandon` announce a loss before they change anything. The
- * model allows that loss and no other.
+ * What clients may expect of logs whose WALs are lost now and then. `weir restore` and `weir wal abandon` announce a loss before they
+ * change anything. The model allows that loss and no other.
  *
  *   lost-write            a reader does not get an acknowledged record that was neither in an announced tail, deleted nor superseded
  *   aborted-read          a read_committed reader gets a record of a transaction that nobody has asked to commit
@@ -8,8 +8,9 @@
  *   duplicate             one record has two offsets, and the first one was not lost
  *   corrupt-value         a reader gets a record that nobody has sent to this log
  *
- * A transaction that was committed can be aborted in a partition in two cases, because nobody knows its outcome any more. Its marker was in the lost tail
- * of that partition and the command has named it, or the tail of its coordinator was lost before all markers were written.
+ * A transaction that was committed can be aborted in a partition in two cases, because nobody knows its outcome any more. Its marker may
+ * have been in the lost tail of that partition and the command has named it, or the tail of its coordinator was lost before all markers
+ * were written.
  */
 import { SKIPPED_OFFSETS } from "../../src/partition/offset-gap.ts";
 import type { History } from "./history.ts";
@@ -26,6 +27,8 @@ export class Write {
   isCommitted = false;
   /** A record of it was acknowledged. So all markers of the producer's earlier transactions are written. */
   isAcknowledged = false;
+  /** It is of the first generation of the protocol, in which a log does not say which of a producer's transactions a record belongs to. */
+  sharesEpoch = false;
   /** Its coordinator lost the tail of its log when the commit may have been under way. */
   isOrphaned = false;
 
@@ -81,8 +84,8 @@ export class RecoveryLog {
   readonly #offsets = new Map<SentRecord, number>();
   /** Offsets of the markers that readers have seen, by producer id. */
   readonly #markers = new Map<number, Set<number>>();
-  /** What a read_committed reader has passed without getting it. It is judged at the end, when outcomes and markers are known. */
-  readonly #absent = new Set<Placed>();
+  /** What a read_committed reader has passed without getting it, and when. It is judged at the end, when outcomes and markers are known. */
+  readonly #absent = new Map<Placed, number>();
   #fork: { readonly source: RecoveryLog; readonly end: number } | undefined;
 
   constructor(topic: string, partition: number, isCompacted: boolean, model: RecoveryModel) {
@@ -146,7 +149,7 @@ export class RecoveryLog {
       const placed = this.#placed[index]!;
       if (placed.offset >= to) return;
       if (given.has(placed.offset) || this.#isLost(placed)) continue;
-      if (isCommitted) this.#absent.add(placed);
+      if (isCommitted) this.#absent.set(placed, this.#absent.get(placed) ?? this.#model.history.nowMs);
       else if (!this.isCompacted)
         this.find("lost-write", `record ${placed.record.id} at ${placed.offset} is missing. ${this.#describeGaps()}`);
     }
@@ -154,9 +157,9 @@ export class RecoveryLog {
 
   /** Nobody writes any more. `newest`: the highest offset of each key that a read_committed reader of the whole log got. */
   checkAbsent(newest: ReadonlyMap<number, number>): void {
-    for (const placed of this.#absent) {
+    for (const [placed, absentMs] of this.#absent) {
       const { offset, record } = placed;
-      if (!record.write.isCommitted || record.write.isOrphaned || this.#isLost(placed) || this.#mayLackMarker(placed)) continue;
+      if (!record.write.isCommitted || record.write.isOrphaned || this.#isLost(placed) || this.#mayLackMarker(placed, absentMs)) continue;
       if (this.isCompacted && (newest.get(record.key) ?? -1) > offset) continue;
       const later = this.#placed.filter((other) => this.isCompacted && other.record.key === record.key && other.offset > offset);
       const sameKey = later.map((other) => `Its key is also at ${other.offset}, in ${describe(other.record.write)}. `).join("");
@@ -182,15 +185,18 @@ export class RecoveryLog {
   }
 
   /** The record's transaction was open where a fork was cut, or its marker may have been in a lost tail. */
-  #mayLackMarker(placed: Placed): boolean {
-    const { transactionalId, producerId, commitSentMs = 0 } = placed.record.write;
+  #mayLackMarker(placed: Placed, absentMs: number): boolean {
+    const { transactionalId, producerId, sharesEpoch, commitSentMs = 0 } = placed.record.write;
     if (transactionalId === null) return false;
     const isOpenAt = (cut: number): boolean => placed.offset < cut && !this.#hasMarker(producerId, placed.offset, cut);
     if (this.#fork !== undefined && placed.offset < this.#fork.end)
-      return isOpenAt(this.#fork.end) || this.#fork.source.#mayLackMarker(placed);
+      return isOpenAt(this.#fork.end) || this.#fork.source.#mayLackMarker(placed, absentMs);
+    // With a shared epoch, the server cannot always tell this transaction from an earlier one whose marker was lost. Once it has aborted
+    // it, no commit may succeed.
+    const isInDoubt = (lostMs: number): boolean => commitSentMs <= (sharesEpoch ? absentMs : lostMs);
     return this.#model
       .getGaps(this.name)
-      .some(({ from, lostMs, doubtfulProducerIds }) => commitSentMs <= lostMs && doubtfulProducerIds.has(producerId) && isOpenAt(from));
+      .some(({ from, lostMs, doubtfulProducerIds }) => isInDoubt(lostMs) && doubtfulProducerIds.has(producerId) && isOpenAt(from));
   }
 
   #hasMarker(producerId: number, above: number, below: number): boolean {

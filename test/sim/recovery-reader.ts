@@ -77,7 +77,10 @@ export class RecoveryReader {
     this.close();
   }
 
-  /** Nobody writes to the log any more. Its last stable offset must reach its end within `patienceMs`, and everything that is due must be there. */
+  /**
+   * Nobody writes to the log any more. Its last stable offset must reach its end within `patienceMs`, and everything that is due must be
+   * there.
+   */
   async checkWhole(log: RecoveryLog, patienceMs: number): Promise<void> {
     const { history, process } = this.#place;
     const newest = new Map<number, number>();

@@ -1,6 +1,6 @@
 /**
- * A producer that carries on after a loss, as Java's does: it asks for a new epoch or producer id when a batch is refused. With transactions it speaks either
- * generation of the protocol, and commits the number of each transaction as the offset of a group.
+ * A producer that carries on after a loss, as Java's does: it asks for a new epoch or producer id when a batch is refused. With
+ * transactions it speaks either generation of the protocol, and commits the number of each transaction as the offset of a group.
  */
 import { addOffsetsToTxnApi, newAddOffsetsToTxnRequest } from "../../src/protocol/messages/add-offsets-to-txn.ts";
 import { endTxnApi, newEndTxnRequest } from "../../src/protocol/messages/end-txn.ts";
@@ -125,6 +125,7 @@ export class RecoveryWriter {
     const { process, history } = this.#options.place;
     const { random, clock } = process;
     const name = { transactionalId: write.transactionalId!, producerId: this.#producerId, producerEpoch: this.#producerEpoch };
+    write.sharesEpoch = this.#generation === 1;
     const batches = Array.from({ length: 1 + random.nextInt(3) }, () => this.#makeBatch(write));
     if (this.#generation === 1)
       for (const code of await addPartitions(this.#channel, name, [...this.busyLogs])) this.#expectSuccess("AddPartitionsToTxn", code);

@@ -1,6 +1,7 @@
 /**
- * The clients of scenarios in which WALs are lost: producers with and without transactions, a reader of both isolation levels, and somebody who deletes records
- * and forks topics. They all use the same three topics and their forks. `disasters.ts` tells them what the recovery commands announce.
+ * The clients of scenarios in which WALs are lost: producers with and without transactions, a reader of both isolation levels, and somebody
+ * who deletes records and forks topics. They all use the same three topics and their forks. `disasters.ts` tells them what the recovery
+ * commands announce.
  *
  *   hanging-transaction  the last stable offset of a log, or the offsets of a group, still wait for a transaction long after its time-out
  *   aborted-offset       a group is told an offset that no transaction has committed

@@ -1,6 +1,6 @@
 /**
- * Programs of others that tests take from a cache. A cache outlives the checkout that filled it, so it counts only if it holds the versions that this checkout
- * pins. Each function answers why the tests must do without, or undefined.
+ * Programs of others that tests take from a cache. A cache outlives the checkout that filled it, so it counts only if it holds the versions
+ * that this checkout pins. Each function answers why the tests must do without, or undefined.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
