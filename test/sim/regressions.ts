@@ -193,4 +193,22 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     bug: "A broker without the object store stopped as if cleanly, but stayed registered and was given a partition. Its empty WAL was discarded, and the partition waited for it",
     fix: "Such a stop warns that the WAL is still needed (`src/controller/broker-metadata.ts`). The simulated operator keeps it until the stop is recorded",
   },
+  {
+    seed: 1,
+    scenario: "cluster-recovery",
+    bug: "Compaction trusted a commit marker that was only in the WAL. After its loss the transaction was aborted, and the key had no value",
+    fix: "A transaction is compacted once its marker is uploaded (`src/partition/partition-log.ts`)",
+  },
+  {
+    seed: 7,
+    scenario: "cluster-recovery",
+    bug: "`weir restore` announced the commit of a transaction. The coordinator's log was rewritten, and the partition's owner aborted it",
+    fix: "The command writes the commit marker itself (`src/broker/abandonment.ts`)",
+  },
+  {
+    seed: 24,
+    scenario: "cluster-recovery",
+    bug: "One damaged read left a partition out of the list of open transactions, so that one was aborted without being named",
+    fix: "The reads are retried (`src/broker/open-transactions.ts`)",
+  },
 ];
