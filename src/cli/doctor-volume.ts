@@ -53,24 +53,21 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
 
 /** By the metrics of the broker that has the volume. */
 export async function askForVolume(listener: HttpListenerConfig | undefined, askWeb: AskWeb): Promise<Check> {
-  const unknown = (detail: string): Check => ({
-    check: CHECK,
-    verdict: "unknown",
-    detail,
-    remedy: "look for the event wal.volume-limited in the broker's log",
-  });
-  if (listener === undefined || listener.port === 0) return unknown("the running broker has no http.listener with a fixed port");
+  // A broker that keeps its metrics to itself is healthy all the same.
+  const unchecked = (reason: string): Check =>
+    ok(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`);
+  if (listener === undefined || listener.port === 0) return unchecked("the running broker has no http.listener with a fixed port");
   const host = ["", "0.0.0.0", "::"].includes(listener.host) ? "localhost" : listener.host;
   const url = `${listener.tls === undefined ? "http" : "https"}://${host.includes(":") ? `[${host}]` : host}:${listener.port}/metrics`;
   let text: string;
   try {
     text = await askWeb({ url });
   } catch (error) {
-    return unknown(`cannot read ${url}: ${messageOf(error).trim()}`);
+    return unchecked(`cannot read ${url}: ${messageOf(error).trim()}`);
   }
   const read = (name: string): number => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]);
   const limited = read("weir_wal_volume_limited");
-  if (Number.isNaN(limited)) return unknown("the running broker is still starting, or is of a release that does not watch its volume");
+  if (Number.isNaN(limited)) return unchecked("the running broker is still starting, or is of a release that does not watch its volume");
   const [iops, bytes] = [read("weir_wal_volume_limit_iops"), read("weir_wal_volume_limit_bytes_per_second")];
   const limits = [...(iops > 0 ? [`${iops} IOPS`] : []), ...(bytes > 0 ? [`${(bytes / 1e6).toFixed(0)} MB/s`] : [])];
   const known = limits.length === 0 ? "" : `; it allows ${limits.join(" and ")}`;

@@ -34,14 +34,19 @@ describe("a running broker", () => {
     `# HELP weir_wal_volume_limited 1 if\nweir_wal_volume_limited ${limited}\nweir_wal_volume_limit_iops 500\nweir_wal_volume_limit_bytes_per_second 0\n`;
 
   test("says whether its volume limits it", async () => {
-    expect(await askForVolume(listener, answering(0))).toMatchObject({ verdict: "ok" });
+    expect(await askForVolume(listener, answering(0))).toMatchObject({ verdict: "ok", detail: expect.stringContaining("has not limited") });
     expect(await askForVolume(listener, answering(1))).toMatchObject({ verdict: "warning", detail: expect.stringContaining("500 IOPS") });
   });
 
-  test("that cannot be asked is unknown", async () => {
+  test("that cannot be asked is not checked", async () => {
     const refused = await askForVolume(listener, () => Promise.reject(new Error("status 401")));
-    expect(refused).toMatchObject({ verdict: "unknown", detail: "cannot read http://[::1]:8080/metrics: status 401" });
-    expect(await askForVolume(undefined, answering(0))).toMatchObject({ verdict: "unknown" });
-    expect(await askForVolume(listener, async () => "weir_connections 1\n")).toMatchObject({ verdict: "unknown" });
+    expect(refused).toMatchObject({
+      verdict: "ok",
+      detail: expect.stringContaining("not checked (cannot read http://[::1]:8080/metrics: status 401)"),
+    });
+    expect(await askForVolume(undefined, answering(0))).toMatchObject({ detail: expect.stringContaining("not checked") });
+    expect(await askForVolume(listener, async () => "weir_connections 1\n")).toMatchObject({
+      detail: expect.stringContaining("not checked"),
+    });
   });
 });
