@@ -41,17 +41,17 @@ const bans: readonly Ban[] = [
 
 /** Files that implement the interfaces -> what they may use. Keep it short: a new line here is a new hole in the simulator's world. */
 export const implementations: Readonly<Record<string, readonly string[]>> = {
-  "src/base/system-clock.ts": ["time", "timers"],
-  "src/base/system-random.ts": ["randomness"],
-  "src/base/system-web.ts": ["sockets"],
+  "src/base/system/system-clock.ts": ["time", "timers"],
+  "src/base/system/system-random.ts": ["randomness"],
+  "src/base/system/system-web.ts": ["sockets"],
   "src/objectstore/file-writer.ts": ["time"],
-  "src/objectstore/s3-http.ts": ["sockets"],
+  "src/objectstore/s3/s3-http.ts": ["sockets"],
   "src/server/bun-transport.ts": ["sockets"],
   "src/peer/tls-transport.ts": ["sockets"],
   "src/console/http-server.ts": ["sockets"],
   // Only the parser of HTTP: its connections come from a Transport.
   "src/console/https-server.ts": ["sockets"],
-  "src/config/environment.ts": ["environment"],
+  "src/config/sources/environment.ts": ["environment"],
 };
 
 export function checkWorld(files: readonly SourceFile[], allowed = implementations): Finding[] {

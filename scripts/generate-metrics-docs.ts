@@ -3,14 +3,14 @@
  * take note of declarations. A test checks that the document is up to date and that no name in the sources is missing from it.
  */
 import { join } from "node:path";
-import { SystemClock } from "../src/base/system-clock.ts";
-import { SystemRandom } from "../src/base/system-random.ts";
+import { SystemClock } from "../src/base/system/system-clock.ts";
+import { SystemRandom } from "../src/base/system/system-random.ts";
 import { Trouble } from "../src/base/trouble.ts";
 import { makeSystemWorld } from "../src/broker/system-world.ts";
 import { KAFKA_VERSION, VERSION } from "../src/broker/version.ts";
 import { buildBroker } from "../src/broker/wire-up.ts";
-import { STANDARD_AUTHORIZER } from "../src/config/authorizer-settings.ts";
 import { loadConfig } from "../src/config/load-config.ts";
+import { STANDARD_AUTHORIZER } from "../src/config/security/authorizer-settings.ts";
 import { loadAddon } from "../src/native/load-addon.ts";
 import { MemoryStore } from "../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../src/objectstore/metered-store.ts";

@@ -11,7 +11,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     scenario: "cluster",
     minutes: 0.02,
     harm: "a broker refuses what is sent to a topic that another has just created, and takes what comes behind it",
-    file: "src/api/00-produce.ts",
+    file: "src/api/handlers/00-produce.ts",
     find: "? undefined : metadata.readOn();",
     replace: "? undefined : (undefined as Promise<void> | undefined);",
     also: [{ find: "if (answer.errorCode !== ErrorCodes.NONE) this.#early.note(", replace: "if (index < 0) this.#early.note(" }],
@@ -20,7 +20,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     name: "dead-tail-dropped",
     scenario: "cluster",
     harm: "what a dead broker had not uploaded is dropped when its partitions are handed over",
-    file: "src/broker/evacuation.ts",
+    file: "src/recovery/evacuation.ts",
     find: "if (ownership.termOf(id.topicId, id.partition) === undefined) storage",
     replace: "if (id.partition >= 0) storage",
     also: [{ file: STORAGE, find: "    if (this.ranges.getOwner(id)?.walId === this.wal.walId) return;\n", replace: "" }],
@@ -140,14 +140,14 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     replace: "    if (!this.isLocked && process.number < this.youngest)",
     also: [
       { find: "    this.holder?.fence();\n", replace: "" },
-      { file: "src/broker/peer-watch.ts", find: "      neighbours.kill(member);\n", replace: "" },
+      { file: "src/cluster/takeover/peer-watch.ts", find: "      neighbours.kill(member);\n", replace: "" },
     ],
   },
   {
     name: "snapshots-of-others-ignored",
     scenario: "cluster",
     harm: "brokers that take snapshots in turn delete what each other's snapshots need",
-    file: "src/metadata/snapshots.ts",
+    file: "src/metadata/log/snapshots.ts",
     find: "newest?.chunks.filter(({ key }) => listing.chunkKeys.has(key))",
     replace: "newest?.chunks",
     also: [
@@ -159,7 +159,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
       { find: "manifest.chunks.every(({ key }) => listing.chunkKeys.has(key)) && ", replace: "" },
       { file: "src/controller/log-keeper.ts", find: "      if (this.#isShared) await log.findSnapshot();\n", replace: "" },
       // Chunks that stay the same, after minutes and not after days.
-      { file: "src/metadata/snapshot-format.ts", find: "OBJECTS_PER_CHUNK = 16_384", replace: "OBJECTS_PER_CHUNK = 4" },
+      { file: "src/metadata/log/snapshot-format.ts", find: "OBJECTS_PER_CHUNK = 16_384", replace: "OBJECTS_PER_CHUNK = 4" },
     ],
   },
   {
@@ -205,12 +205,12 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     name: "busy-broker-replaced",
     scenario: "cluster-bystanders",
     harm: "a broker that others do not reach is replaced, although it lives",
-    file: "src/broker/peer-watch.ts",
+    file: "src/cluster/takeover/peer-watch.ts",
     find: '    if (condition === "running") {',
     replace: '    if (condition === "running" && nodeId < 0) {',
     also: [
       {
-        file: "src/broker/evacuation.ts",
+        file: "src/recovery/evacuation.ts",
         find: "    const device = await world.openWalDevice(",
         replace:
           "    await cluster.register({ walId: broker.walId, rack: broker.rack, listeners: [], member });\n    const device = await world.openWalDevice(",
@@ -221,7 +221,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     name: "failed-takeover-ends-broker",
     scenario: "cluster-bystanders",
     harm: "a dead broker's records cannot be recovered, and that ends the brokers that try, one after the other",
-    file: "src/broker/peer-watch.ts",
+    file: "src/cluster/takeover/peer-watch.ts",
     find: "    const exitCode = await neighbours.evacuate(nodeId);\n",
     replace: '    const exitCode = await neighbours.evacuate(nodeId);\n    if (exitCode !== 0) throw new Error("planted");\n',
   },

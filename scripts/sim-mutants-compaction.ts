@@ -4,9 +4,9 @@
  */
 import type { SimMutant } from "./sim-mutants-list.ts";
 
-const BATCH_CLEANER = "src/partition/cleaning/batch-cleaner.ts";
-const PARTITION_CLEANER = "src/partition/cleaning/partition-cleaner.ts";
-const CLEANING = "src/partition/cleaning/cleaning.ts";
+const BATCH_CLEANER = "src/maintenance/compaction/batch-cleaner.ts";
+const PARTITION_CLEANER = "src/maintenance/compaction/partition-cleaner.ts";
+const CLEANING = "src/maintenance/compaction/cleaning.ts";
 const REWRITER = "src/storage/clean/rewriter.ts";
 const MERGER = "src/storage/merge/merger.ts";
 const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
@@ -14,7 +14,7 @@ const EVALUATE = "src/controller/evaluate.ts";
 const UNCLEANED = "src/metadata/uncleaned.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
 
-const KEY_MAP = "src/partition/cleaning/key-map.ts";
+const KEY_MAP = "src/maintenance/compaction/key-map.ts";
 /** All keys whose hashes begin with the same four bits get the newest offset of any of them, which is what a hash of four bits does. */
 const SHORTEN_HASHES = `
 function shortenHashes(table: Uint8Array): void {
@@ -203,7 +203,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     name: "merge-leaves-checkpoint",
     scenario: "compaction",
     harm: "a merge copies a checkpoint, and the partition goes on with the old one, whose object is deleted",
-    file: "src/metadata/range-replacement.ts",
+    file: "src/metadata/edits/range-replacement.ts",
     find: "checkpoint: hasCheckpoint && checkpoint !== undefined ? { object, endOffset: checkpoint.endOffset } : checkpoint,",
     replace: "checkpoint,",
   },
@@ -235,7 +235,7 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     name: "fork-ends-within-batch",
     scenario: "forks",
     harm: "a topic is forked within a batch, and the offsets behind its end are given twice",
-    file: "src/api/topic-fork.ts",
+    file: "src/api/topics/topic-fork.ts",
     find: "      return offset >= end ? offset : storage.findBorder({ topicId, partition }, offset);",
     replace: "      return offset;",
   },
@@ -247,7 +247,11 @@ export const COMPACTION_MUTANTS: readonly SimMutant[] = [
     find: "    const first = Math.max(logStartOffset, forkLimit);",
     replace: "    const first = logStartOffset;",
     also: [
-      { file: "src/metadata/topic-fork.ts", find: "  assert(endOffset >= findForkLimit(source),", replace: "  assert(endOffset >= 0," },
+      {
+        file: "src/metadata/edits/topic-fork.ts",
+        find: "  assert(endOffset >= findForkLimit(source),",
+        replace: "  assert(endOffset >= 0,",
+      },
     ],
   },
   {

@@ -3,7 +3,7 @@
  */
 import type { SimMutant } from "./sim-mutants-list.ts";
 
-const ABANDONMENT = "src/broker/abandonment.ts";
+const ABANDONMENT = "src/recovery/abandonment.ts";
 const WHERE = { scenario: "cluster-recovery", minutes: 2 };
 
 export const RECOVERY_MUTANTS: readonly SimMutant[] = [
@@ -49,7 +49,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
     ...WHERE,
     name: "abandon-discards-intact-wal",
     harm: "after a reboot the commands do not find a WAL that is there, and discard it",
-    file: "src/broker/wal-search.ts",
+    file: "src/recovery/wal-search.ts",
     find: "if (found === walId) return",
     replace: "if (found === walId && (await this.#isLocked(place))) return",
   },
@@ -58,7 +58,7 @@ export const RECOVERY_MUTANTS: readonly SimMutant[] = [
     scenario: "cluster-disasters",
     minutes: 2,
     harm: "compaction trusts a commit marker that is only in the WAL, and the key has no value when that is lost",
-    file: "src/partition/cleaning/cleaning.ts",
+    file: "src/maintenance/compaction/cleaning.ts",
     find: "const limit = log.uploadedStableOffset;",
     replace: "const limit = log.lastStableOffset;",
     // So that it is met within minutes.

@@ -10,7 +10,7 @@ import { isEverywhere } from "./everywhere.ts";
 import type { RequestContext } from "./handler.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
-import { type ApiError, TIMED_OUT } from "./topic-creation.ts";
+import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";
 
 export const NO_AUTHORIZER: ApiError = { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured." };
 const OLD_RELEASE = "A registered broker runs a release that does not check ACLs. Upgrade all brokers first.";

@@ -18,8 +18,8 @@ import { retryConflicts } from "./retry-conflicts.ts";
 import { findConfigRefusal, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
-import type { ApiError } from "./topic-creation.ts";
-import { findRepeated, findTopicNameError } from "./topic-names.ts";
+import type { ApiError } from "./topics/topic-creation.ts";
+import { findRepeated, findTopicNameError } from "./topics/topic-names.ts";
 
 export interface ConfigResource {
   readonly resourceType: number;

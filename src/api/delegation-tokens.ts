@@ -5,7 +5,7 @@ import { awaitGiven, isEverywhere } from "./everywhere.ts";
 import type { ConnectionView } from "./handler.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
-import { TIMED_OUT } from "./topic-creation.ts";
+import { TIMED_OUT } from "./topics/topic-creation.ts";
 
 /** A time that there is not. */
 export const UNKNOWN_MS = -1n;

@@ -4,7 +4,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { LogFields } from "../telemetry/telemetry.ts";
 import { clampDeadline } from "./answers.ts";
 import type { ApiServices } from "./services.ts";
-import { type ApiError, TIMED_OUT } from "./topic-creation.ts";
+import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";
 
 const MAX_ROUNDS = 10;
 

@@ -2,12 +2,13 @@
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
+import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
@@ -22,7 +23,6 @@ import type { Storage } from "../storage/storage.ts";
 import type { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
-import type { ClusterAdmin } from "./cluster-admin.ts";
 
 export interface ApiServices {
   readonly config: Config;

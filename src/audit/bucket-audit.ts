@@ -12,7 +12,7 @@ import type { Clock } from "../base/clock.ts";
 import { hasEnded, readEndedEpochs } from "../metadata/ended-epochs.ts";
 import type { ObjectState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { DATA_PREFIX, writerEpochOf } from "../metadata/keys.ts";
+import { DATA_PREFIX, writerEpochOf } from "../metadata/log/keys.ts";
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import { type AuditedCluster, listPages } from "./audited-cluster.ts";
 import { countObject, type Finding, type ObjectCount, type ReportFinding } from "./findings.ts";

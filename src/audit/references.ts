@@ -1,7 +1,8 @@
 /** What the metadata says of a segment object: which records and producer states of which partitions lie in it. */
+
+import { findSourceId } from "../metadata/edits/topic-fork.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { RangeEntry, SegmentObject } from "../metadata/range-run.ts";
-import { findSourceId } from "../metadata/topic-fork.ts";
 import { listUncleanedRanges } from "../metadata/uncleaned.ts";
 import type { CheckedSegment } from "../storage/segment/verify-segment.ts";
 import type { StreamId } from "../storage/types.ts";

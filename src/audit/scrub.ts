@@ -3,7 +3,7 @@
  * all the time, and the next run continues there. Objects that are created behind the place are left to the next round.
  */
 import type { Clock } from "../base/clock.ts";
-import { DATA_PREFIX } from "../metadata/keys.ts";
+import { DATA_PREFIX } from "../metadata/log/keys.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/verify-segment.ts";
 import { type AuditedCluster, type AuditWorld, listPages } from "./audited-cluster.ts";
 import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";

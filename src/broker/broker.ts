@@ -1,28 +1,28 @@
 /** One running broker: its start-up line, its readiness, what fences it, and its drain. Made by `wire-up.ts`. */
 import type { ApiHandler } from "../api/handler.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import type { AccessWatch } from "../cluster/access-watch.ts";
+import type { ShareTaker } from "../cluster/moves/balancer.ts";
+import { depart } from "../cluster/moves/departure.ts";
+import type { MoveQueue } from "../cluster/moves/move-queue.ts";
+import type { MoveTurns } from "../cluster/moves/move-turns.ts";
+import type { PeerWatch } from "../cluster/takeover/peer-watch.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
+import type { Cleaning } from "../maintenance/compaction/cleaning.ts";
+import type { Merging } from "../maintenance/merging.ts";
+import type { Retention } from "../maintenance/retention.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import type { Cleaning } from "../partition/cleaning/cleaning.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
-import type { Merging } from "../partition/merging.ts";
 import type { RecoveredOpening } from "../partition/recovered-opening.ts";
-import type { Retention } from "../partition/retention.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { TokenExpiry } from "../security/token-expiry.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { Reconciliation } from "../transaction/reconciliation.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
-import type { AccessWatch } from "./access-watch.ts";
-import { depart } from "./departure.ts";
-import type { MoveQueue } from "./move-queue.ts";
-import type { MoveTurns } from "./move-turns.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
-import type { PeerWatch } from "./peer-watch.ts";
-import type { ShareTaker } from "./share-taker.ts";
 import type { World } from "./world.ts";
 
 export interface BrokerParts {

@@ -1,6 +1,7 @@
 /** The HTTP listener of a broker: what it tells, and whom. It opens first, so that /readyz answers during a long start, and learns of users and ACLs when they are read. */
-import { readAuthorizerSettings } from "../config/authorizer-settings.ts";
+
 import type { Config } from "../config/config.ts";
+import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import { Visitors } from "../console/visitors.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";

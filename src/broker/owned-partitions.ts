@@ -8,7 +8,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 import type { StatedVolumeLimits } from "../config/volume-settings.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { CODEC_NONE } from "../partition/batch-layout.ts";
+import { CODEC_NONE } from "../partition/batch/batch-layout.ts";
 import { HandOver } from "../partition/hand-over.ts";
 import { Ownership } from "../partition/ownership.ts";
 import { PartitionRegistry } from "../partition/partition-registry.ts";

@@ -1,12 +1,16 @@
 /** The real world: system clock, kernel sockets, native devices, the configured object store. */
 import { existsSync } from "node:fs";
-import { SystemClock } from "../base/system-clock.ts";
-import { SystemJobs } from "../base/system-jobs.ts";
-import { SystemRandom } from "../base/system-random.ts";
-import { askWeb } from "../base/system-web.ts";
+import { SystemClock } from "../base/system/system-clock.ts";
+import { SystemJobs } from "../base/system/system-jobs.ts";
+import { SystemRandom } from "../base/system/system-random.ts";
+import { askWeb } from "../base/system/system-web.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { startHttpServer } from "../console/http-server.ts";
+import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
+import { SystemNeighbours } from "../machine/neighbours.ts";
+import { findNetworkFileSystem } from "../machine/network-file-system.ts";
+import { describeThisProcess } from "../machine/process-place.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { openObjectStore } from "../objectstore/open-store.ts";
 import { StoreUsage } from "../objectstore/store-usage.ts";
@@ -19,10 +23,6 @@ import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { declareProcessMetrics } from "../telemetry/process-metrics.ts";
 import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
-import { EvacuatorProcesses } from "./evacuator-process.ts";
-import { SystemNeighbours } from "./neighbours.ts";
-import { findNetworkFileSystem } from "./network-file-system.ts";
-import { describeThisProcess } from "./process-place.ts";
 import { KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 

@@ -4,16 +4,16 @@
  */
 
 import { Command, CommanderError, Help, Option } from "commander";
-import { SystemClock } from "../base/system-clock.ts";
+import { SystemClock } from "../base/system/system-clock.ts";
 import { describeVersion } from "../broker/version.ts";
-import { hideNoCheckVariable } from "../config/environment.ts";
-import { refuseUnsafeRuntimeOptions } from "../config/tls-environment.ts";
-import { addBrokerVerbs } from "./broker-verbs.ts";
+import { refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
+import { hideNoCheckVariable } from "../config/sources/environment.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
+import type { WalCommandArguments } from "./offline/wal-command.ts";
 import { parseOutput, usage } from "./output.ts";
+import { addBrokerVerbs } from "./remote/broker-verbs.ts";
 import { hideSecretArguments } from "./secret-arguments.ts";
 import { renderEnd, writeLine } from "./terminal.ts";
-import type { WalCommandArguments } from "./wal-command.ts";
 
 const START_EXAMPLES = `
 Examples:
@@ -169,7 +169,10 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .description("format, inspect, verify, measure and abandon write-ahead logs")
     .addHelpText("after", WAL_EXAMPLES);
   const runWal = async (args: WalCommandArguments): Promise<void> => {
-    const [{ runWalCommand }, { makeWalCommandWorld }] = await Promise.all([import("./wal-command.ts"), import("./wal-worlds.ts")]);
+    const [{ runWalCommand }, { makeWalCommandWorld }] = await Promise.all([
+      import("./offline/wal-command.ts"),
+      import("./offline/wal-worlds.ts"),
+    ]);
     const result = await runWalCommand(args, makeWalCommandWorld());
     if (result.stdout !== "") writeLine(1, result.stdout);
     if (result.stderr !== "") writeLine(2, result.stderr);
@@ -202,7 +205,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table")
     .action(async (walId: string, flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
-      const { runAbandon } = await import("./abandon-command.ts");
+      const { runAbandon } = await import("./offline/abandon-command.ts");
       const output = parseOutput(flags.output);
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       finish(await runAbandon({ ...start, walId, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output }));
@@ -215,7 +218,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .action(async ({ node, standby, ...flags }: Omit<StartFlags, "memory"> & { node?: string; standby: boolean }) => {
-      const { runEvacuation } = await import("./evacuate-command.ts");
+      const { runEvacuation } = await import("./offline/evacuate-command.ts");
       finish(await runEvacuation({ node, isStandby: standby }, { configFile: flags.config, overrides: flags.override, inMemory: false }));
     });
   wal
@@ -232,7 +235,10 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .addHelpText("after", WAL_BENCH_EXAMPLES)
     .action(async (device: string, { output, ...flags }: BenchFlags) => {
       const form = parseOutput(output);
-      const [{ runWalBench }, { makeWalBenchWorld }] = await Promise.all([import("./wal-bench.ts"), import("./wal-worlds.ts")]);
+      const [{ runWalBench }, { makeWalBenchWorld }] = await Promise.all([
+        import("./offline/wal-bench.ts"),
+        import("./offline/wal-worlds.ts"),
+      ]);
       const result = await runWalBench({ device, ...flags, output: form }, makeWalBenchWorld(), (line) => writeLine(2, line));
       if (result.stdout !== "") writeLine(1, result.stdout);
       if (result.stderr !== "") writeLine(2, result.stderr);
@@ -249,7 +255,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .addHelpText("after", DOCTOR_EXAMPLES)
     .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags) => {
       const output = parseOutput(flags.output);
-      const { runDoctor } = await import("./doctor-command.ts");
+      const { runDoctor } = await import("./doctor/doctor-command.ts");
       finish(await runDoctor({ configFile: flags.config, overrides: flags.override, inMemory: false }, output));
     });
   program
@@ -262,7 +268,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--output <form>", "table or json", "table")
     .addHelpText("after", RESTORE_EXAMPLES)
     .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
-      const { runRestore } = await import("./restore-command.ts");
+      const { runRestore } = await import("./offline/restore-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       finish(
         await runRestore({ ...start, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output: parseOutput(flags.output) }),
@@ -280,7 +286,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--output <form>", "table or json", "table")
     .addHelpText("after", AUDIT_EXAMPLES)
     .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & AuditFlags) => {
-      const { runAudit } = await import("./audit-command.ts");
+      const { runAudit } = await import("./offline/audit-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       const { scrub: isScrubbed, rate, state: stateFile } = flags;
       const countsLiveBytes = !flags.skipLiveBytes;
@@ -296,7 +302,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table")
     .action(async (key: string, flags: Omit<StartFlags, "memory"> & OutputFlags) => {
-      const { inspectObject } = await import("./object-command.ts");
+      const { inspectObject } = await import("./offline/object-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       finish(await inspectObject(key, start, parseOutput(flags.output)));
     });

@@ -2,8 +2,8 @@
 import { readFileSync, realpathSync } from "node:fs";
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
-import type { ConfigFiles } from "../config/config-files.ts";
-import { decodeProperties } from "../config/properties.ts";
+import type { ConfigFiles } from "../config/sources/config-files.ts";
+import { decodeProperties } from "../config/sources/properties.ts";
 
 export const SYSTEM_FILES: ConfigFiles = { read: (path) => readFileSync(path), getRealPath: (path) => realpathSync(path) };
 

@@ -4,18 +4,18 @@
  */
 import { readFileSync } from "node:fs";
 import { availableParallelism, hostname } from "node:os";
-import { SystemClock } from "../base/system-clock.ts";
-import { SystemRandom } from "../base/system-random.ts";
+import { SystemClock } from "../base/system/system-clock.ts";
+import { SystemRandom } from "../base/system/system-random.ts";
 import { stackOf } from "../base/trouble.ts";
-import { startBrokerProcess } from "../broker/broker-process.ts";
-import { Supervisor } from "../broker/supervisor.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
 import { type Broker, buildBroker } from "../broker/wire-up.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
-import { readProcessEnvironment } from "../config/environment.ts";
 import { type ConfigInput, type LoadedConfig, loadConfig, readCommandLine } from "../config/load-config.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
 import { shareAmongBrokers } from "../config/several-brokers.ts";
+import { readProcessEnvironment } from "../config/sources/environment.ts";
+import { startBrokerProcess } from "../machine/broker-process.ts";
+import { Supervisor } from "../machine/supervisor.ts";
 import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
 import { dieWithParent } from "../server/libc.ts";
 import { openAuditFile } from "../telemetry/audit-file.ts";

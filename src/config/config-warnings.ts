@@ -2,9 +2,10 @@
  * Warnings about a configuration that is obeyed, and is less safe than its operator may think. They name settings and listeners, never
  * values.
  */
-import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./authorizer-settings.ts";
+
 import type { BrokerConfig } from "./broker-config.ts";
-import type { ListenerSecurity } from "./listener-security.ts";
+import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./security/authorizer-settings.ts";
+import type { ListenerSecurity } from "./security/listener-security.ts";
 import { isLoopbackHost } from "./values.ts";
 
 export interface ConfigWarning {

@@ -1,6 +1,6 @@
 /** The frozen configuration as the rooms see it. Settings are declared once in `settings.ts`; this is their typed view. */
 import type { SizeLimits } from "./limits.ts";
-import type { ListenerSecurity, TlsConfig } from "./listener-security.ts";
+import type { ListenerSecurity, TlsConfig } from "./security/listener-security.ts";
 
 export interface ListenerConfig {
   /** "PLAINTEXT", "EXTERNAL", ... */

@@ -4,23 +4,23 @@
  * itself: all input is given, so that tests and the simulator can give theirs.
  */
 import { Trouble } from "../base/trouble.ts";
-import { readAuthorizerSettings } from "./authorizer-settings.ts";
 import { BrokerConfig } from "./broker-config.ts";
-import { type CompletedSecurity, completeSecurity } from "./complete-security.ts";
-import { type ConfigFiles, NO_FILES } from "./config-files.ts";
 import { type ConfigWarning, listSecurityWarnings } from "./config-warnings.ts";
-import { type Environment, type EnvironmentSetting, readEnvironment, sourceOfVariable } from "./environment.ts";
-import type { ImageUser } from "./image-variables.ts";
-import { checkJaasEntries, IDLE_JAAS_WARNING } from "./jaas-settings.ts";
-import { ListenerPlan } from "./listener-plan.ts";
-import { findMistypedKey } from "./nearest-key.ts";
-import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "./providers.ts";
-import { isSecurityKey, refuseIgnoredSecurity } from "./security-settings.ts";
+import { readAuthorizerSettings } from "./security/authorizer-settings.ts";
+import { type CompletedSecurity, completeSecurity } from "./security/complete-security.ts";
+import type { ImageUser } from "./security/image-variables.ts";
+import { checkJaasEntries, IDLE_JAAS_WARNING } from "./security/jaas-settings.ts";
+import { ListenerPlan } from "./security/listener-plan.ts";
+import { isSecurityKey, refuseIgnoredSecurity } from "./security/security-settings.ts";
+import { warnOfNoCheckVariable } from "./security/tls-environment.ts";
 import { hasFreePart, SETTINGS } from "./settings.ts";
-import { deriveListeners, findSetting, type SortedVariables, sortVariables } from "./sort-variables.ts";
-import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "./sources.ts";
-import { warnOfNoCheckVariable } from "./tls-environment.ts";
-import { refuseMistypedKey, refuseUnknownSecurityKey, type UnknownKey } from "./unknown-keys.ts";
+import { type ConfigFiles, NO_FILES } from "./sources/config-files.ts";
+import { type Environment, type EnvironmentSetting, readEnvironment, sourceOfVariable } from "./sources/environment.ts";
+import { findMistypedKey } from "./sources/nearest-key.ts";
+import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "./sources/providers.ts";
+import { deriveListeners, findSetting, type SortedVariables, sortVariables } from "./sources/sort-variables.ts";
+import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "./sources/sources.ts";
+import { refuseMistypedKey, refuseUnknownSecurityKey, type UnknownKey } from "./sources/unknown-keys.ts";
 import { badValue, normaliseValue, type SetValue } from "./values.ts";
 
 export interface ConfigInput {

@@ -4,7 +4,7 @@
  *
  * Rule: a broker receives partitions only if it has shown a sign of life after the change was asked for. Unknown counts as absent.
  *
- * Neighbours: `controller.ts` asks before a batch that places partitions; `broker/outside-presence.ts` checks for processes without peers.
+ * Neighbours: `controller.ts` asks before a batch that places partitions; `recovery/outside-presence.ts` checks for processes without peers.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";

@@ -24,7 +24,7 @@ import type {
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import type { MetadataLog, SlotCopy } from "../metadata/metadata-log.ts";
+import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type {
   CommittedRangesPort,
   ObjectCommit,
@@ -39,7 +39,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 import type { BrokerChannel, Ticket } from "./broker-channel.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason } from "./changes.ts";
 import type { Controller } from "./controller.ts";
-import type { GarbageCollector } from "./garbage-collector.ts";
+import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import { LogKeeper } from "./log-keeper.ts";
 
 export interface BrokerMetadataDependencies {

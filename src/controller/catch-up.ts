@@ -1,7 +1,7 @@
 /** Reading the metadata log on, whatever the object store says meanwhile. */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
-import type { MetadataLog } from "../metadata/metadata-log.ts";
+import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 export interface CatchUpDependencies {

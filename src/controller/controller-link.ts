@@ -5,7 +5,7 @@
  * A registration is always written by the broker itself: others do not know its certificate before.
  */
 import { Trouble } from "../base/trouble.ts";
-import type { MetadataLog, SlotCopy } from "../metadata/metadata-log.ts";
+import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { ControllerLink } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";

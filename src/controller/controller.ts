@@ -15,7 +15,7 @@ import { electionNotes } from "../metadata/ended-epochs.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
-import type { MetadataLog } from "../metadata/metadata-log.ts";
+import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type CheckPresence, findPresent, type IsAbsent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";

@@ -12,7 +12,7 @@
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { MEMBERS_FORMAT } from "../metadata/cluster-format.ts";
-import type { MetadataLog, SlotCopy } from "../metadata/metadata-log.ts";
+import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";

@@ -5,7 +5,7 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { nodeKey } from "../metadata/keys.ts";
+import { nodeKey } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 
 const CLAIM_ATTEMPTS = 10;

@@ -8,7 +8,7 @@
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { LOG_PREFIX, slotKey } from "../metadata/keys.ts";
+import { LOG_PREFIX, slotKey } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { hasSignedOff } from "./registration.ts";
 

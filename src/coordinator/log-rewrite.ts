@@ -14,7 +14,7 @@
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import type { CheckedBatch } from "../partition/batch-validation.ts";
+import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { ShardLog } from "./shard-log.ts";

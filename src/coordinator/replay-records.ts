@@ -2,8 +2,8 @@
  * The records of one stored batch, for a coordinator that builds its state from them. One that cannot be read is set aside, and the others count: whoever may write to an
  * internal topic could otherwise stop the coordinator of a partition for good.
  */
-import { CODEC_NONE, type StoredBatch } from "../partition/batch-layout.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import { CODEC_NONE, type StoredBatch } from "../partition/batch/batch-layout.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { COMPRESSION_MASK } from "../protocol/record-batch.ts";
 import { type DecodedRecord, iterateRecords } from "../protocol/records.ts";

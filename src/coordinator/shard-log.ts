@@ -10,7 +10,7 @@
  * budget, or to one change of a group's state.
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
-import type { CheckedBatch } from "../partition/batch-validation.ts";
+import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
 import { copySlice, type PartitionLog } from "../partition/partition-log.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Reservation } from "../storage/types.ts";

@@ -7,11 +7,11 @@ import { copyBytes } from "../base/copy-bytes.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import { CODEC_NONE, type StoredBatch, viewOf } from "../partition/batch-layout.ts";
-import type { CheckedBatch, Decompress } from "../partition/batch-validation.ts";
-import { readMarker } from "../partition/control-batch.ts";
+import { CODEC_NONE, type StoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
+import type { CheckedBatch, Decompress } from "../partition/batch/batch-validation.ts";
+import { readMarker } from "../partition/batch/control-batch.ts";
+import { nextRecord, startWalk } from "../partition/batch/record-walk.ts";
 import { forEachBatch } from "../partition/partition-log.ts";
-import { nextRecord, startWalk } from "../partition/record-walk.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
 import {

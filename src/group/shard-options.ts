@@ -6,7 +6,7 @@ import type { Config } from "../config/config.ts";
 import type { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { PatternMatches } from "./consumer/pattern-matches.ts";

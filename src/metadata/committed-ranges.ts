@@ -1,10 +1,10 @@
 /** Storage's view of the image: which segment objects hold a partition log. Always asks the newest image. */
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, StreamOwner } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
+import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./edits/topic-fork.ts";
 import type { PartitionState, TopicState } from "./entities.ts";
-import type { MetadataLog } from "./metadata-log.ts";
+import type { MetadataLog } from "./log/metadata-log.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
-import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./topic-fork.ts";
 
 export class ImageCommittedRanges implements CommittedRangesPort {
   readonly #log: Pick<MetadataLog, "image">;

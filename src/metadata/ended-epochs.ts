@@ -1,6 +1,6 @@
 /**
  * Broker epochs that have ended and whose writers may have left objects that were uploaded and never committed. The slot that ends an epoch notes it, so that whoever
- * is the controller later finds it. The note goes after the last sweep (`controller/orphan-sweep.ts`).
+ * is the controller later finds it. The note goes after the last sweep (`controller/gc/orphan-sweep.ts`).
  *
  * Earlier releases end epochs without a note. So each election notes the controller's epoch, too: if the controller before it left no such note, it ran an earlier
  * release, and all epochs count as noted once.

@@ -8,8 +8,11 @@
 import { assert } from "../base/assert.ts";
 import { BrokerTable } from "./broker-table.ts";
 import { FORMAT_FEATURE, formatLevelOf, MEMBERS_FORMAT, MERGE_FORMAT, UNCLEANED_FORMAT } from "./cluster-format.ts";
-import { CompactionEdits } from "./compaction-edits.ts";
 import type { CowMapEdit } from "./cow-map.ts";
+import { CompactionEdits } from "./edits/compaction-edits.ts";
+import { ObjectEdits } from "./edits/object-edits.ts";
+import { replaceRange } from "./edits/range-replacement.ts";
+import { findCheckpointEnd, forkFrom, forkPartition } from "./edits/topic-fork.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -32,13 +35,10 @@ import {
 } from "./entities.ts";
 import { ClusterImage, type ImageParts } from "./image.ts";
 import { ImageHash } from "./image-hash.ts";
-import { ObjectEdits } from "./object-edits.ts";
-import { replaceRange } from "./range-replacement.ts";
 import { RangeRun, type SegmentObject } from "./range-run.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "./record-parts.ts";
 import type { MetadataRecord, RecordBodies } from "./records.ts";
 import { changeResource } from "./resource-configs.ts";
-import { findCheckpointEnd, forkFrom, forkPartition } from "./topic-fork.ts";
 import { undoSteps } from "./uncleaned.ts";
 
 export class ImageDraft {

@@ -1,9 +1,9 @@
 /** The parts of segment objects that the image refers to. Pure. */
 import type { UsedPart } from "../storage/segment/live-bytes.ts";
 import type { StreamId } from "../storage/types.ts";
+import { findCheckpointEnd, findSourceId } from "./edits/topic-fork.ts";
 import type { TopicState } from "./entities.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
-import { findCheckpointEnd, findSourceId } from "./topic-fork.ts";
 
 /** One reference. `fromOffset` is at least the log start, and above `endOffset` when the whole range is deleted. */
 export interface ObjectUse extends UsedPart {

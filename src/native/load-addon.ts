@@ -7,7 +7,7 @@
 import { dlopen, FFIType, linkSymbols } from "bun:ffi";
 import { closeSync, readFileSync, writeSync } from "node:fs";
 import { AssertionFailure } from "../base/assert.ts";
-import { SystemClock } from "../base/system-clock.ts";
+import { SystemClock } from "../base/system/system-clock.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Addon } from "./addon.ts";
 import { openNativeDevice } from "./native-device.ts";

@@ -43,7 +43,7 @@ async function openBody(
     case "file":
       return isReadOnly ? DirectoryStore.openToRead(config.directory) : DirectoryStore.open(config.directory, random);
     case "s3": {
-      const { S3Store } = await import("./s3-store.ts");
+      const { S3Store } = await import("./s3/s3-store.ts");
       return new S3Store({ ...config, clock, crc32c });
     }
   }

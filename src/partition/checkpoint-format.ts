@@ -22,7 +22,7 @@
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { Trouble } from "../base/trouble.ts";
-import { readInt64, viewOf, writeInt64 } from "./batch-layout.ts";
+import { readInt64, viewOf, writeInt64 } from "./batch/batch-layout.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
 import {
   DUPLICATE_WINDOW,

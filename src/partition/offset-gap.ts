@@ -1,11 +1,11 @@
 /**
- * Gaps: the offsets that a partition skips after its WAL was lost (`broker/abandonment.ts`). Consumers may have read lost records, so their offsets are never
+ * Gaps: the offsets that a partition skips after its WAL was lost (`recovery/abandonment.ts`). Consumers may have read lost records, so their offsets are never
  * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
  * under that epoch. A gap has no other trace in the bucket.
  */
 import type { CommittedRange } from "../storage/ports.ts";
-import type { StoredBatch } from "./batch-layout.ts";
-import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "./empty-batch.ts";
+import type { StoredBatch } from "./batch/batch-layout.ts";
+import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "./batch/empty-batch.ts";
 import type { LeaderEpochStart } from "./leader-epochs.ts";
 import { MAX_PRODUCERS_PER_PARTITION } from "./producer-state.ts";
 

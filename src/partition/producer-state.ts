@@ -8,7 +8,7 @@
  * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the answer
  * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka; who has a transaction open never expires.
  */
-import { addToSequence } from "./batch-layout.ts";
+import { addToSequence } from "./batch/batch-layout.ts";
 import { NO_GUARD, type Verification } from "./verification.ts";
 
 /** Batches remembered per producer; equals the most a client keeps in flight with idempotence. */

@@ -3,10 +3,10 @@
  * copies of stored batches.
  */
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../protocol/record-batch.ts";
-import { CODEC_NONE, type StoredBatch, viewOf } from "./batch-layout.ts";
+import { CODEC_NONE, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
+import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./batch/record-content.ts";
+import { nextRecord, startWalk } from "./batch/record-walk.ts";
 import { copySlice, forEachBatch, type PartitionLog } from "./partition-log.ts";
-import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./record-content.ts";
-import { nextRecord, startWalk } from "./record-walk.ts";
 
 export interface FoundRecord {
   readonly offset: number;

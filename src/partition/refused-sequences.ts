@@ -6,7 +6,7 @@
  * Only for producers that the partition does not know: of the others it knows which sequence is next. Transactions have the same in `verification.ts`. Pure
  * state, not stored: with the process its connections go, and what was under way on them. It does not travel with a partition: see `PartitionLog.expectsFirstBatches`.
  *
- * Neighbours: `api/00-produce.ts` notes and asks.
+ * Neighbours: `api/handlers/00-produce.ts` notes and asks.
  */
 
 /** A client that has given up by then goes on under a new epoch. */

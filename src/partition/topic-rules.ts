@@ -2,7 +2,7 @@
 import type { Config } from "../config/config.ts";
 import { getEffectiveTopicSetting } from "../config/topic-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
-import type { BatchRules } from "./batch-validation.ts";
+import type { BatchRules } from "./batch/batch-validation.ts";
 
 export interface TopicRules extends BatchRules {
   /** `cleanup.policy` contains "delete". */

@@ -3,7 +3,7 @@
  * coordinator knows whether a producer's transaction may touch it. Types only.
  *
  * Neighbours: `partition-log.ts` appends markers and asks for verification before a producer's first transactional batch; `transaction/` implements
- * `TransactionGate` and writes markers; `api/00-produce.ts` stands between the two.
+ * `TransactionGate` and writes markers; `api/handlers/00-produce.ts` stands between the two.
  */
 import type { Reservation } from "../storage/types.ts";
 

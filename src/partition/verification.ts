@@ -3,7 +3,7 @@
  * partition. Between question and append a marker may end that transaction; so each question gets a guard, which a marker (or the
  * append) takes back, and an append whose guard is gone is refused. Pure state of one partition; not stored: after a restart it is asked again.
  *
- * Neighbours: `partition-log.ts` holds it; `api/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
+ * Neighbours: `partition-log.ts` holds it; `api/handlers/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
  */
 
 /** Proof of nothing: the transaction was open already, or nobody was asked. */

@@ -4,7 +4,7 @@
  *
  * What was read and decided counts until ACLs change: `getConfigsToken` of the metadata image gives another object then.
  */
-import type { AuthorizerSettings } from "../config/authorizer-settings.ts";
+import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type Acl, Permission } from "./acl.ts";

@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { assert } from "../base/assert.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
-import { codeOf, decodeSecret } from "../config/config-files.ts";
-import type { ImageUser } from "../config/image-variables.ts";
+import type { ImageUser } from "../config/security/image-variables.ts";
+import { codeOf, decodeSecret } from "../config/sources/config-files.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { CredentialStore } from "./credential-store.ts";
 import {

@@ -1,6 +1,6 @@
-/** What logins take from an entry of JAAS, as in Kafka's `sasl.jaas.config`. `config/jaas-syntax.ts` has the syntax. */
+/** What logins take from an entry of JAAS, as in Kafka's `sasl.jaas.config`. `config/security/jaas-syntax.ts` has the syntax. */
 
-import { type JaasEntry, parseJaasEntry } from "../config/jaas-syntax.ts";
+import { type JaasEntry, parseJaasEntry } from "../config/security/jaas-syntax.ts";
 import { loadTrusted, type ReadFile } from "./certificates.ts";
 
 /** Undefined: it is no entry. Where that matters, reading the settings has refused it already. */

@@ -11,7 +11,7 @@ import type { Socket, TCPSocketListener } from "bun";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { listenOn } from "../base/listen-on.ts";
 import { SocketConnection } from "../base/socket-connection.ts";
-import { SystemClock } from "../base/system-clock.ts";
+import { SystemClock } from "../base/system/system-clock.ts";
 import { toClientOptions, toServerOptions } from "../base/tls-options.ts";
 import type {
   AcceptEvents,

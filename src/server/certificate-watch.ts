@@ -8,8 +8,8 @@ import { readFile } from "node:fs/promises";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { TlsSettings, TransportListener } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
-import type { TlsConfig } from "../config/listener-security.ts";
-import { listStoreFiles } from "../config/store-settings.ts";
+import type { TlsConfig } from "../config/security/listener-security.ts";
+import { listStoreFiles } from "../config/security/store-settings.ts";
 import { loadTls } from "../security/certificates.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 

@@ -18,7 +18,7 @@ export interface CommittedRange {
 
 export interface CheckpointPlace {
   readonly objectKey: string;
-  /** Where it was taken. A restated checkpoint keeps this number, and its content names its real end (`partition/reclaiming/restating.ts`). */
+  /** Where it was taken. A restated checkpoint keeps this number, and its content names its real end (`maintenance/reclaiming/restating.ts`). */
   readonly endOffset: number;
   /** As in `CommittedRange`. */
   readonly storedAs?: StreamId;

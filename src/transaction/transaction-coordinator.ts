@@ -18,7 +18,7 @@ import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";

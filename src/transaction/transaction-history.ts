@@ -8,8 +8,8 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import { viewOf } from "../partition/batch-layout.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import { viewOf } from "../partition/batch/batch-layout.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { isGapBatch } from "../partition/offset-gap.ts";
 import { copySlice, forEachBatch, type PartitionLog } from "../partition/partition-log.ts";
 import type { OpenTransaction } from "../partition/transaction-ports.ts";

@@ -6,8 +6,8 @@
 import type { Crc32c } from "../base/crc32c.ts";
 import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import { viewOf } from "../partition/batch-layout.ts";
-import type { CheckedBatch, Decompress } from "../partition/batch-validation.ts";
+import { viewOf } from "../partition/batch/batch-layout.ts";
+import type { CheckedBatch, Decompress } from "../partition/batch/batch-validation.ts";
 import { isGapBatch } from "../partition/offset-gap.ts";
 import { forEachBatch } from "../partition/partition-log.ts";
 import { DecodeError } from "../protocol/codec-error.ts";

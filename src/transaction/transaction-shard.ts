@@ -27,7 +27,7 @@ import type { LogShard, ShardState } from "../coordinator/shard-set.ts";
 import type { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
-import type { Decompress } from "../partition/batch-validation.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import {
   NO_EPOCH,

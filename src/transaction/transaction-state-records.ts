@@ -8,7 +8,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { StateRecords } from "../coordinator/log-rewrite.ts";
-import type { CheckedBatch } from "../partition/batch-validation.ts";
+import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
 import { NO_EPOCH, NO_PRODUCER_ID, type TransactionEntry, type TransactionFields } from "./transaction-entry.ts";
 import { buildTransactionBatches, encodeTransaction, recordBytes, type TransactionRecord } from "./transaction-records.ts";
 import type { TransactionVersion } from "./transaction-types.ts";

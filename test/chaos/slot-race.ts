@@ -6,10 +6,10 @@
  */
 import { parseArgs } from "node:util";
 import { assert } from "../../src/base/assert.ts";
-import { SystemClock } from "../../src/base/system-clock.ts";
-import { slotKey } from "../../src/metadata/keys.ts";
-import { decodeLogBatch } from "../../src/metadata/log-batch.ts";
-import { S3Store } from "../../src/objectstore/s3-store.ts";
+import { SystemClock } from "../../src/base/system/system-clock.ts";
+import { slotKey } from "../../src/metadata/log/keys.ts";
+import { decodeLogBatch } from "../../src/metadata/log/log-batch.ts";
+import { S3Store } from "../../src/objectstore/s3/s3-store.ts";
 import { S3_SERVERS, type S3ServerKind, startFaultProxy, startS3Server, whyNoS3Server } from "../support/s3-servers.ts";
 import { tableCrc32c } from "../unit/support/table-crc32c.ts";
 import { openRaceLog, type RacerConfig, type RacerReport } from "./slot-racer.ts";

@@ -2,12 +2,12 @@
  * One of the processes that race for slots of a metadata log: takes its configuration as JSON in argv[2], tries for every next slot until the log has
  * the asked number, and prints what it knows as one line of JSON. Run by slot-race.ts.
  */
-import { SystemClock } from "../../src/base/system-clock.ts";
+import { SystemClock } from "../../src/base/system/system-clock.ts";
 import { ImageDraft } from "../../src/metadata/image-draft.ts";
-import { MetadataLog } from "../../src/metadata/metadata-log.ts";
+import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../src/metadata/records.ts";
 import { RetryingStore } from "../../src/objectstore/retrying-store.ts";
-import { S3Store } from "../../src/objectstore/s3-store.ts";
+import { S3Store } from "../../src/objectstore/s3/s3-store.ts";
 import { ScopedStore } from "../../src/objectstore/scoped-store.ts";
 import { RecordingLogger } from "../unit/support/recording-telemetry.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";

@@ -1,7 +1,7 @@
 /** The process that a broker keeps ready for a takeover: it makes the takeover, is not needed for one, and does not outlive its broker. */
 import { describe, expect } from "bun:test";
 import { readFileSync } from "node:fs";
-import { readProcess } from "../../src/broker/process-place.ts";
+import { readProcess } from "../../src/machine/process-place.ts";
 import { fetchAll, produceValues } from "../support/raw-client.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";

@@ -1,7 +1,7 @@
 /** On the executable: ACLs for networks and addresses, and what `weir` concludes and shows when ACLs hide topics or settings. */
 import { afterAll, expect } from "bun:test";
 import { join } from "node:path";
-import { STANDARD_AUTHORIZER } from "../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../src/config/security/authorizer-settings.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { runTool, testIf } from "../support/tools.ts";

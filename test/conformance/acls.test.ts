@@ -4,7 +4,7 @@
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { STANDARD_AUTHORIZER } from "../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../src/config/security/authorizer-settings.ts";
 import { ErrorCodes } from "../../src/protocol/error-codes.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, fetchRecords, produceValues, readMetadata } from "../support/raw-client.ts";

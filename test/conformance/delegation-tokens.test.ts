@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { STANDARD_AUTHORIZER } from "../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../src/config/security/authorizer-settings.ts";
 import { ConfigResourceType } from "../../src/protocol/config-resource.ts";
 import { createDelegationTokenApi, newCreateDelegationTokenRequest } from "../../src/protocol/messages/create-delegation-token.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../src/protocol/messages/describe-configs.ts";

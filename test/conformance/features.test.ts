@@ -4,7 +4,7 @@
  */
 import { expect } from "bun:test";
 import { join } from "node:path";
-import { SystemRandom } from "../../src/base/system-random.ts";
+import { SystemRandom } from "../../src/base/system/system-random.ts";
 import { DirectoryStore } from "../../src/objectstore/directory-store.ts";
 import { makeOldCluster } from "../support/old-cluster.ts";
 import { createTopicRaw } from "../support/raw-client.ts";

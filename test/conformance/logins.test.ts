@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, type SASLOptions } from "kafkajs";
-import { SystemClock } from "../../src/base/system-clock.ts";
-import { SystemRandom } from "../../src/base/system-random.ts";
+import { SystemClock } from "../../src/base/system/system-clock.ts";
+import { SystemRandom } from "../../src/base/system/system-random.ts";
 import { ClientConnection } from "../../src/client/client-connection.ts";
 import {
   alterUserScramCredentialsApi,

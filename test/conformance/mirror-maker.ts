@@ -8,7 +8,7 @@
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { STANDARD_AUTHORIZER } from "../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../src/config/security/authorizer-settings.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../src/protocol/messages/create-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../src/protocol/messages/describe-acls.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../src/protocol/messages/describe-configs.ts";

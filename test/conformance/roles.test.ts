@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, type Consumer, Kafka, logLevel, ResourcePatternTypes } from "kafkajs";
-import { STANDARD_AUTHORIZER } from "../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../src/config/security/authorizer-settings.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool, testIf } from "../support/tools.ts";

@@ -6,7 +6,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { SystemClock } from "../../src/base/system-clock.ts";
+import { SystemClock } from "../../src/base/system/system-clock.ts";
 import { makeSystemWorld } from "../../src/broker/system-world.ts";
 import { type Broker, buildBroker } from "../../src/broker/wire-up.ts";
 import { loadConfig } from "../../src/config/load-config.ts";

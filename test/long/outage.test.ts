@@ -7,7 +7,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { readProcess } from "../../src/broker/process-place.ts";
+import { readProcess } from "../../src/machine/process-place.ts";
 import { until } from "../chaos/broker-pair.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, fetchAll, produceValues, readMetadata } from "../support/raw-client.ts";

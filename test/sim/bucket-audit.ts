@@ -15,8 +15,8 @@ import { openAuditedCluster } from "../../src/audit/audited-cluster.ts";
 import { auditBucket } from "../../src/audit/bucket-audit.ts";
 import { describeFinding, type Finding } from "../../src/audit/findings.ts";
 import { scrubBucket } from "../../src/audit/scrub.ts";
-import { CLUSTER_KEY, DATA_PREFIX, SNAPSHOT_PREFIX, snapshotSlotOf, writerEpochOf } from "../../src/metadata/keys.ts";
-import { MetadataLog } from "../../src/metadata/metadata-log.ts";
+import { CLUSTER_KEY, DATA_PREFIX, SNAPSHOT_PREFIX, snapshotSlotOf, writerEpochOf } from "../../src/metadata/log/keys.ts";
+import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import type { MemoryStore } from "../../src/objectstore/memory-store.ts";
 import type { ListPage, ObjectStore } from "../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../src/objectstore/scoped-store.ts";
@@ -68,7 +68,7 @@ export class BucketAudit {
     if (isFinal) await this.runCommand();
   }
 
-  /** As `weir audit --scrub` does it (`cli/audit-command.ts`). */
+  /** As `weir audit --scrub` does it (`cli/offline/audit-command.ts`). */
   private async runCommand(): Promise<void> {
     const { clock } = this.auditor;
     const world = { clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc, jobs: new SimJobs(this.auditor) };

@@ -8,12 +8,12 @@
  *   stuck          the commands do not bring the partitions of a lost WAL back
  */
 import { Trouble } from "../../src/base/trouble.ts";
-import { abandonWal, type LostPartition } from "../../src/broker/abandonment.ts";
-import type { TransactionAtGap } from "../../src/broker/open-transactions.ts";
-import { type LostWal, restoreCluster } from "../../src/broker/restoration.ts";
 import { isEmptyWalNoted } from "../../src/metadata/cluster-format.ts";
 import type { WalState } from "../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../src/metadata/image.ts";
+import { abandonWal, type LostPartition } from "../../src/recovery/abandonment.ts";
+import type { TransactionAtGap } from "../../src/recovery/open-transactions.ts";
+import { type LostWal, restoreCluster } from "../../src/recovery/restoration.ts";
 import { readHeader } from "../../src/storage/wal/header-store.ts";
 import { MemoryWalDevice } from "../../src/storage/wal/memory-wal-device.ts";
 import { KAFKA_PORT } from "./broker-launcher.ts";

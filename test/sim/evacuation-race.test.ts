@@ -1,7 +1,7 @@
 /** The lock of a WAL proves the death of one registration. An evacuation never replaces a later one. */
 import { expect, test } from "bun:test";
-import { evacuate } from "../../src/broker/evacuation.ts";
 import type { World } from "../../src/broker/world.ts";
+import { evacuate } from "../../src/recovery/evacuation.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 import { SimDisk } from "./sim-disk.ts";
 

@@ -1,8 +1,8 @@
 /** The WAL's lock decides between a broker that lives and those who take it for dead, and between its restart and a takeover. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../src/base/trouble.ts";
-import { evacuate } from "../../src/broker/evacuation.ts";
-import type { Neighbours } from "../../src/broker/neighbours.ts";
+import type { Neighbours } from "../../src/machine/neighbours.ts";
+import { evacuate } from "../../src/recovery/evacuation.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { KAFKA_PORT } from "./broker-launcher.ts";
 import { CALM, Faults } from "./faults.ts";

@@ -3,10 +3,10 @@
  * finish when the store is back, without a crash, without a lost record, and without a process left over.
  */
 import { expect } from "bun:test";
-import { abandonWal } from "../../src/broker/abandonment.ts";
-import { evacuate } from "../../src/broker/evacuation.ts";
-import { restoreCluster } from "../../src/broker/restoration.ts";
 import { ErrorCodes } from "../../src/protocol/error-codes.ts";
+import { abandonWal } from "../../src/recovery/abandonment.ts";
+import { evacuate } from "../../src/recovery/evacuation.ts";
+import { restoreCluster } from "../../src/recovery/restoration.ts";
 import type { Faults } from "./faults.ts";
 import { COMMAND_HOST, type Command, ScriptedCluster } from "./scripted-cluster.ts";
 

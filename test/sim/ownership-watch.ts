@@ -8,7 +8,7 @@ import { hasSignedOff } from "../../src/controller/registration.ts";
 import { shardOfKey } from "../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../src/group/group-coordinator.ts";
 import type { PartitionState } from "../../src/metadata/entities.ts";
-import { MetadataLog } from "../../src/metadata/metadata-log.ts";
+import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import { MemoryStore } from "../../src/objectstore/memory-store.ts";
 import type { PutResult } from "../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../src/objectstore/scoped-store.ts";

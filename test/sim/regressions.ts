@@ -131,7 +131,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     seed: 57,
     scenario: "cluster",
     bug: "A broker that had not heard of a new topic yet refused a producer's first batch, and took the one sent behind it a moment later: the first was out of order for good",
-    fix: "Before a topic counts as unknown, the broker reads on in the metadata log (`src/api/00-produce.ts`)",
+    fix: "Before a topic counts as unknown, the broker reads on in the metadata log (`src/api/handlers/00-produce.ts`)",
   },
   {
     seed: 3,
@@ -161,7 +161,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     seed: 23,
     scenario: "forks",
     bug: "A fork that ended within a transaction aborted it. Log compaction had removed the values that this transaction had superseded, so that the fork had neither",
-    fix: "A fork ends behind all transactions that log compaction has counted as committed (`src/partition/cleaning/partition-cleaner.ts`)",
+    fix: "A fork ends behind all transactions that log compaction has counted as committed (`src/maintenance/compaction/partition-cleaner.ts`)",
   },
   {
     seed: 200,
@@ -203,12 +203,12 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     seed: 7,
     scenario: "cluster-recovery",
     bug: "`weir restore` announced the commit of a transaction. The coordinator's log was rewritten, and the partition's owner aborted it",
-    fix: "The command writes the commit marker itself (`src/broker/abandonment.ts`)",
+    fix: "The command writes the commit marker itself (`src/recovery/abandonment.ts`)",
   },
   {
     seed: 24,
     scenario: "cluster-recovery",
     bug: "One damaged read left a partition out of the list of open transactions, so that one was aborted without being named",
-    fix: "The reads are retried (`src/broker/open-transactions.ts`)",
+    fix: "The reads are retried (`src/recovery/open-transactions.ts`)",
   },
 ];

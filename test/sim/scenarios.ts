@@ -90,7 +90,7 @@ export interface Scenario {
     readonly untouched?: number;
     /** Whoever starts a dead broker does not start it again when it says that its volume is in use: it has to wait for that by itself. */
     readonly startsOnce?: boolean;
-    /** Brokers keep a process ready for takeovers (`broker/standby.ts`). */
+    /** Brokers keep a process ready for takeovers (`recovery/standby.ts`). */
     readonly hasStandby?: boolean;
     /**
      * The first broker runs a release that reads formats up to this one, until the faults have healed (`sim-releases.ts`). The operator asks for the newest format all the

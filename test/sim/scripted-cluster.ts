@@ -1,9 +1,9 @@
 /** Brokers in the simulated world where nothing breaks and nobody is started again unless the test says so, and a client for them. */
 import { expect } from "bun:test";
 import { Trouble } from "../../src/base/trouble.ts";
-import type { Neighbours } from "../../src/broker/neighbours.ts";
 import type { World } from "../../src/broker/world.ts";
 import type { Config } from "../../src/config/config.ts";
+import type { Neighbours } from "../../src/machine/neighbours.ts";
 import type { ClusterImage } from "../../src/metadata/image.ts";
 import {
   alterPartitionReassignmentsApi,

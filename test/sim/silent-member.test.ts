@@ -1,13 +1,13 @@
 /** A broker whose machine is lost sends no reset, and the metadata log takes it for living. It is given no partition on any path. */
 import { describe, expect, test } from "bun:test";
-import { abandonWal } from "../../src/broker/abandonment.ts";
-import { evacuate } from "../../src/broker/evacuation.ts";
 import {
   createPartitionsApi,
   newCreatePartitionsRequest,
   newCreatePartitionsTopic,
 } from "../../src/protocol/messages/create-partitions.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../src/protocol/messages/find-coordinator.ts";
+import { abandonWal } from "../../src/recovery/abandonment.ts";
+import { evacuate } from "../../src/recovery/evacuation.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 const LOST = 3;

@@ -3,13 +3,13 @@
  * what happens to its partitions meanwhile is up to the others. An evacuation is a process like any other.
  */
 import { Trouble } from "../../src/base/trouble.ts";
-import { evacuate } from "../../src/broker/evacuation.ts";
-import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../src/broker/neighbours.ts";
-import { Standby } from "../../src/broker/standby.ts";
 import type { World } from "../../src/broker/world.ts";
+import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../src/machine/neighbours.ts";
 import { FIRST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../src/metadata/image.ts";
 import type { MemberInfo } from "../../src/metadata/record-parts.ts";
+import { evacuate } from "../../src/recovery/evacuation.ts";
+import { Standby } from "../../src/recovery/standby.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
 import { OwnershipWatch, WatchedBucket } from "./ownership-watch.ts";

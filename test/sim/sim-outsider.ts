@@ -3,7 +3,7 @@
  * own, and asks for the deletion of a topic in the name of each broker. It checks nothing itself. If a broker listens, the clients lose their topic.
  */
 import { Trouble } from "../../src/base/trouble.ts";
-import { listPeers } from "../../src/broker/membership.ts";
+import { listPeers } from "../../src/cluster/membership.ts";
 import type { Request } from "../../src/controller/changes.ts";
 import type { ClusterImage } from "../../src/metadata/image.ts";
 import { NetworkPeers } from "../../src/peer/network-peers.ts";

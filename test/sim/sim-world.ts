@@ -3,10 +3,10 @@
  * on what is served: logger, metrics). The extra properties are options that the wire-up passes through to the parts it builds, as any world may set them.
  */
 import type { Jobs } from "../../src/base/jobs.ts";
-import type { Neighbours } from "../../src/broker/neighbours.ts";
 import type { World } from "../../src/broker/world.ts";
 import type { Config } from "../../src/config/config.ts";
 import { loadConfig } from "../../src/config/load-config.ts";
+import type { Neighbours } from "../../src/machine/neighbours.ts";
 import { loadAddon } from "../../src/native/load-addon.ts";
 import type { MemoryStore } from "../../src/objectstore/memory-store.ts";
 import { RetryingStore } from "../../src/objectstore/retrying-store.ts";

@@ -1,9 +1,9 @@
 /** The first slot of a cluster as an older version wrote it: with the feature levels that existed then. */
-import { SystemClock } from "../../src/base/system-clock.ts";
-import { SystemRandom } from "../../src/base/system-random.ts";
-import { readOrCreateClusterId } from "../../src/metadata/cluster-id.ts";
+import { SystemClock } from "../../src/base/system/system-clock.ts";
+import { SystemRandom } from "../../src/base/system/system-random.ts";
 import { ImageDraft } from "../../src/metadata/image-draft.ts";
-import { MetadataLog } from "../../src/metadata/metadata-log.ts";
+import { readOrCreateClusterId } from "../../src/metadata/log/cluster-id.ts";
+import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../src/metadata/records.ts";
 import type { ObjectStore } from "../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../src/objectstore/scoped-store.ts";

@@ -1,6 +1,6 @@
 /** What every ObjectStore body must do, whichever it is: one suite, run over all of them. */
 import { expect, test } from "bun:test";
-import { SystemRandom } from "../../src/base/system-random.ts";
+import { SystemRandom } from "../../src/base/system/system-random.ts";
 import type { ObjectStore } from "../../src/objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../src/objectstore/probe-store.ts";
 

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { Config } from "../../config/config.ts";
-import { USER_OPTION } from "../../config/jaas-settings.ts";
+import { USER_OPTION } from "../../config/security/jaas-settings.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import { parseJaas } from "../jaas.ts";

@@ -8,7 +8,7 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
-import type { OAuthConfig } from "../../config/oauth-settings.ts";
+import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { loadTrustedOf, parseJaas } from "../jaas.ts";
 

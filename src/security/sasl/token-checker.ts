@@ -2,7 +2,7 @@
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
-import type { OAuthConfig } from "../../config/oauth-settings.ts";
+import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
 import type { SigningKeys } from "./signing-keys.ts";
 
 /** With a public key only: who can check a token must not be able to make one. */

@@ -3,7 +3,7 @@
  * `ssl.keystore.type`, because Java also reads PKCS12 under the type JKS and the reverse. No error repeats a text, which may be a key.
  */
 import { messageOf } from "../../base/trouble.ts";
-import { decodeProperties } from "../../config/properties.ts";
+import { decodeProperties } from "../../config/sources/properties.ts";
 import { Asn1 } from "./asn1.ts";
 import { readJks } from "./jks.ts";
 import { badCertificate, type KeyStore, UnsupportedEncryption } from "./key-store.ts";

@@ -1,6 +1,6 @@
 /** What users may do at each broker of a secured cluster, asked over connections of their own; and how soon what was taken away is gone everywhere. */
-import { SystemClock } from "../../../src/base/system-clock.ts";
-import { SystemRandom } from "../../../src/base/system-random.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import { SystemRandom } from "../../../src/base/system/system-random.ts";
 import { ClientConnection } from "../../../src/client/client-connection.ts";
 import {
   alterUserScramCredentialsApi,

@@ -1,7 +1,7 @@
 /** A broker's answers to `invocations.ts`. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { STANDARD_AUTHORIZER } from "../../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";

@@ -1,10 +1,10 @@
 /** The S3 body on real servers: the shared suite, the fault proxy, and what each operator's mistake looks like. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
-import { SystemRandom } from "../../../src/base/system-random.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import { SystemRandom } from "../../../src/base/system/system-random.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";
-import { S3Store, type S3StoreOptions } from "../../../src/objectstore/s3-store.ts";
+import { S3Store, type S3StoreOptions } from "../../../src/objectstore/s3/s3-store.ts";
 import { type FaultProxy, S3_SERVERS, type S3Server, startFaultProxy, startS3Server, whyNoS3Server } from "../../support/s3-servers.ts";
 import { describeStore } from "../../support/store-suite.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";

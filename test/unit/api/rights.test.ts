@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { ApiHandler } from "../../../src/api/handler.ts";
 import { guardHandlers } from "../../../src/api/rights.ts";
-import { STANDARD_AUTHORIZER } from "../../../src/config/authorizer-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import {

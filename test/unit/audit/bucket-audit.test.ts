@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { auditBucket } from "../../../src/audit/bucket-audit.ts";
 import { describeFinding, type Finding } from "../../../src/audit/findings.ts";
-import { slotKey } from "../../../src/metadata/keys.ts";
+import { slotKey } from "../../../src/metadata/log/keys.ts";
 import type { ListPage, ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { DEADLINE_MS } from "../controller/cluster-harness.ts";
 import { AuditedWorld, BLOCK_RECORDS, PARTITIONS } from "./audited-world.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { type Random, randomUuid, randomUuidBytes } from "../../../src/base/random.ts";
-import { SystemRandom } from "../../../src/base/system-random.ts";
+import { SystemRandom } from "../../../src/base/system/system-random.ts";
 
 test("a UUID is one of version 4, and its text is Kafka's", () => {
   const bytes = randomUuidBytes(new SystemRandom());

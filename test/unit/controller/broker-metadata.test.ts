@@ -1,7 +1,7 @@
 /** One broker as a cluster of one: what it records is there after a restart, and refused when it contradicts the log. */
 import { describe, expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
-import { slotKey } from "../../../src/metadata/keys.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import { slotKey } from "../../../src/metadata/log/keys.ts";
 import { DirectoryStore } from "../../../src/objectstore/directory-store.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { decodeOutcomes, encodeOutcomes, type Request } from "../../../src/controller/changes.ts";
 import { Controller } from "../../../src/controller/controller.ts";
-import { MetadataLog } from "../../../src/metadata/metadata-log.ts";
+import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { FaultyStore, NO_FAULTS } from "../../../src/objectstore/faulty-store.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";

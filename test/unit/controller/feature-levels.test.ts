@@ -1,6 +1,6 @@
 /** Feature levels: changed all or none, from what was seen; there after a restart; raised on a cluster that was made before the feature existed. */
 import { expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { makeOldCluster } from "../../support/old-cluster.ts";
 import { DEADLINE_MS, openCluster, startBroker } from "./cluster-harness.ts";

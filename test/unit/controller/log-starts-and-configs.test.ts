@@ -1,6 +1,6 @@
 /** Where partitions begin, what is dropped below, and configurations: recorded once, there after a restart, refused when another change came first. */
 import { describe, expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { LogStart } from "../../../src/metadata/cluster-metadata.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { commitRange, createTopic, DEADLINE_MS, objectCommit, openCluster, startBroker } from "./cluster-harness.ts";

@@ -8,7 +8,7 @@ import type { Change, HandedPartition, Request } from "../../../src/controller/c
 import { Controller } from "../../../src/controller/controller.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { ConfigChange } from "../../../src/metadata/cluster-metadata.ts";
-import { MetadataLog } from "../../../src/metadata/metadata-log.ts";
+import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";

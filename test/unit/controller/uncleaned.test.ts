@@ -1,7 +1,7 @@
 /** The way back from log compaction in the metadata log: what is kept, for how long, and what a restored topic refers to. */
 import { expect, test } from "bun:test";
 import { countUncleanedReferences, describeReference, findReferences } from "../../../src/audit/references.ts";
-import { findLastExpired } from "../../../src/controller/uncleaned-expiry.ts";
+import { findLastExpired } from "../../../src/controller/gc/uncleaned-expiry.ts";
 import type { UncleanedStep } from "../../../src/metadata/entities.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";

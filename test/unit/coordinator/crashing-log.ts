@@ -1,7 +1,7 @@
 /** A coordinator's log in memory: what becomes durable, and what segment objects hold, the test says; a crash leaves what was durable, from where the log begins. */
 import { LogRewrites } from "../../../src/coordinator/log-rewrite.ts";
 import { ShardLog } from "../../../src/coordinator/shard-log.ts";
-import { viewOf } from "../../../src/partition/batch-layout.ts";
+import { viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import { forEachBatch, PartitionLog } from "../../../src/partition/partition-log.ts";
 import { type FakeBatch, FakeStorage } from "../support/fake-storage.ts";
 import { type ManualClock, settle } from "../support/manual-clock.ts";

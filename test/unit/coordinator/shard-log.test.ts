@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import type { CheckedBatch } from "../../../src/partition/batch-validation.ts";
+import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
 import { ManualClock, settle } from "../support/manual-clock.ts";
 import { CrashingLog, NOTHING } from "./crashing-log.ts";
 

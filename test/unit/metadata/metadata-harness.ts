@@ -1,9 +1,9 @@
 /** Logs over one store without brokers, for tests of the metadata room. */
 import type { Clock } from "../../../src/base/clock.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
-import { MetadataLog } from "../../../src/metadata/metadata-log.ts";
+import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
+import type { SlotOutcome } from "../../../src/metadata/log/slot-writer.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
-import type { SlotOutcome } from "../../../src/metadata/slot-writer.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";

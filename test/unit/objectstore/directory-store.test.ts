@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { SystemRandom } from "../../../src/base/system-random.ts";
+import { SystemRandom } from "../../../src/base/system/system-random.ts";
 import { DirectoryStore } from "../../../src/objectstore/directory-store.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 

@@ -5,8 +5,8 @@
 import { expect } from "bun:test";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
-import { viewOf } from "../../../src/partition/batch-layout.ts";
-import type { CheckedBatch } from "../../../src/partition/batch-validation.ts";
+import { viewOf } from "../../../src/partition/batch/batch-layout.ts";
+import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
 import { HandOver } from "../../../src/partition/hand-over.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import { type AppendOutcome, copySlice, forEachBatch, PartitionLog } from "../../../src/partition/partition-log.ts";

@@ -6,10 +6,10 @@
  * that list, in the simplest way.
  */
 import { expect, test } from "bun:test";
-import { viewOf } from "../../../src/partition/batch-layout.ts";
-import type { CheckedBatch } from "../../../src/partition/batch-validation.ts";
+import { viewOf } from "../../../src/partition/batch/batch-layout.ts";
+import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
+import { readMarker } from "../../../src/partition/batch/control-batch.ts";
 import { decodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
-import { readMarker } from "../../../src/partition/control-batch.ts";
 import { forEachBatch, PartitionLog } from "../../../src/partition/partition-log.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../../src/protocol/record-batch.ts";
 import type { RecordsSlice } from "../../../src/storage/types.ts";

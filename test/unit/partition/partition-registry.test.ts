@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
-import { readStoredBatch, viewOf } from "../../../src/partition/batch-layout.ts";
+import { readStoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import { decodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CHECKPOINT_NEW_PRODUCERS, PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";

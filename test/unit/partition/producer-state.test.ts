@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { addToSequence } from "../../../src/partition/batch-layout.ts";
+import { addToSequence } from "../../../src/partition/batch/batch-layout.ts";
 import { listBatches, ProducerState } from "../../../src/partition/producer-state.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 

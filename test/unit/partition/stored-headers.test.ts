@@ -1,7 +1,7 @@
 /** The headers of stored batches are read without their records, except for control batches of any length. */
 import { expect, test } from "bun:test";
-import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../src/partition/batch-layout.ts";
-import { makeMarker, readMarker } from "../../../src/partition/control-batch.ts";
+import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
+import { makeMarker, readMarker } from "../../../src/partition/batch/control-batch.ts";
 import { forEachHeader } from "../../../src/partition/partition-log.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 

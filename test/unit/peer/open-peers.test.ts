@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
-import { SystemRandom } from "../../../src/base/system-random.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import { SystemRandom } from "../../../src/base/system/system-random.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { openPeers } from "../../../src/peer/open-peers.ts";

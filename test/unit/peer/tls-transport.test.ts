@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import tls from "node:tls";
-import { SystemClock } from "../../../src/base/system-clock.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { TransportConnection, TransportListener } from "../../../src/base/transport.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { TlsTransport } from "../../../src/peer/tls-transport.ts";

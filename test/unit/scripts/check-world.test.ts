@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { checkWorld } from "../../../scripts/check-world.ts";
 
 const inFile = (text: string, path = "src/partition/a.ts") =>
-  checkWorld([{ path, text }], { "src/base/system-clock.ts": ["time", "timers"] });
+  checkWorld([{ path, text }], { "src/base/system/system-clock.ts": ["time", "timers"] });
 
 test.each([
   "const t = Date.now();",
@@ -48,6 +48,6 @@ test.each([
 });
 
 test("an implementing file may use what it is listed for, and nothing else", () => {
-  expect(inFile("Date.now(); setTimeout(f, 1);", "src/base/system-clock.ts")).toEqual([]);
-  expect(inFile("Math.random();", "src/base/system-clock.ts")).toHaveLength(1);
+  expect(inFile("Date.now(); setTimeout(f, 1);", "src/base/system/system-clock.ts")).toEqual([]);
+  expect(inFile("Math.random();", "src/base/system/system-clock.ts")).toHaveLength(1);
 });

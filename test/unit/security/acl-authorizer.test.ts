@@ -1,6 +1,6 @@
 /** The rules of Kafka's StandardAuthorizer; the cases are those of its own tests and of SECURITY documents, told by name. */
 import { describe, expect, test } from "bun:test";
-import type { AuthorizerSettings } from "../../../src/config/authorizer-settings.ts";
+import type { AuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import { type Acl, PatternType, Permission } from "../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../src/security/acl-authorizer.ts";

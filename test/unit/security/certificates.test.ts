@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import forge from "node-forge";
 import { Trouble } from "../../../src/base/trouble.ts";
-import type { TlsConfig } from "../../../src/config/listener-security.ts";
+import type { TlsConfig } from "../../../src/config/security/listener-security.ts";
 import { loadTls } from "../../../src/security/certificates.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 

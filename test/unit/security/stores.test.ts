@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Trouble } from "../../../src/base/trouble.ts";
-import { readClientSettings } from "../../../src/cli/client-settings.ts";
+import { readClientSettings } from "../../../src/cli/remote/client-settings.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
-import { decodeProperties } from "../../../src/config/properties.ts";
+import { decodeProperties } from "../../../src/config/sources/properties.ts";
 import { loadIdentity, loadTls, loadTrusted } from "../../../src/security/certificates.ts";
 import { hasStoreTools, noStoreTools, StoreFiles } from "../../support/store-files.ts";
 

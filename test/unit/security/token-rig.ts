@@ -1,6 +1,6 @@
 /** A listener's keys and checks, an issuer, and nothing between them but a function. */
 import type { WebRequest } from "../../../src/base/web.ts";
-import type { OAuthConfig } from "../../../src/config/oauth-settings.ts";
+import type { OAuthConfig } from "../../../src/config/security/oauth-settings.ts";
 import { SigningKeys } from "../../../src/security/sasl/signing-keys.ts";
 import { TokenChecker } from "../../../src/security/sasl/token-checker.ts";
 import { TokenMint } from "../../support/token-issuer.ts";

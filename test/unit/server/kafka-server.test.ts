@@ -1,7 +1,7 @@
 /** The server over real sockets: whole frames, thousands of idle connections, starting and draining. */
 import { describe, expect, test } from "bun:test";
 import type { ApiHandler } from "../../../src/api/handler.ts";
-import { SystemClock } from "../../../src/base/system-clock.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { AcceptEvents, ConnectionEvents, ListenOptions, TransportConnection, TransportListener } from "../../../src/base/transport.ts";
 import { type AcceptLimits, readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";

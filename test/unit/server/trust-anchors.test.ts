@@ -1,7 +1,7 @@
 /** Each certificate of a trust store is an anchor, and nothing else is: for listeners, for HTTPS, for commands and for web requests. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { SystemClock } from "../../../src/base/system-clock.ts";
-import { askWeb } from "../../../src/base/system-web.ts";
+import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import { askWeb } from "../../../src/base/system/system-web.ts";
 import type { ClientTls, TlsSettings } from "../../../src/base/transport.ts";
 import { serveHttps } from "../../../src/console/https-server.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";

@@ -3,7 +3,7 @@ import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/ap
 import { createApiHandlers } from "../../../src/api/registry.ts";
 import type { ApiServices } from "../../../src/api/services.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
-import { readAuthorizerSettings } from "../../../src/config/authorizer-settings.ts";
+import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
 import { FetchWaiters } from "../../../src/partition/fetch-waiters.ts";

@@ -1,5 +1,5 @@
 /** Moves that are remembered until they are cancelled, and whatever reports a test sets. */
-import type { BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "../../../src/api/cluster-admin.ts";
+import type { BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "../../../src/cluster/cluster-admin.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../../../src/metadata/features.ts";
 import type { FakeMetadata } from "./fake-metadata.ts";
 

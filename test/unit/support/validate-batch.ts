@@ -6,7 +6,7 @@ import {
   findFramingRefusal,
   type ValidationContext,
   validateFramedBatch,
-} from "../../../src/partition/batch-validation.ts";
+} from "../../../src/partition/batch/batch-validation.ts";
 
 /** `bytes` may be patched in place. */
 export function validateBatch(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {

@@ -1,0 +1,326 @@
+/**
+ * One look at the partitions of a fetch: checks, offsets, and the records that are there. Slices are references; whoever gets a FetchRead releases it
+ * or hands its slices to an answer, exactly once.
+ *
+ * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
+ * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow
+ * as long as these were small and cached.
+ *
+ * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
+ * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
+ */
+
+import { messageOf } from "../../base/trouble.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { PartitionLog } from "../../partition/partition-log.ts";
+import type { AbortedTransaction } from "../../partition/transaction-state.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import type { RecordsSlice } from "../../storage/types.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
+import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import type { FetchTarget } from "./fetch-sessions.ts";
+
+const MAX_COLD_READS = 16;
+/** Further cold reads begin only below both: less time than a request to an object store takes, and a small part of the memory for such reads. */
+const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
+
+export interface TargetRead {
+  readonly target: FetchTarget;
+  errorCode: number;
+  /** The request is answered at once because of it (an unknown topic alone makes a fetch wait like an empty one, as in Kafka). */
+  isUrgent: boolean;
+  log: PartitionLog | undefined;
+  slice: RecordsSlice | undefined;
+  /** Where the read goes on: the fetch offset, or a later one if no record lies between them. */
+  fromOffset: number;
+  /** Aborted transactions that the slice may hold records of; for read_committed. */
+  aborted: readonly AbortedTransaction[];
+  divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
+  topic: TopicView | undefined;
+  /** Where this reader's log ended at this look (high watermark or last stable offset): a waiter that begins when it has risen would miss the release. */
+  seenEnd: number;
+}
+
+export interface FetchRead {
+  readonly reads: readonly TargetRead[];
+  bytes: number;
+  /** Some partition has an answer that does not wait for bytes. */
+  isUrgent: boolean;
+}
+
+export interface FetchReadOptions {
+  /** Who reads. */
+  readonly context: RequestContext;
+  readonly usesTopicIds: boolean;
+  readonly isReadCommitted: boolean;
+  readonly maxBytes: number;
+  readonly signal: AbortSignal;
+}
+
+export function releaseRead(read: FetchRead): void {
+  for (const target of read.reads) {
+    target.slice?.release();
+    target.slice = undefined;
+  }
+}
+
+/** The reader is not at the end of its log, and no record is left for it. */
+export function isInLastGap({ errorCode, slice, target, fromOffset, seenEnd }: TargetRead): boolean {
+  return errorCode === ErrorCodes.NONE && slice === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
+}
+
+/** True when a partition has moved on since it was read. */
+export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
+  return read.reads.some(({ log, errorCode, seenEnd }) => {
+    if (log === undefined || errorCode !== ErrorCodes.NONE) return false;
+    return !log.isServing || visibleEnd(log, isReadCommitted) !== seenEnd;
+  });
+}
+
+function visibleEnd(log: PartitionLog, isReadCommitted: boolean): number {
+  return isReadCommitted ? log.lastStableOffset : log.highWatermark;
+}
+
+/** Never rejects: a partition that cannot be read has an error code, the others their records. */
+export async function readTargets(
+  services: ApiServices,
+  targets: readonly FetchTarget[],
+  options: FetchReadOptions,
+  isUpToDate = false,
+): Promise<FetchRead> {
+  const read = startRead(services, targets, options);
+  const closed = read.reads.filter((one) => one.log === undefined && one.errorCode === ErrorCodes.NONE);
+  if (closed.length > 0) await Promise.all(closed.map((one) => openLog(services, one)));
+  const reading = !isUpToDate && read.reads.some(mayBeBehind) ? services.metadata.readOn() : undefined;
+  if (reading !== undefined) return reading.then(() => readTargets(services, targets, options, true));
+  const cold: TargetRead[] = [];
+  for (const one of read.reads) {
+    if (!isReadable(one) || !checkPosition(one, options.isReadCommitted)) continue;
+    if (!tryReadOne(read, one, options)) cold.push(one);
+  }
+  if (cold.length > 0) await readCold(services, read, cold, options);
+  for (const one of read.reads) if (one.isUrgent) read.isUrgent = true;
+  return read;
+}
+
+/** A reader asks for a topic or an offset that does not exist here: another broker, which knows more, may have told it. */
+function mayBeBehind({ topic, log, target }: TargetRead): boolean {
+  return topic === undefined || (log !== undefined && target.fetchOffset > log.logEndOffset);
+}
+
+function startRead(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
+  const { image } = services.metadata;
+  const reads = targets.map((target) => startTarget(services, image, target, options));
+  return { reads, bytes: 0, isUrgent: false };
+}
+
+function startTarget(services: ApiServices, image: ImageView, target: FetchTarget, options: FetchReadOptions): TargetRead {
+  const one: TargetRead = {
+    target,
+    errorCode: ErrorCodes.NONE,
+    isUrgent: false,
+    log: undefined,
+    slice: undefined,
+    fromOffset: target.fetchOffset,
+    aborted: [],
+    divergingEpoch: undefined,
+    topic: undefined,
+    seenEnd: -1,
+  };
+  const topic = options.usesTopicIds ? findTopicById(image, target.topicId) : image.getTopic(target.topicName);
+  if (!mayRead(services, options.context, topic, target.topicName)) {
+    one.topic = topic;
+    one.errorCode = RIGHTS[1].topic.refusal;
+    return one;
+  }
+  if (topic === undefined) {
+    if (options.usesTopicIds) failUnknownId(image, one);
+    else one.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
+    return one;
+  }
+  one.topic = topic;
+  target.topicName = topic.name;
+  const found = services.partitions.find(topic.topicId, target.partition);
+  if (found instanceof PartitionLog) one.log = found;
+  else if (found === "unknown-partition") one.errorCode = codeOfUnavailable(found);
+  else if (found === "not-owner") {
+    const view = image.getPartition(topic.topicId, target.partition);
+    fail(one, codeForEpoch(codeOfUnavailable(found), target.currentLeaderEpoch, view));
+  }
+  return one;
+}
+
+/** `name` is empty for an id that has never stood for anything. */
+function mayRead(services: ApiServices, context: RequestContext, topic: TopicView | undefined, name: string): boolean {
+  if (topic !== undefined) return mayUseRecords(services, context, RIGHTS[1], topic.name, topic.isInternal);
+  return name === "" || isAllowed(services, context, RIGHTS[1].topic, name);
+}
+
+function findTopicById(image: ImageView, topicId: string): TopicView | undefined {
+  return topicId === ZERO_UUID ? undefined : image.getTopicById(topicId);
+}
+
+/**
+ * As Kafka, which remembers the name of a topic id for as long as a session or a long poll lasts: when the topic was deleted meanwhile the name is
+ * unknown, and when it was created again the id is the wrong one. The latter makes clients drop the old id from their session.
+ */
+function failUnknownId(image: ImageView, one: TargetRead): void {
+  const { topicName, partition } = one.target;
+  const successor = image.getTopic(topicName);
+  const isThere = successor !== undefined && image.getPartition(successor.topicId, partition) !== undefined;
+  if (topicName === "") one.errorCode = ErrorCodes.UNKNOWN_TOPIC_ID;
+  else if (isThere) fail(one, ErrorCodes.INCONSISTENT_TOPIC_ID);
+  else one.errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+function fail(one: TargetRead, errorCode: number): void {
+  one.errorCode = errorCode;
+  one.isUrgent = true;
+}
+
+async function openLog(services: ApiServices, one: TargetRead): Promise<void> {
+  const found = await findServedLog(services, one.topic, one.target.partition);
+  if (found instanceof PartitionLog) one.log = found;
+  else fail(one, found.isTrouble ? ErrorCodes.KAFKA_STORAGE_ERROR : found.errorCode);
+}
+
+function failRead(services: ApiServices, one: TargetRead, error: unknown): void {
+  const { topicName, topicId, partition, fetchOffset } = one.target;
+  services.logger.warn("fetch.read-failed", messageOf(error), { topic: topicName || topicId, partition, offset: fetchOffset });
+  fail(one, ErrorCodes.KAFKA_STORAGE_ERROR);
+}
+
+function isReadable(one: TargetRead): one is TargetRead & { log: PartitionLog } {
+  return one.log !== undefined && one.errorCode === ErrorCodes.NONE;
+}
+
+/** Leader epoch, divergence, offset range. False when there is nothing to read. */
+function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted: boolean): boolean {
+  const { log, target } = one;
+  one.seenEnd = visibleEnd(log, isReadCommitted);
+  if (!log.isServing) {
+    fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+    return false;
+  }
+  const epochError = checkLeaderEpoch(target.currentLeaderEpoch, log.term);
+  if (epochError !== ErrorCodes.NONE) {
+    fail(one, epochError);
+    return false;
+  }
+  if (target.lastFetchedEpoch >= 0 && !checkDivergence(one)) return false;
+  if (target.fetchOffset < 0 || target.fetchOffset > log.logEndOffset) {
+    fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
+    return false;
+  }
+  return checkLogStart(one, log) && one.fromOffset < one.seenEnd;
+}
+
+/**
+ * False when the records at the reader's offset were deleted. A coordinator compacts its topic by moving the log start (decision 0008), so
+ * there an old offset leads to the next record, as in every compacted topic.
+ */
+function checkLogStart(one: TargetRead, log: PartitionLog): boolean {
+  if (one.target.fetchOffset >= log.logStartOffset) return true;
+  if (one.topic?.isInternal !== true) {
+    fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
+    return false;
+  }
+  one.fromOffset = Math.max(one.fromOffset, log.logStartOffset);
+  return true;
+}
+
+/** KIP-595's check of what the reader read last; false when it diverges or is unknown. */
+function checkDivergence(one: TargetRead & { log: PartitionLog }): boolean {
+  const { log, target } = one;
+  const end = log.endOfEpoch(target.lastFetchedEpoch);
+  if (end === undefined) {
+    fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
+    return false;
+  }
+  if (end.epoch >= target.lastFetchedEpoch && end.endOffset >= target.fetchOffset) return true;
+  one.divergingEpoch = end;
+  one.isUrgent = true;
+  return false;
+}
+
+/** KIP-320: `requested` -1 is not checked. */
+export function checkLeaderEpoch(requested: number, current: number): number {
+  if (requested === -1 || requested === current) return ErrorCodes.NONE;
+  return requested < current ? ErrorCodes.FENCED_LEADER_EPOCH : ErrorCodes.UNKNOWN_LEADER_EPOCH;
+}
+
+/** False when the first batch is not in memory. */
+function tryReadOne(read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
+  const left = Math.min(one.target.maxBytes, options.maxBytes - read.bytes);
+  const atLeastOneBatch = read.bytes === 0;
+  if (left <= 0 && !atLeastOneBatch) return true;
+  const slice = one.log.tryRead(one.fromOffset, { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch });
+  if (slice === undefined) return false;
+  take(read, one, one.log, slice, options.isReadCommitted);
+  return true;
+}
+
+function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: RecordsSlice, isReadCommitted: boolean): void {
+  if (slice.sizeBytes === 0) {
+    slice.release();
+    return;
+  }
+  one.slice = slice;
+  read.bytes += slice.sizeBytes;
+  if (isReadCommitted) one.aborted = log.listAborted(one.fromOffset, slice.nextOffset);
+}
+
+async function readCold(services: ApiServices, read: FetchRead, cold: TargetRead[], options: FetchReadOptions): Promise<void> {
+  const { clock } = services;
+  const endMs = clock.monotonicMs() + MORE_COLD_READS.withinMs;
+  const endBytes = read.bytes + MORE_COLD_READS.belowBytes;
+  while (cold.length > 0) {
+    const now = cold.splice(0, MAX_COLD_READS);
+    const left = options.maxBytes - read.bytes;
+    const hasNothing = read.bytes === 0;
+    if (left <= 0 && !hasNothing) return;
+    const share = Math.max(0, Math.floor(left / now.length));
+    await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
+    if (read.bytes === 0 && isInLastGap(now[0]!)) {
+      // The right to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
+      cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
+    } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
+  }
+}
+
+async function readColdOne(
+  services: ApiServices,
+  read: FetchRead,
+  one: TargetRead,
+  share: number,
+  atLeastOneBatch: boolean,
+  { signal, isReadCommitted }: FetchReadOptions,
+): Promise<void> {
+  const { log } = one;
+  if (log === undefined) return;
+  const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
+  const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
+  try {
+    while (one.fromOffset < one.seenEnd) {
+      const { fromOffset } = one;
+      const { purgedEndOffset } = log;
+      const slice = await log.read(fromOffset, limits, signal);
+      // Aborted transactions are forgotten below the log start (case R4) and where log compaction has purged them. If either has passed the
+      // offset during the read, read_committed could see aborted records. A closed log notices neither.
+      const isPurged = log.purgedEndOffset !== purgedEndOffset && fromOffset < log.purgedEndOffset;
+      const isStale = !checkLogStart(one, log) || one.fromOffset > fromOffset || (isReadCommitted && (isPurged || !log.isServing));
+      const isGap = slice.sizeBytes === 0 && slice.nextOffset > fromOffset;
+      if (!isStale && !isGap) return take(read, one, log, slice, isReadCommitted);
+      if (!isStale) one.fromOffset = slice.nextOffset;
+      slice.release();
+      if (one.errorCode !== ErrorCodes.NONE) return;
+      if (!log.isServing) return fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
+    }
+  } catch (error) {
+    if (!signal.aborted) failRead(services, one, error);
+  }
+}

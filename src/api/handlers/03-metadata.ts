@@ -1,0 +1,176 @@
+/**
+ * Metadata (key 3), versions 0-13.
+ *
+ * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request both
+ * allow it, and the answer already has their partitions with a leader. `replicas.ts` says which replicas a partition lists.
+ *
+ * A name is neither looked up nor created before the client's rights to it are known. Where all topics are asked for, those without DESCRIBE are left out.
+ *
+ * Not done: creation of Kafka's internal topics.
+ */
+
+import { messageOf } from "../../base/trouble.ts";
+import type { ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type MetadataRequest,
+  type MetadataResponse,
+  type MetadataResponsePartition,
+  type MetadataResponseTopic,
+  metadataApi,
+  newMetadataResponse,
+  newMetadataResponseBroker,
+  newMetadataResponsePartition,
+  newMetadataResponseTopic,
+} from "../../protocol/messages/metadata.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import { AclResource } from "../../security/authorizer.ts";
+import { findEndpoint } from "../answers.ts";
+import { listAuthorized, listClusterOperations } from "../authorized-operations.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import { Replicas } from "../topics/replicas.ts";
+import { planTopic } from "../topics/topic-creation.ts";
+import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
+
+export class MetadataHandler implements SerialHandler<MetadataRequest, MetadataResponse> {
+  readonly kind = "serial";
+  readonly api = metadataApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 13;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: MetadataRequest, context: RequestContext): Promise<MetadataResponse> {
+    const { apiVersion } = context;
+    const { topics } = request;
+    const isAll = topics === null || (apiVersion === 0 && topics.length === 0);
+    if (!isAll && apiVersion < 12 && topics.some((topic) => topic.name === null || topic.topicId !== ZERO_UUID)) {
+      return this.#refuseTopicIds(request);
+    }
+    if (!isAll) {
+      await readOnIfUnknown(this.#services.metadata, topics);
+      await this.#createUnknown(request, context);
+    }
+    const { image } = this.#services.metadata;
+    const answers = isAll ? this.#describeAll(image, context) : this.#describeNamed(request, image, context);
+    if (apiVersion >= 8 && request.includeTopicAuthorizedOperations) {
+      // As Kafka: also for names that are unknown or wrong, since it asks about the name; not for an unknown id, and not for what is refused.
+      for (const answer of answers) {
+        if (answer.name === null || answer.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) continue;
+        answer.topicAuthorizedOperations = listAuthorized(this.#services, context, AclResource.TOPIC, answer.name);
+      }
+    }
+    return this.#answer(image, context, answers, request.includeClusterAuthorizedOperations);
+  }
+
+  #answer(image: ImageView, context: RequestContext, topics: MetadataResponseTopic[], withOperations: boolean): MetadataResponse {
+    const response = newMetadataResponse({ clusterId: image.clusterId, controllerId: this.#services.admin.controllerNodeId, topics });
+    for (const broker of image.brokers()) {
+      const endpoint = broker.isFenced ? undefined : findEndpoint(broker, context.connection.listenerName);
+      if (endpoint === undefined) continue;
+      response.brokers.push(
+        newMetadataResponseBroker({ nodeId: broker.nodeId, host: endpoint.host, port: endpoint.port, rack: broker.rack ?? null }),
+      );
+    }
+    const { apiVersion } = context;
+    if (withOperations && apiVersion >= 8 && apiVersion <= 10) {
+      response.clusterAuthorizedOperations = listClusterOperations(this.#services, context, RIGHTS[3].operations);
+    }
+    return response;
+  }
+
+  #describeAll(image: ImageView, context: RequestContext): MetadataResponseTopic[] {
+    const answers: MetadataResponseTopic[] = [];
+    const replicas = new Replicas(image);
+    for (const topic of image.topics()) {
+      if (isAllowed(this.#services, context, RIGHTS[3].topic, topic.name, true)) answers.push(describeTopic(replicas, topic));
+    }
+    return answers;
+  }
+
+  #describeNamed(request: MetadataRequest, image: ImageView, context: RequestContext): MetadataResponseTopic[] {
+    const requested = request.topics ?? [];
+    const answers: MetadataResponseTopic[] = [];
+    const replicas = new Replicas(image);
+    const seen = new Set<string>();
+    // As in Kafka: where any topic is asked for by id, only those are answered.
+    const usesIds = requested.some((topic) => topic.topicId !== ZERO_UUID);
+    for (const { name, topicId } of requested) {
+      if (usesIds && topicId === ZERO_UUID) continue;
+      const key = usesIds ? topicId : (name ?? "");
+      if (seen.has(key)) continue;
+      seen.add(key);
+      const topic = usesIds ? image.getTopicById(topicId) : image.getTopic(name ?? "");
+      const asked = topic?.name ?? name;
+      const isRefused = asked !== null && !isAllowed(this.#services, context, RIGHTS[3].topic, asked);
+      // The client gets back what it has said itself.
+      if (isRefused) answers.push(newMetadataResponseTopic({ errorCode: RIGHTS[3].topic.refusal, name: usesIds ? null : asked, topicId }));
+      else if (topic !== undefined) answers.push(describeTopic(replicas, topic));
+      else if (usesIds) answers.push(newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId }));
+      else if (this.#createsTopics(request) && !this.#mayCreate(name ?? "", context)) {
+        const isInternal = isInternalTopicName(name ?? "");
+        answers.push(newMetadataResponseTopic({ errorCode: RIGHTS[3].create.refusal, name, isInternal }));
+      } else answers.push(describeUnknown(name ?? ""));
+    }
+    return answers;
+  }
+
+  /** Topic names that are unknown and right are created; whatever goes wrong shows as an unknown topic, and the client asks again. */
+  async #createUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
+    const { config, metadata, logger } = this.#services;
+    if (!this.#createsTopics(request)) return;
+    const plans = new Map<string, NewTopic>();
+    const quota = this.#services.quotas.limitMutations(context, true);
+    for (const { name, topicId } of request.topics ?? []) {
+      if (topicId !== ZERO_UUID || name === null || isInternalTopicName(name) || metadata.image.getTopic(name) !== undefined) continue;
+      if (!isAllowed(this.#services, context, RIGHTS[3].topic, name, true) || !this.#mayCreate(name, context, true)) continue;
+      const plan = planTopic(this.#services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
+      if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
+    }
+    if (plans.size === 0) return;
+    try {
+      await metadata.createTopics([...plans.values()], config.getNumber("request.timeout.ms"));
+    } catch (error) {
+      logger.warn("topic.auto-create-failed", messageOf(error), { topics: plans.size });
+    }
+  }
+
+  #createsTopics({ allowAutoTopicCreation }: MetadataRequest): boolean {
+    return allowAutoTopicCreation && this.#services.config.getBoolean("auto.create.topics.enable");
+  }
+
+  #mayCreate(name: string, context: RequestContext, isQuiet = false): boolean {
+    const { create, createAny } = RIGHTS[3];
+    return isAllowedOnCluster(this.#services, context, createAny, true) || isAllowed(this.#services, context, create, name, isQuiet);
+  }
+
+  #refuseTopicIds(request: MetadataRequest): MetadataResponse {
+    const topics = (request.topics ?? []).map(({ name, topicId }) =>
+      newMetadataResponseTopic({ errorCode: ErrorCodes.INVALID_REQUEST, name: name ?? "", topicId }),
+    );
+    return newMetadataResponse({ topics });
+  }
+}
+
+function describeUnknown(name: string): MetadataResponseTopic {
+  const errorCode = findTopicNameError(name) === undefined ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : ErrorCodes.INVALID_TOPIC_EXCEPTION;
+  return newMetadataResponseTopic({ errorCode, name, isInternal: isInternalTopicName(name) });
+}
+
+function describeTopic(replicas: Replicas, topic: TopicView): MetadataResponseTopic {
+  const partitions: MetadataResponsePartition[] = [];
+  for (let partitionIndex = 0; partitionIndex < topic.partitionCount; partitionIndex++) {
+    const { leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = replicas.describe(topic, partitionIndex);
+    const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
+    partitions.push(
+      newMetadataResponsePartition({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas }),
+    );
+  }
+  return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
+}

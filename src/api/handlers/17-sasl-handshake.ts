@@ -1,0 +1,33 @@
+/**
+ * SaslHandshake (key 17), versions 0 and 1.
+ *
+ * Behaviour: the client chooses the mechanism of its login. Without a login on the listener, or after it, the answer is ILLEGAL_SASL_STATE.
+ * After version 0 the messages of the login come without a header (`server/connection.ts:route`). librdkafka does not log in where version 0 is missing.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  newSaslHandshakeResponse,
+  type SaslHandshakeRequest,
+  type SaslHandshakeResponse,
+  saslHandshakeApi,
+} from "../../protocol/messages/sasl-handshake.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+
+const CODES = {
+  chosen: ErrorCodes.NONE,
+  unsupported: ErrorCodes.UNSUPPORTED_SASL_MECHANISM,
+  illegal: ErrorCodes.ILLEGAL_SASL_STATE,
+} as const;
+
+export class SaslHandshakeHandler implements SerialHandler<SaslHandshakeRequest, SaslHandshakeResponse> {
+  readonly kind = "serial";
+  readonly api = saslHandshakeApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 1;
+
+  handle({ mechanism }: SaslHandshakeRequest, { apiVersion, connection: { login } }: RequestContext): SaslHandshakeResponse {
+    const outcome = login?.choose(mechanism, apiVersion === 0) ?? "illegal";
+    const mechanisms = outcome === "illegal" ? [] : [...(login?.mechanisms ?? [])];
+    return newSaslHandshakeResponse({ errorCode: CODES[outcome], mechanisms });
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * CreateTopics (key 19), versions 2-7.
+ *
+ * Behaviour: Kafka's checks and messages; validateOnly; any replication factor >= 1 or -1 is accepted and answered, also above the number of brokers
+ * (`replicas.ts`); manual assignments are stored, and their first brokers own the partitions. Answered when the metadata log holds it.
+ *
+ * Without DESCRIBE_CONFIGS the answer does not say how the topic is set up, and another topic is named in a message only to those who may see it.
+ *
+ * A client above its quota for mutations is refused from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
+ *
+ * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`.
+ *
+ * Not done: policies.
+ */
+
+import { messageOf } from "../../base/trouble.ts";
+import { FORK_INHERITED } from "../../config/fork-settings.ts";
+import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type CreatableTopic,
+  type CreatableTopicResult,
+  type CreateTopicsRequest,
+  type CreateTopicsResponse,
+  createTopicsApi,
+  newCreatableTopicConfigs,
+  newCreatableTopicResult,
+  newCreateTopicsResponse,
+} from "../../protocol/messages/create-topics.ts";
+import { clampDeadline } from "../answers.ts";
+import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+import { ABOVE_MUTATION_QUOTA, type ApiError, findCountError, outcomeError, planTopic, TIMED_OUT } from "../topics/topic-creation.ts";
+import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
+import { CLUSTER_METADATA_TOPIC, findRepeated } from "../topics/topic-names.ts";
+
+/** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
+const STRICT_SINCE = 6;
+
+interface Plan extends NewTopic {
+  /** A fork that has not taken over the settings of its source. */
+  readonly isWithheld?: boolean;
+}
+
+export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, CreateTopicsResponse> {
+  readonly kind = "serial";
+  readonly api = createTopicsApi;
+  readonly minVersion = 2;
+  readonly maxVersion = 7;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: CreateTopicsRequest, context: RequestContext): Promise<CreateTopicsResponse> {
+    const repeated = findRepeated(request.topics.map((topic) => topic.name));
+    const results = new Map<string, CreatableTopicResult>();
+    const plans: Plan[] = [];
+    const refused = this.#listRefused(request, repeated, context);
+    const tooMany = this.#findTotalError(
+      request.topics.filter(({ name }) => !repeated.has(name) && !refused.has(name) && name !== CLUSTER_METADATA_TOPIC),
+    );
+    if (tooMany !== undefined) return newCreateTopicsResponse({ topics: request.topics.map(({ name }) => describeError(name, tooMany)) });
+    const quota = this.#services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
+    for (const topic of request.topics) {
+      if (results.has(topic.name)) continue;
+      const plan = refused.has(topic.name) ? NOT_ALLOWED : await this.#plan(topic, repeated, request, context);
+      if ("code" in plan) results.set(topic.name, describeError(topic.name, plan));
+      else if (!quota.tryCount(plan.partitionCount)) results.set(topic.name, describeError(topic.name, ABOVE_MUTATION_QUOTA));
+      else if (request.validateOnly) results.set(topic.name, this.#describe(plan, undefined, context));
+      else plans.push(plan);
+    }
+    if (plans.length > 0) await this.#create(plans, request.timeoutMs, results, context);
+    return newCreateTopicsResponse({ topics: [...results.values()], throttleTimeMs: quota.throttle() });
+  }
+
+  /** As Kafka: names that are wrong in any request are told as such. */
+  #listRefused({ topics }: CreateTopicsRequest, repeated: ReadonlySet<string>, context: RequestContext): ReadonlySet<string> {
+    const { topic, any } = RIGHTS[19];
+    if (isAllowedOnCluster(this.#services, context, any, true)) return new Set();
+    const names = topics.map(({ name }) => name).filter((name) => !repeated.has(name) && name !== CLUSTER_METADATA_TOPIC);
+    return new Set(names.filter((name) => !isAllowed(this.#services, context, topic, name)));
+  }
+
+  #findTotalError(topics: readonly CreatableTopic[]): ApiError | undefined {
+    const usual = this.#services.config.getNumber("num.partitions");
+    const counts = topics.map(({ assignments, numPartitions }) => {
+      if (assignments.length > 0) return assignments.length;
+      return numPartitions === -1 ? usual : Math.max(0, numPartitions);
+    });
+    return findCountError(counts.reduce((total, count) => total + count, 0));
+  }
+
+  async #plan(
+    topic: CreatableTopic,
+    repeated: ReadonlySet<string>,
+    { timeoutMs, validateOnly: isDryRun }: CreateTopicsRequest,
+    context: RequestContext,
+  ): Promise<Plan | ApiError> {
+    if (repeated.has(topic.name)) return { code: ErrorCodes.INVALID_REQUEST, message: "Duplicate topic name." };
+    if (topic.name === CLUSTER_METADATA_TOPIC) {
+      return { code: ErrorCodes.INVALID_REQUEST, message: `Creation of internal topic ${CLUSTER_METADATA_TOPIC} is prohibited.` };
+    }
+    const wanted = {
+      name: topic.name,
+      partitionCount: topic.numPartitions,
+      replicationFactor: topic.replicationFactor,
+      assignments: topic.assignments,
+      configs: topic.configs,
+    };
+    const isVisible = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].colliding, name, true);
+    if (!isFork(wanted)) return planTopic(this.#services, wanted, isVisible);
+    const mayRead = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].forked, name);
+    const mayDescribeConfigs = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[19].configs, name, true);
+    const planned = await planFork(this.#services, wanted, { timeoutMs, isDryRun, mayRead, mayDescribeConfigs });
+    if ("code" in planned) return planned;
+    const plan = planTopic(this.#services, planned.request, isVisible);
+    if (!("code" in plan)) return { ...plan, fork: planned.fork, isWithheld: planned.settings === "withheld" };
+    // The message of a conflict between settings quotes their values.
+    return planned.settings === "hidden" && plan.code === ErrorCodes.INVALID_CONFIG ? INVALID_WITH_SOURCE : plan;
+  }
+
+  async #create(
+    plans: readonly Plan[],
+    timeoutMs: number,
+    results: Map<string, CreatableTopicResult>,
+    context: RequestContext,
+  ): Promise<void> {
+    try {
+      const outcomes = await this.#services.metadata.createTopics(plans, clampDeadline(timeoutMs));
+      plans.forEach((plan, index) => {
+        const outcome = outcomes[index];
+        if (outcome?.kind === "done") results.set(plan.name, this.#describe(plan, outcome.topic, context));
+        else results.set(plan.name, describeError(plan.name, outcome === undefined ? TIMED_OUT : outcomeError(outcome, plan.name)));
+      });
+    } catch (error) {
+      this.#services.logger.warn("topic.create-failed", messageOf(error), { topics: plans.length });
+      for (const plan of plans) results.set(plan.name, describeError(plan.name, TIMED_OUT));
+    }
+  }
+
+  #describe(plan: Plan, created: TopicView | undefined, context: RequestContext): CreatableTopicResult {
+    const { configs: right } = RIGHTS[19];
+    if (!isAllowed(this.#services, context, right, plan.name, true)) {
+      const hidden = newCreatableTopicResult({ name: plan.name, errorMessage: null, topicConfigErrorCode: right.refusal });
+      return created === undefined ? hidden : { ...hidden, topicId: created.topicId };
+    }
+    const configs = describeCreatedConfigs(this.#services.config, plan.configs).map(({ name, value, source }) =>
+      newCreatableTopicConfigs({ name, value, configSource: source, readOnly: false, isSensitive: false }),
+    );
+    const ofFork = new Map(plan.fork === undefined ? [] : describeFork(this.#services.metadata.image, plan.fork, created));
+    if (plan.isWithheld === true) ofFork.set(FORK_INHERITED, "false");
+    for (const [name, value] of ofFork) {
+      configs.push(newCreatableTopicConfigs({ name, value, configSource: ConfigSource.DYNAMIC_TOPIC, readOnly: true, isSensitive: false }));
+    }
+    const result = newCreatableTopicResult({
+      name: plan.name,
+      errorMessage: null,
+      numPartitions: plan.partitionCount,
+      replicationFactor: plan.replicationFactor,
+      configs,
+    });
+    if (created !== undefined) result.topicId = created.topicId;
+    return result;
+  }
+}
+
+const INVALID_WITH_SOURCE: ApiError = {
+  code: ErrorCodes.INVALID_CONFIG,
+  message: "A setting is invalid, or conflicts with one of the source. Details need DESCRIBE_CONFIGS on the source.",
+};
+const NOT_ALLOWED: ApiError = { code: RIGHTS[19].topic.refusal, message: "Authorization failed." };
+
+function describeError(name: string, error: ApiError): CreatableTopicResult {
+  return newCreatableTopicResult({
+    name,
+    errorCode: error.code,
+    errorMessage: error.message,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: [],
+  });
+}

@@ -1,0 +1,139 @@
+/**
+ * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Answered when the metadata log holds it; records go away later.
+ * Order of answers is the order asked for. A client above its quota for mutations is refused from version 5 on, and before that only throttled.
+ * Rights come before existence: the name of an id is told only to those who may describe the topic.
+ */
+
+import { messageOf } from "../../base/trouble.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DeletableTopicResult,
+  type DeleteTopicsRequest,
+  type DeleteTopicsResponse,
+  deleteTopicsApi,
+  newDeletableTopicResult,
+  newDeleteTopicsResponse,
+} from "../../protocol/messages/delete-topics.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import { clampDeadline } from "../answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import { ABOVE_MUTATION_QUOTA, type ApiError, outcomeError, TIMED_OUT } from "../topics/topic-creation.ts";
+import { findRepeated } from "../topics/topic-names.ts";
+
+interface TopicRef {
+  readonly name: string | null;
+  readonly topicId: string;
+}
+
+/** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
+const STRICT_SINCE = 5;
+
+const TOPIC_DELETION_DISABLED: ApiError = { code: ErrorCodes.TOPIC_DELETION_DISABLED, message: "Topic deletion is disabled." };
+
+export class DeleteTopicsHandler implements SerialHandler<DeleteTopicsRequest, DeleteTopicsResponse> {
+  readonly kind = "serial";
+  readonly api = deleteTopicsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 6;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DeleteTopicsRequest, context: RequestContext): Promise<DeleteTopicsResponse> {
+    const refs: TopicRef[] = context.apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
+    if (!this.#services.config.getBoolean("delete.topic.enable")) {
+      const error = context.apiVersion >= 3 ? TOPIC_DELETION_DISABLED : { ...TOPIC_DELETION_DISABLED, code: ErrorCodes.INVALID_REQUEST };
+      return newDeleteTopicsResponse({ responses: refs.map((ref) => describe(ref, error)) });
+    }
+    const responses: DeletableTopicResult[] = [];
+    await readOnIfUnknown(this.#services.metadata, refs);
+    const quota = this.#services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
+    const allowed = this.#resolve(refs, responses, context).filter((topic) => {
+      const isWithinQuota = quota.tryCount(topic.partitionCount);
+      if (!isWithinQuota) responses.push(describe(topic, ABOVE_MUTATION_QUOTA));
+      return isWithinQuota;
+    });
+    if (allowed.length > 0) await this.#delete(allowed, request.timeoutMs, responses);
+    return newDeleteTopicsResponse({ responses, throttleTimeMs: quota.throttle() });
+  }
+
+  /** The topics to delete; what is wrong goes to `responses`. */
+  #resolve(refs: readonly TopicRef[], responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
+    const { image } = this.#services.metadata;
+    const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
+    const repeatedNames = findRepeated(refs.flatMap((ref) => (ref.name !== null && ref.topicId === ZERO_UUID ? [ref.name] : [])));
+    const repeatedIds = findRepeated(refs.flatMap((ref) => (ref.name === null && ref.topicId !== ZERO_UUID ? [ref.topicId] : [])));
+    const resolved = new Map<string, TopicView>();
+    const told = new Set<string>();
+    const isEveryAllowed = isAllowedOnCluster(this.#services, context, RIGHTS[20].any, true);
+    for (const ref of refs) {
+      const { name, topicId } = ref;
+      const isRepeated = name !== null ? repeatedNames.has(name) : repeatedIds.has(topicId);
+      if (name === null && topicId === ZERO_UUID) responses.push(describe(ref, invalid("Neither topic name nor id were specified.")));
+      else if (name !== null && topicId !== ZERO_UUID)
+        responses.push(describe(ref, invalid("You may not specify both topic name and topic id.")));
+      else if (isRepeated) {
+        const key = name ?? topicId;
+        if (!told.has(key)) responses.push(describe(ref, invalid(name !== null ? "Duplicate topic name." : "Duplicate topic id.")));
+        told.add(key);
+      } else {
+        const topic = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
+        const refused = isEveryAllowed ? undefined : this.#refuse(ref, topic, context);
+        if (refused !== undefined) responses.push(refused);
+        else if (topic === undefined) responses.push(describe(ref, unknownTopic(name)));
+        else if (resolved.has(topic.topicId)) {
+          resolved.delete(topic.topicId);
+          responses.push(describe(topic, invalid("The provided topic name maps to an ID that was already supplied.")));
+        } else resolved.set(topic.topicId, topic);
+      }
+    }
+    return [...resolved.values()];
+  }
+
+  /** Undefined: it may be deleted, or it does not exist and the client may know that. */
+  #refuse(ref: TopicRef, topic: TopicView | undefined, context: RequestContext): DeletableTopicResult | undefined {
+    const name = topic?.name ?? ref.name;
+    if (name === null) return undefined;
+    const { name: describeRight, topic: deleteRight } = RIGHTS[20];
+    const mayDescribe = isAllowed(this.#services, context, describeRight, name, ref.name === null);
+    if (mayDescribe && (topic === undefined || isAllowed(this.#services, context, deleteRight, name))) return undefined;
+    const told = ref.name === null && mayDescribe ? { ...ref, name } : ref;
+    return describe(told, refusalOf(deleteRight));
+  }
+
+  async #delete(topics: readonly TopicView[], timeoutMs: number, responses: DeletableTopicResult[]): Promise<void> {
+    const { metadata, logger } = this.#services;
+    try {
+      const ids = topics.map((topic) => topic.topicId);
+      const outcomes = await metadata.deleteTopics(ids, clampDeadline(timeoutMs));
+      topics.forEach((topic, index) => {
+        const outcome = outcomes[index];
+        if (outcome === undefined) responses.push(describe(topic, TIMED_OUT));
+        else responses.push(describe(topic, outcome.kind === "done" ? undefined : outcomeError(outcome, topic.name)));
+      });
+    } catch (error) {
+      logger.warn("topic.delete-failed", messageOf(error), { topics: topics.length });
+      for (const topic of topics) responses.push(describe(topic, TIMED_OUT));
+    }
+  }
+}
+
+function unknownTopic(name: string | null): ApiError {
+  if (name === null) return { code: ErrorCodes.UNKNOWN_TOPIC_ID, message: "This server does not host this topic ID." };
+  return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "This server does not host this topic-partition." };
+}
+
+function describe(ref: TopicRef, error: ApiError | undefined): DeletableTopicResult {
+  return newDeletableTopicResult({
+    name: ref.name,
+    topicId: ref.topicId,
+    errorCode: error?.code ?? ErrorCodes.NONE,
+    errorMessage: error?.message ?? null,
+  });
+}

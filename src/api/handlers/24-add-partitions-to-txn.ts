@@ -1,0 +1,114 @@
+/**
+ * AddPartitionsToTxn (key 24), versions 0-5.
+ *
+ * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several transactions at once
+ * (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Answered when durable.
+ */
+
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
+  type AddPartitionsToTxnTopic,
+  type AddPartitionsToTxnTopicResult,
+  addPartitionsToTxnApi,
+  newAddPartitionsToTxnPartitionResult,
+  newAddPartitionsToTxnResponse,
+  newAddPartitionsToTxnResult,
+  newAddPartitionsToTxnTopicResult,
+} from "../../protocol/messages/add-partitions-to-txn.ts";
+import type { AddPartitionsRequest, TransactionVersion } from "../../transaction/transaction-types.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+import { codeForVersion, toProducerId } from "../transaction-answers.ts";
+
+const FIRST_OF_BROKERS = 4;
+const KNOWS_FENCED_FROM = 2;
+
+interface Addition {
+  readonly transactionalId: string;
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly topics: readonly AddPartitionsToTxnTopic[];
+  readonly verifyOnly: boolean;
+}
+
+export class AddPartitionsToTxnHandler implements SerialHandler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> {
+  readonly kind = "serial";
+  readonly api = addPartitionsToTxnApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 5;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: AddPartitionsToTxnRequest, context: RequestContext): Promise<AddPartitionsToTxnResponse> {
+    const { apiVersion } = context;
+    if (apiVersion < FIRST_OF_BROKERS) {
+      const addition = {
+        transactionalId: request.v3AndBelowTransactionalId,
+        producerId: request.v3AndBelowProducerId,
+        producerEpoch: request.v3AndBelowProducerEpoch,
+        topics: request.v3AndBelowTopics,
+        verifyOnly: false,
+      };
+      return newAddPartitionsToTxnResponse({ resultsByTopicV3AndBelow: await this.#add(addition, context) });
+    }
+    const resultsByTransaction = await Promise.all(
+      request.transactions.map(async (addition) =>
+        newAddPartitionsToTxnResult({ transactionalId: addition.transactionalId, topicResults: await this.#add(addition, context) }),
+      ),
+    );
+    return newAddPartitionsToTxnResponse({ resultsByTransaction });
+  }
+
+  refuse(_request: AddPartitionsToTxnRequest, { code }: ApiError): AddPartitionsToTxnResponse {
+    return newAddPartitionsToTxnResponse({ errorCode: code });
+  }
+
+  async #add(addition: Addition, context: RequestContext): Promise<AddPartitionsToTxnTopicResult[]> {
+    const { apiVersion } = context;
+    const { transactions } = this.#services;
+    const partitions = addition.topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
+    const { transaction } = RIGHTS[24];
+    if (apiVersion < FIRST_OF_BROKERS && !isAllowed(this.#services, context, transaction, addition.transactionalId))
+      return answer(partitions, () => transaction.refusal);
+    const codes = partitions.map((partition) => this.#findError(partition, context));
+    if (codes.some((code) => code !== ErrorCodes.NONE))
+      return answer(partitions, (index) => codes[index] || ErrorCodes.OPERATION_NOT_ATTEMPTED);
+    const transactionVersion: TransactionVersion = apiVersion >= FIRST_OF_BROKERS ? 2 : 0;
+    const request: AddPartitionsRequest = {
+      transactionalId: addition.transactionalId,
+      producerId: toProducerId(addition.producerId),
+      producerEpoch: addition.producerEpoch,
+      partitions,
+      transactionVersion,
+    };
+    const result = addition.verifyOnly ? await transactions.verifyPartitions(request) : await transactions.addPartitions(request);
+    return answer(partitions, (index) => codeForVersion(Array.isArray(result) ? result[index] : result, apiVersion, KNOWS_FENCED_FROM));
+  }
+
+  #findError({ topic, partition }: TopicPartition, context: RequestContext): number {
+    const right = RIGHTS[24].topic;
+    if (context.apiVersion < FIRST_OF_BROKERS && !isAllowed(this.#services, context, right, topic)) return right.refusal;
+    const { image } = this.#services.metadata;
+    const topicId = image.getTopic(topic)?.topicId;
+    const isKnown = topicId !== undefined && image.getPartition(topicId, partition) !== undefined;
+    return isKnown ? ErrorCodes.NONE : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
+  }
+}
+
+function answer(partitions: readonly TopicPartition[], codeOf: (index: number) => number): AddPartitionsToTxnTopicResult[] {
+  const topics = new Map<string, AddPartitionsToTxnTopicResult>();
+  partitions.forEach(({ topic, partition }, index) => {
+    const result = topics.get(topic) ?? newAddPartitionsToTxnTopicResult({ name: topic });
+    topics.set(topic, result);
+    result.resultsByPartition.push(newAddPartitionsToTxnPartitionResult({ partitionIndex: partition, partitionErrorCode: codeOf(index) }));
+  });
+  return [...topics.values()];
+}

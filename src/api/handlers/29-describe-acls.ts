@@ -1,0 +1,52 @@
+/** DescribeAcls (key 29), versions 1-3: the ACLs that a filter matches, by resource. SECURITY_DISABLED without an authorizer, which MirrorMaker 2 takes for an answer. */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DescribeAclsRequest,
+  type DescribeAclsResponse,
+  describeAclsApi,
+  newAclDescription,
+  newDescribeAclsResource,
+  newDescribeAclsResponse,
+} from "../../protocol/messages/describe-acls.ts";
+import { matchesAcl } from "../../security/acl.ts";
+import { readAcls, storedResourceName } from "../../security/acl-store.ts";
+import { findFilterError, toAclFilter } from "../acl-answers.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class DescribeAclsHandler implements SerialHandler<DescribeAclsRequest, DescribeAclsResponse> {
+  readonly kind = "serial";
+  readonly api = describeAclsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DescribeAclsRequest): Promise<DescribeAclsResponse> {
+    const { authorizer, metadata } = this.#services;
+    if (!authorizer.isEnabled)
+      return this.refuse(request, { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured on the broker" });
+    const filter = toAclFilter(request);
+    const error = findFilterError(filter);
+    if (error !== undefined) return this.refuse(request, error);
+    // Another broker may have changed them a moment ago.
+    await metadata.readOn();
+    const matching = [...readAcls(metadata.image)].filter((acl) => matchesAcl(filter, acl));
+    const resources = [...Map.groupBy(matching, storedResourceName).values()].map((acls) => {
+      const [{ resourceType, resourceName, patternType }] = acls as [(typeof acls)[number]];
+      const described = acls.map(({ principal, host, operation, permission }) =>
+        newAclDescription({ principal, host, operation, permissionType: permission }),
+      );
+      return newDescribeAclsResource({ resourceType, resourceName, patternType, acls: described });
+    });
+    return newDescribeAclsResponse({ errorMessage: null, resources });
+  }
+
+  refuse(_request: DescribeAclsRequest, { code, message }: ApiError): DescribeAclsResponse {
+    return newDescribeAclsResponse({ errorCode: code, errorMessage: message });
+  }
+}

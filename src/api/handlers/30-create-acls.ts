@@ -1,0 +1,74 @@
+/**
+ * CreateAcls (key 30), versions 1-3. Answered when the metadata log holds them. One that is there already is no error. The first ACL raises the format of the cluster, so
+ * that no release without ACLs can serve it; it is refused while a broker of such a release is registered.
+ */
+
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AclCreation,
+  type CreateAclsRequest,
+  type CreateAclsResponse,
+  createAclsApi,
+  newAclCreationResult,
+  newCreateAclsResponse,
+} from "../../protocol/messages/create-acls.ts";
+import { type Acl, PatternType, Permission } from "../../security/acl.ts";
+import { findAclHostError } from "../../security/acl-host.ts";
+import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
+import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
+import { invalidRequest } from "../config-alteration.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class CreateAclsHandler implements SerialHandler<CreateAclsRequest, CreateAclsResponse> {
+  readonly kind = "serial";
+  readonly api = createAclsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
+    if (!this.#services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
+    const acls = request.creations.map(toAcl);
+    const errors = acls.map(findAclError);
+    const valid = acls.filter((_, index) => errors[index] === undefined);
+    const failure = await changeAcls(this.#services, context, () => ({ add: valid }));
+    return newCreateAclsResponse({ results: errors.map((error) => describe(error ?? failure)) });
+  }
+
+  refuse({ creations }: CreateAclsRequest, error: ApiError): CreateAclsResponse {
+    return newCreateAclsResponse({ results: creations.map(() => describe(error)) });
+  }
+}
+
+function describe(error: ApiError | undefined) {
+  return newAclCreationResult({ errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null });
+}
+
+function toAcl({ resourceType, resourceName, resourcePatternType, principal, host, operation, permissionType }: AclCreation): Acl {
+  return { resourceType, resourceName, patternType: resourcePatternType, principal, host, operation, permission: permissionType };
+}
+
+/** In Kafka's words and order (AclApis, AclControlManager). */
+function findAclError(acl: Acl): ApiError | undefined {
+  const { resourceType, resourceName, patternType, operation, permission, principal, host } = acl;
+  if (resourceType === AclResource.CLUSTER && resourceName !== CLUSTER_NAME)
+    return invalidRequest(`The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`);
+  if (resourceName === "") return invalidRequest("Invalid empty resource name");
+  const isKnown = (table: Readonly<Record<string, number>>, value: number): boolean => value > 1 && Object.values(table).includes(value);
+  if (!isKnown(AclResource, resourceType)) return invalidRequest(`Invalid resourceType ${nameOf(AclResource, resourceType)}`);
+  if (patternType !== PatternType.LITERAL && patternType !== PatternType.PREFIXED)
+    return invalidRequest(`Invalid patternType ${nameOf(PatternType, patternType)}`);
+  if (!isKnown(Operation, operation)) return invalidRequest(`Invalid operation ${nameOf(Operation, operation)}`);
+  if (permission !== Permission.DENY && permission !== Permission.ALLOW)
+    return invalidRequest(`Invalid permissionType ${nameOf(Permission, permission)}`);
+  // Kafka takes these, and fails when it has to compare them.
+  if (!/^[^:]+:./s.test(principal)) return invalidRequest(`Invalid principal ${principal}: it must be TYPE:NAME, as in User:alice`);
+  const hostError = findAclHostError(host);
+  return hostError === undefined ? undefined : invalidRequest(hostError);
+}

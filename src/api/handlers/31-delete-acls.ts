@@ -1,0 +1,62 @@
+/**
+ * DeleteAcls (key 31), versions 1-3: all that match a filter. Answered when every broker that runs has applied it, so that whoever lost a right has lost it everywhere.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DeleteAclsRequest,
+  type DeleteAclsResponse,
+  deleteAclsApi,
+  newDeleteAclsFilterResult,
+  newDeleteAclsMatchingAcl,
+  newDeleteAclsResponse,
+} from "../../protocol/messages/delete-acls.ts";
+import { type Acl, matchesAcl } from "../../security/acl.ts";
+import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class DeleteAclsHandler implements SerialHandler<DeleteAclsRequest, DeleteAclsResponse> {
+  readonly kind = "serial";
+  readonly api = deleteAclsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DeleteAclsRequest, context: RequestContext): Promise<DeleteAclsResponse> {
+    if (!this.#services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
+    const filters = request.filters.map((each) => {
+      const filter = toAclFilter(each);
+      return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
+    });
+    // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is told too.
+    const failure = await changeAcls(this.#services, context, (present) => {
+      for (const { filter, error, matching } of filters) {
+        if (error !== undefined) continue;
+        for (const acl of present) if (matchesAcl(filter, acl)) matching.set(JSON.stringify(acl), acl);
+      }
+      return { remove: filters.flatMap(({ matching }) => [...matching.values()]) };
+    });
+    const filterResults = filters.map(({ error, matching }) => {
+      const refusal = error ?? failure;
+      return refusal === undefined
+        ? newDeleteAclsFilterResult({ errorMessage: null, matchingAcls: [...matching.values()].map(describe) })
+        : refuseOne(refusal);
+    });
+    return newDeleteAclsResponse({ filterResults });
+  }
+
+  refuse({ filters }: DeleteAclsRequest, error: ApiError): DeleteAclsResponse {
+    return newDeleteAclsResponse({ filterResults: filters.map(() => refuseOne(error)) });
+  }
+}
+
+const refuseOne = ({ code, message }: ApiError) => newDeleteAclsFilterResult({ errorCode: code, errorMessage: message });
+
+function describe({ permission, ...acl }: Acl) {
+  return newDeleteAclsMatchingAcl({ ...acl, errorCode: ErrorCodes.NONE, errorMessage: null, permissionType: permission });
+}

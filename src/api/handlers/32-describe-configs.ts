@@ -1,0 +1,144 @@
+/**
+ * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics. Values, sources, synonyms, types and documentation as Kafka
+ * answers them. A setting that this server binds when it starts is read-only. Passwords, and settings of unknown names, are answered as null.
+ *
+ * Not done: loggers (INVALID_REQUEST).
+ */
+
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import {
+  type DescribeConfigsRequest,
+  type DescribeConfigsResource,
+  type DescribeConfigsResponse,
+  type DescribeConfigsResult,
+  describeConfigsApi,
+  newDescribeConfigsResourceResult,
+  newDescribeConfigsResponse,
+  newDescribeConfigsResult,
+  newDescribeConfigsSynonym,
+} from "../../protocol/messages/describe-configs.ts";
+import { invalidRequest, NO_LOGGERS } from "../config-alteration.ts";
+import {
+  type ConfigFields,
+  describeBrokerConfigs,
+  describeClientMetricsConfigs,
+  describeClusterConfigs,
+  describeGroupConfigs,
+  describeTopicConfigs,
+} from "../config-answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { findConfigRefusal, RIGHTS } from "../rights.ts";
+import { readOnIfUnconfigured } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import { Replicas } from "../topics/replicas.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+import { findTopicNameError } from "../topics/topic-names.ts";
+
+interface Options {
+  readonly withSynonyms: boolean;
+  readonly withDocumentation: boolean;
+}
+
+const MIN_ISR = "min.insync.replicas";
+
+export class DescribeConfigsHandler implements SerialHandler<DescribeConfigsRequest, DescribeConfigsResponse> {
+  readonly kind = "serial";
+  readonly api = describeConfigsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 4;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DescribeConfigsRequest, context: RequestContext): Promise<DescribeConfigsResponse> {
+    await readOnIfUnconfigured(this.#services.metadata, request.resources);
+    const options = { withSynonyms: request.includeSynonyms, withDocumentation: request.includeDocumentation };
+    return newDescribeConfigsResponse({ results: request.resources.map((resource) => this.#describe(resource, options, context)) });
+  }
+
+  #describe(resource: DescribeConfigsResource, options: Options, context: RequestContext): DescribeConfigsResult {
+    const { resourceType, resourceName } = resource;
+    const configs = findConfigRefusal(this.#services, context, RIGHTS[32], resource) ?? this.#list(resource);
+    if (!Array.isArray(configs)) {
+      return newDescribeConfigsResult({ resourceType, resourceName, errorCode: configs.code, errorMessage: configs.message });
+    }
+    const wanted = resource.configurationKeys;
+    const keys = wanted === null || wanted.length === 0 ? undefined : new Set(wanted);
+    const selected = keys === undefined ? configs : configs.filter((config) => keys.has(config.name));
+    return newDescribeConfigsResult({
+      resourceType,
+      resourceName,
+      errorMessage: "",
+      configs: selected.map((one) => describe(one, options)),
+    });
+  }
+
+  #list({ resourceType, resourceName }: DescribeConfigsResource): ConfigFields[] | ApiError {
+    const { config, metadata } = this.#services;
+    switch (resourceType) {
+      case ConfigResourceType.TOPIC:
+        return this.#listTopic(resourceName);
+      case ConfigResourceType.BROKER:
+        return this.#listBroker(resourceName);
+      case ConfigResourceType.GROUP:
+        if (resourceName === "") return invalidRequest("Group name must not be empty");
+        return describeGroupConfigs(config, metadata.image.getConfigs(resourceType, resourceName));
+      case ConfigResourceType.CLIENT_METRICS:
+        if (resourceName === "") return invalidRequest("Client metrics subscription name must not be empty");
+        return describeClientMetricsConfigs(metadata.image.getConfigs(resourceType, resourceName));
+      case ConfigResourceType.BROKER_LOGGER:
+        return invalidRequest(NO_LOGGERS);
+      default:
+        return { code: ErrorCodes.INVALID_REQUEST, message: errorInfo(ErrorCodes.INVALID_REQUEST)?.message ?? null };
+    }
+  }
+
+  #listTopic(name: string): ConfigFields[] | ApiError {
+    const { metadata, config } = this.#services;
+    const nameError = findTopicNameError(name);
+    if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
+    const topic = metadata.image.getTopic(name);
+    if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "" };
+    return describeTopicConfigs(config, this.#capMinIsr(topic));
+  }
+
+  /**
+   * The brokers give `__transaction_state` its `min.insync.replicas`, also in a cluster that is smaller than that. It is reported as at most the number of replicas,
+   * or Kafka's tools would call every such cluster unhealthy. Another value was set by a client, and is reported as it is.
+   */
+  #capMinIsr(topic: TopicView): ReadonlyMap<string, string> {
+    const { metadata, config } = this.#services;
+    const stored = topic.configs.get(MIN_ISR);
+    if (topic.name !== "__transaction_state" || stored !== config.get("transaction.state.log.min.isr")) return topic.configs;
+    const listed = new Replicas(metadata.image).describe(topic, 0).replicaNodes.length;
+    return new Map(topic.configs).set(MIN_ISR, String(Math.min(Number(stored), Math.max(1, listed))));
+  }
+
+  #listBroker(name: string): ConfigFields[] | ApiError {
+    const { config, metadata } = this.#services;
+    const set = metadata.image.getConfigs(ConfigResourceType.BROKER, name);
+    if (name === "") return describeClusterConfigs(config, set);
+    if (!/^-?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`);
+    if (Number(name) === config.nodeId) return describeBrokerConfigs(config, set);
+    return invalidRequest(`Unexpected broker id, expected ${config.nodeId} or empty string, but received ${name}`);
+  }
+}
+
+function describe(fields: ConfigFields, options: Options) {
+  return newDescribeConfigsResourceResult({
+    name: fields.name,
+    value: fields.value,
+    readOnly: fields.isReadOnly,
+    configSource: fields.source,
+    isSensitive: fields.isSensitive,
+    synonyms: options.withSynonyms
+      ? fields.synonyms.map(({ name, value, source }) => newDescribeConfigsSynonym({ name, value, source }))
+      : [],
+    configType: fields.type,
+    documentation: options.withDocumentation ? fields.doc : null,
+  });
+}

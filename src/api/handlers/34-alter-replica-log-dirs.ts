@@ -1,0 +1,59 @@
+/**
+ * AlterReplicaLogDirs (key 34), versions 1-2. There is one log directory, the object store, so a replica is always where it can be. Kafka's tool for reassignments asks
+ * for it when it is given back the file that `--execute` printed for a rollback.
+ */
+
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AlterReplicaLogDirsRequest,
+  type AlterReplicaLogDirsResponse,
+  alterReplicaLogDirsApi,
+  newAlterReplicaLogDirPartitionResult,
+  newAlterReplicaLogDirsResponse,
+  newAlterReplicaLogDirTopicResult,
+} from "../../protocol/messages/alter-replica-log-dirs.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import { nameLogDir } from "../topics/log-dir.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class AlterReplicaLogDirsHandler implements SerialHandler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> {
+  readonly kind = "serial";
+  readonly api = alterReplicaLogDirsApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  handle({ dirs }: AlterReplicaLogDirsRequest): AlterReplicaLogDirsResponse {
+    const { config, metadata } = this.#services;
+    const results = dirs.flatMap(({ path, topics }) =>
+      topics.map(({ name, partitions: indexes }) => {
+        const partitionCount = metadata.image.getTopic(name)?.partitionCount ?? 0;
+        const partitions = indexes.map((partitionIndex) => {
+          const isThere = partitionIndex >= 0 && partitionIndex < partitionCount;
+          const missing = isThere ? ErrorCodes.NONE : ErrorCodes.REPLICA_NOT_AVAILABLE;
+          const errorCode = path === nameLogDir(config.objectStore) ? missing : ErrorCodes.LOG_DIR_NOT_FOUND;
+          return newAlterReplicaLogDirPartitionResult({ partitionIndex, errorCode });
+        });
+        return newAlterReplicaLogDirTopicResult({ topicName: name, partitions });
+      }),
+    );
+    return newAlterReplicaLogDirsResponse({ results });
+  }
+
+  refuse({ dirs }: AlterReplicaLogDirsRequest, { code }: ApiError): AlterReplicaLogDirsResponse {
+    const results = dirs.flatMap(({ topics }) =>
+      topics.map(({ name, partitions }) =>
+        newAlterReplicaLogDirTopicResult({
+          topicName: name,
+          partitions: partitions.map((partitionIndex) => newAlterReplicaLogDirPartitionResult({ partitionIndex, errorCode: code })),
+        }),
+      ),
+    );
+    return newAlterReplicaLogDirsResponse({ results });
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * CreateDelegationToken (key 38), versions 1-3 (KIP-48, KIP-373).
+ *
+ * Behaviour: a token with which clients can log in as its owner. Its HMAC is told here and by DescribeDelegationToken, and stored nowhere. Answered when the
+ * other brokers know the token.
+ *
+ * Beyond Kafka: one user can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.
+ */
+import { randomUuid } from "../../base/random.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type CreateDelegationTokenRequest,
+  type CreateDelegationTokenResponse,
+  createDelegationTokenApi,
+  newCreateDelegationTokenResponse,
+} from "../../protocol/messages/create-delegation-token.ts";
+import type { DelegationToken } from "../../security/token-store.ts";
+import { formatPrincipal, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
+import { awaitGiven } from "../everywhere.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { retryConflicts } from "../retry-conflicts.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+const MAX_TOKENS = 10_000;
+/** Of owner and renewers together. */
+const MAX_NAMES_LENGTH = 10_000;
+
+export class CreateDelegationTokenHandler implements SerialHandler<CreateDelegationTokenRequest, CreateDelegationTokenResponse> {
+  readonly kind = "serial";
+  readonly api = createDelegationTokenApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: CreateDelegationTokenRequest, context: RequestContext): Promise<CreateDelegationTokenResponse> {
+    const requester = context.connection.principal;
+    const { ownerPrincipalType, ownerPrincipalName } = request;
+    const owner = ownerPrincipalName ? `${ownerPrincipalType ?? ""}:${ownerPrincipalName}` : requester;
+    const created = this.#findError(request, context, owner) ?? (await this.#create(request, owner, requester));
+    const { principalType, principalName } = parsePrincipal(requester);
+    return newCreateDelegationTokenResponse({
+      ...parsePrincipal(owner),
+      ...(context.apiVersion >= 3 ? { tokenRequesterPrincipalType: principalType, tokenRequesterPrincipalName: principalName } : {}),
+      ...(typeof created === "number"
+        ? { errorCode: created, issueTimestampMs: UNKNOWN_MS, expiryTimestampMs: UNKNOWN_MS, maxTimestampMs: UNKNOWN_MS }
+        : created),
+    });
+  }
+
+  #findError({ renewers }: CreateDelegationTokenRequest, context: RequestContext, owner: string): number | undefined {
+    const requester = context.connection.principal;
+    const { tokens } = this.#services;
+    if (!mayUseTokens(context.connection)) return ErrorCodes.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    if (owner !== requester && !isAllowed(this.#services, context, RIGHTS[38].owner, owner)) return RIGHTS[38].owner.refusal;
+    if (renewers.some(({ principalType }) => principalType !== "User")) return ErrorCodes.INVALID_PRINCIPAL_TYPE;
+    if (!tokens.isEnabled) return ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED;
+    if (JSON.stringify([owner, renewers]).length > MAX_NAMES_LENGTH) return ErrorCodes.INVALID_REQUEST;
+    const count = [...tokens.list()].filter(([, token]) => token.requester === requester).length;
+    return count >= MAX_TOKENS ? ErrorCodes.POLICY_VIOLATION : undefined;
+  }
+
+  async #create({ renewers, maxLifetimeMs }: CreateDelegationTokenRequest, owner: string, requester: string) {
+    const { tokens, config, clock, random, logger } = this.#services;
+    const longestMs = config.getNumber("delegation.token.max.lifetime.ms");
+    const issuedMs = clock.wallMs();
+    const lifetimeMs = maxLifetimeMs > 0n ? Math.min(Number(maxLifetimeMs), longestMs) : longestMs;
+    const maxMs = Math.min(issuedMs + lifetimeMs, Number.MAX_SAFE_INTEGER);
+    const expiresMs = Math.min(maxMs, issuedMs + config.getNumber("delegation.token.expiry.time.ms"));
+    const token: DelegationToken = { owner, requester, renewers: renewers.map(formatPrincipal), issuedMs, expiresMs, maxMs };
+    const tokenId = randomUuid(random);
+    const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" };
+    const error = await retryConflicts(this.#services, attempts, async ({ deadlineMs, endMs }) => {
+      if ((await tokens.change([tokenId], token, deadlineMs)) === "conflict") return "conflict";
+      logger.info("token.created", `${JSON.stringify(requester)} created a delegation token`, { token: tokenId, owner });
+      await awaitGiven(this.#services, endMs);
+      return undefined;
+    });
+    if (error !== undefined) return error.code;
+    return {
+      tokenId,
+      hmac: tokens.makeHmac(tokenId),
+      issueTimestampMs: BigInt(issuedMs),
+      expiryTimestampMs: BigInt(expiresMs),
+      maxTimestampMs: BigInt(maxMs),
+    };
+  }
+}

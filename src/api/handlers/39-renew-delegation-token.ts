@@ -1,0 +1,43 @@
+/**
+ * RenewDelegationToken (key 39), versions 1-2 (KIP-48).
+ *
+ * Behaviour: the owner or a renewer moves the expiry of a token, to at most the end of its life. A period that is not positive stands for
+ * `delegation.token.expiry.time.ms`, which is also the longest.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  newRenewDelegationTokenResponse,
+  type RenewDelegationTokenRequest,
+  type RenewDelegationTokenResponse,
+  renewDelegationTokenApi,
+} from "../../protocol/messages/renew-delegation-token.ts";
+import { changeExpiry, mayRenew } from "../delegation-tokens.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+export class RenewDelegationTokenHandler implements SerialHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse> {
+  readonly kind = "serial";
+  readonly api = renewDelegationTokenApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(
+    { hmac, renewPeriodMs }: RenewDelegationTokenRequest,
+    { connection }: RequestContext,
+  ): Promise<RenewDelegationTokenResponse> {
+    const { tokens, config } = this.#services;
+    const longestMs = config.getNumber("delegation.token.expiry.time.ms");
+    const periodMs = renewPeriodMs > 0n ? Math.min(Number(renewPeriodMs), longestMs) : longestMs;
+    const answer = await changeExpiry(this.#services, connection, hmac, (token, nowMs) => {
+      if (tokens.hasExpired(token)) return ErrorCodes.DELEGATION_TOKEN_EXPIRED;
+      if (!mayRenew(token, connection.principal)) return ErrorCodes.DELEGATION_TOKEN_OWNER_MISMATCH;
+      return { expiresMs: Math.min(token.maxMs, nowMs + periodMs) };
+    });
+    return newRenewDelegationTokenResponse(answer);
+  }
+}

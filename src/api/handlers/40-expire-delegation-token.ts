@@ -1,0 +1,38 @@
+/**
+ * ExpireDelegationToken (key 40), versions 1-2 (KIP-48).
+ *
+ * Behaviour: the owner or a renewer says in which time a token expires. A negative period removes it at once. Connections that have logged in with it end with it.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type ExpireDelegationTokenRequest,
+  type ExpireDelegationTokenResponse,
+  expireDelegationTokenApi,
+  newExpireDelegationTokenResponse,
+} from "../../protocol/messages/expire-delegation-token.ts";
+import { changeExpiry, mayRenew } from "../delegation-tokens.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+export class ExpireDelegationTokenHandler implements SerialHandler<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse> {
+  readonly kind = "serial";
+  readonly api = expireDelegationTokenApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: ExpireDelegationTokenRequest, { connection }: RequestContext): Promise<ExpireDelegationTokenResponse> {
+    const { hmac, expiryTimePeriodMs: periodMs } = request;
+    const answer = await changeExpiry(this.#services, connection, hmac, (token, nowMs) => {
+      if (!mayRenew(token, connection.principal)) return ErrorCodes.DELEGATION_TOKEN_OWNER_MISMATCH;
+      if (periodMs < 0n) return { expiresMs: undefined };
+      if (this.#services.tokens.hasExpired(token)) return ErrorCodes.DELEGATION_TOKEN_EXPIRED;
+      return { expiresMs: Math.min(token.maxMs, nowMs + Number(periodMs)) };
+    });
+    return newExpireDelegationTokenResponse(answer);
+  }
+}

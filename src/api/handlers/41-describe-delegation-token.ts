@@ -1,0 +1,71 @@
+/**
+ * DescribeDelegationToken (key 41), versions 1-3 (KIP-48, KIP-373).
+ *
+ * Behaviour: tokens that the client owns, has asked for or can renew, and those of others that it has a right to see. Owners in the request stand for all three too.
+ * Who sees a token sees its HMAC, and can log in with it. An expired token is listed until it is removed.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DescribeDelegationTokenRequest,
+  type DescribeDelegationTokenResponse,
+  describeDelegationTokenApi,
+  newDescribeDelegationTokenResponse,
+  newDescribedDelegationToken,
+  newDescribedDelegationTokenRenewer,
+} from "../../protocol/messages/describe-delegation-token.ts";
+import type { DelegationToken } from "../../security/token-store.ts";
+import { formatPrincipal, mayRenew, mayUseTokens, parsePrincipal } from "../delegation-tokens.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+export class DescribeDelegationTokenHandler implements SerialHandler<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse> {
+  readonly kind = "serial";
+  readonly api = describeDelegationTokenApi;
+  readonly minVersion = 1;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle({ owners }: DescribeDelegationTokenRequest, context: RequestContext): Promise<DescribeDelegationTokenResponse> {
+    const { tokens, metadata } = this.#services;
+    if (!mayUseTokens(context.connection))
+      return newDescribeDelegationTokenResponse({ errorCode: ErrorCodes.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED });
+    if (!tokens.isEnabled) return newDescribeDelegationTokenResponse({ errorCode: ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED });
+    await metadata.readOn();
+    const wanted = owners?.map(formatPrincipal);
+    const shown = [...tokens.list()].filter(
+      ([tokenId, token]) => (wanted === undefined || wanted.some((each) => isOf(token, each))) && this.#maySee(context, tokenId, token),
+    );
+    return newDescribeDelegationTokenResponse({
+      tokens: shown.map(([tokenId, token]) => this.#describe(tokenId, token, context.apiVersion)),
+    });
+  }
+
+  #maySee(context: RequestContext, tokenId: string, token: DelegationToken): boolean {
+    if (isOf(token, context.connection.principal)) return true;
+    const rights = RIGHTS[41];
+    return (
+      isAllowed(this.#services, context, rights.token, tokenId, true) || isAllowed(this.#services, context, rights.owner, token.owner, true)
+    );
+  }
+
+  #describe(tokenId: string, { owner, requester, renewers, issuedMs, expiresMs, maxMs }: DelegationToken, version: number) {
+    const { principalType, principalName } = parsePrincipal(requester);
+    return newDescribedDelegationToken({
+      ...parsePrincipal(owner),
+      ...(version >= 3 ? { tokenRequesterPrincipalType: principalType, tokenRequesterPrincipalName: principalName } : {}),
+      issueTimestamp: BigInt(issuedMs),
+      expiryTimestamp: BigInt(expiresMs),
+      maxTimestamp: BigInt(maxMs),
+      tokenId,
+      hmac: this.#services.tokens.makeHmac(tokenId),
+      renewers: renewers.map((renewer) => newDescribedDelegationTokenRenewer(parsePrincipal(renewer))),
+    });
+  }
+}
+
+const isOf = (token: DelegationToken, principal: string): boolean => token.requester === principal || mayRenew(token, principal);

@@ -1,0 +1,43 @@
+/**
+ * DeleteGroups (key 42), versions 0-3.
+ *
+ * Behaviour: a group without members is deleted with its offsets, answered when that is durable. As in Kafka, v3 has no message for these errors.
+ *
+ * Not done: share and streams groups.
+ */
+
+import {
+  type DeleteGroupsRequest,
+  type DeleteGroupsResponse,
+  deleteGroupsApi,
+  newDeletableGroupResult,
+  newDeleteGroupsResponse,
+} from "../../protocol/messages/delete-groups.ts";
+import { groupErrorCode } from "../group-answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+export class DeleteGroupsHandler implements SerialHandler<DeleteGroupsRequest, DeleteGroupsResponse> {
+  readonly kind = "serial";
+  readonly api = deleteGroupsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 3;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DeleteGroupsRequest, context: RequestContext): Promise<DeleteGroupsResponse> {
+    const groupIds = [...new Set(request.groupsNames)];
+    const results = groupIds.map(async (groupId) => newDeletableGroupResult({ groupId, errorCode: await this.#delete(groupId, context) }));
+    return newDeleteGroupsResponse({ results: await Promise.all(results) });
+  }
+
+  async #delete(groupId: string, context: RequestContext): Promise<number> {
+    const { group } = RIGHTS[42];
+    if (!isAllowed(this.#services, context, group, groupId)) return group.refusal;
+    return groupErrorCode(await this.#services.groups.deleteGroup(groupId));
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * ElectLeaders (key 43), versions 0-2. The owner of a partition is always listed as its first replica, which is the preferred leader. So there is never anything to
+ * elect: a partition whose owner has stopped gets another one without being asked.
+ */
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type ElectLeadersRequest,
+  type ElectLeadersResponse,
+  electLeadersApi,
+  newElectLeadersResponse,
+  newPartitionResult,
+  newReplicaElectionResult,
+} from "../../protocol/messages/elect-leaders.ts";
+import { findBroker } from "../answers.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+const PREFERRED = 0;
+const UNCLEAN = 1;
+
+export class ElectLeadersHandler implements SerialHandler<ElectLeadersRequest, ElectLeadersResponse> {
+  readonly kind = "serial";
+  readonly api = electLeadersApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  handle({ electionType, topicPartitions }: ElectLeadersRequest): ElectLeadersResponse {
+    const { image } = this.#services.metadata;
+    const isKnownType = electionType === PREFERRED || electionType === UNCLEAN;
+    const unknownType = { code: ErrorCodes.INVALID_REQUEST, message: `Unknown election type ${electionType}` };
+    const elect = (topic: string, partition: number): ApiError =>
+      isKnownType ? electLeader(image, topic, partition, electionType) : unknownType;
+    const wanted = topicPartitions ?? (isKnownType ? listAll(image) : []);
+    const replicaElectionResults = wanted.map(({ topic, partitions }) => {
+      const results = partitions.map((partitionId) => ({ partitionId, error: elect(topic, partitionId) }));
+      // Asked about everything, Kafka leaves out the partitions that are as they should be.
+      const told = topicPartitions === null ? results.filter(({ error }) => error.code !== ErrorCodes.ELECTION_NOT_NEEDED) : results;
+      const partitionResult = told.map(({ partitionId, error }) =>
+        newPartitionResult({ partitionId, errorCode: error.code, errorMessage: error.message }),
+      );
+      return newReplicaElectionResult({ topic, partitionResult });
+    });
+    return newElectLeadersResponse({ errorCode: isKnownType ? ErrorCodes.NONE : unknownType.code, replicaElectionResults });
+  }
+
+  refuse({ topicPartitions }: ElectLeadersRequest, { code, message }: ApiError, { apiVersion }: RequestContext): ElectLeadersResponse {
+    const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) =>
+      newReplicaElectionResult({
+        topic,
+        partitionResult: partitions.map((partitionId) => newPartitionResult({ partitionId, errorCode: code, errorMessage: message })),
+      }),
+    );
+    // The first version has no place for it.
+    return newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : code, replicaElectionResults });
+  }
+}
+
+function listAll(image: ImageView): { readonly topic: string; readonly partitions: readonly number[] }[] {
+  return Array.from(image.topics(), ({ name, partitionCount }) => ({
+    topic: name,
+    partitions: Array.from({ length: partitionCount }, (_, partition) => partition),
+  }));
+}
+
+function electLeader(image: ImageView, topicName: string, partition: number, electionType: number): ApiError {
+  const topic = image.getTopic(topicName);
+  if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `No such topic as ${topicName}` };
+  const view = image.getPartition(topic.topicId, partition);
+  if (view === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `No such partition as ${topicName}-${partition}` };
+  if (findBroker(image, view.ownerNodeId) !== undefined)
+    return { code: ErrorCodes.ELECTION_NOT_NEEDED, message: "Leader election not needed for topic partition." };
+  return electionType === PREFERRED
+    ? { code: ErrorCodes.PREFERRED_LEADER_NOT_AVAILABLE, message: "The preferred leader was not available." }
+    : { code: ErrorCodes.ELIGIBLE_LEADERS_NOT_AVAILABLE, message: "Eligible topic partition leaders are not available." };
+}

@@ -1,0 +1,173 @@
+/**
+ * AlterPartitionReassignments (key 45), versions 0-1 (KIP-455): gives partitions other replica lists, and cancels reassignments that have not ended.
+ *
+ * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's replication factor from then
+ * on. The request is answered when the owner has taken the move. The move goes on in the background, and ListPartitionReassignments shows it until it ends.
+ *
+ * Checks and messages are those of ReplicationControlManager of 4.4. A list with a broker that does not run is refused, where Kafka waits for that broker.
+ */
+
+import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { ANY_BROKER, type AssignmentEdit, getAssignment, planAssignments } from "../../metadata/replica-assignments.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AlterPartitionReassignmentsRequest,
+  type AlterPartitionReassignmentsResponse,
+  alterPartitionReassignmentsApi,
+  newAlterPartitionReassignmentsResponse,
+  newReassignablePartitionResponse,
+  newReassignableTopicResponse,
+  type ReassignablePartition,
+} from "../../protocol/messages/alter-partition-reassignments.ts";
+import { asksForOwnerMove } from "../../protocol/owner-move.ts";
+import { clampDeadline } from "../answers.ts";
+import type { SerialHandler } from "../handler.ts";
+import { retryConflicts } from "../retry-conflicts.ts";
+import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import { getReplicationFactor, isRunning, Replicas } from "../topics/replicas.ts";
+import { type ApiError, findAssignmentError, TIMED_OUT } from "../topics/topic-creation.ts";
+
+interface Reassignment extends MoveRequest {
+  /** Null: the one that is under way is cancelled. */
+  readonly replicas: readonly number[] | null;
+}
+
+export class AlterPartitionReassignmentsHandler
+  implements SerialHandler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>
+{
+  readonly kind = "serial";
+  readonly api = alterPartitionReassignmentsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 1;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: AlterPartitionReassignmentsRequest): Promise<AlterPartitionReassignmentsResponse> {
+    const { metadata } = this.#services;
+    if (request.topics.length === 0) return newAlterPartitionReassignmentsResponse({ errorMessage: "" });
+    await readOnIfUnknown(metadata, request.topics);
+    const { allowReplicationFactorChange } = request;
+    const { image } = metadata;
+    const fixed = allowReplicationFactorChange ? undefined : new Replicas(image);
+    const planned = request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map((asked) => ({ partitionIndex: asked.partitionIndex, plan: planReassignment(image, name, asked, fixed) })),
+    }));
+    const plans = planned.flatMap(({ partitions }) => partitions.flatMap(({ plan }) => ("code" in plan ? [] : [plan])));
+    const errors = await this.#reassign(plans, request);
+    const responses = planned.map(({ name, partitions }) => {
+      const answers = partitions.map(({ partitionIndex, plan }) => {
+        const error = "code" in plan ? plan : errors.get(plan);
+        return newReassignablePartitionResponse({ partitionIndex, errorCode: error?.code ?? 0, errorMessage: error?.message ?? null });
+      });
+      return newReassignableTopicResponse({ name, partitions: answers });
+    });
+    return newAlterPartitionReassignmentsResponse({ errorMessage: null, allowReplicationFactorChange, responses });
+  }
+
+  refuse(_request: AlterPartitionReassignmentsRequest, { code, message }: ApiError): AlterPartitionReassignmentsResponse {
+    return newAlterPartitionReassignmentsResponse({ errorCode: code, errorMessage: message });
+  }
+
+  /**
+   * A list is stored before its move begins, so that the move puts it in force. A cancelled list is removed after its move has stopped, because a move that is being
+   * handed over ends all the same.
+   */
+  async #reassign(
+    plans: readonly Reassignment[],
+    request: AlterPartitionReassignmentsRequest,
+  ): Promise<ReadonlyMap<Reassignment, ApiError | undefined>> {
+    if (plans.length === 0) return new Map();
+    const assigning = plans.filter(({ replicas }) => replicas !== null);
+    const storeError = await this.#store(assigning, request);
+    if (storeError !== undefined) return new Map(plans.map((plan) => [plan, storeError]));
+    const moves = plans.map(({ topicId, partition, toNodeId }) => ({ topicId, partition, toNodeId }));
+    const outcomes = await this.#services.admin.move(moves, clampDeadline(request.timeoutMs));
+    const errors = new Map(plans.map((plan, index) => [plan, describeOutcome(outcomes[index] ?? "unreachable")]));
+    const cancelled = plans.filter((plan) => plan.replicas === null && errors.get(plan) !== TIMED_OUT);
+    const cancelError = await this.#store(cancelled, request);
+    if (cancelError !== undefined) for (const plan of cancelled) errors.set(plan, cancelError);
+    return errors;
+  }
+
+  #store(plans: readonly Reassignment[], request: AlterPartitionReassignmentsRequest): Promise<ApiError | undefined> {
+    const { metadata } = this.#services;
+    const isOwnerOnly = asksForOwnerMove(request);
+    const attempts = { subject: "replica lists", failedEvent: "partition.reassign-failed", timeoutMs: request.timeoutMs };
+    return retryConflicts(this.#services, attempts, async ({ deadlineMs }) => {
+      const { image } = metadata;
+      const edits = plans.flatMap((plan) => editAssignment(image, plan, isOwnerOnly) ?? []);
+      const changes = planAssignments(image, edits);
+      const outcomes = changes.length === 0 ? [] : await metadata.alterConfigs(changes, deadlineMs);
+      return outcomes.includes("conflict") ? "conflict" : undefined;
+    });
+  }
+}
+
+/** `fixed`: the present replicas, if the request forbids a change of their number. */
+function planReassignment(
+  image: ImageView,
+  name: string,
+  { partitionIndex: partition, replicas }: ReassignablePartition,
+  fixed: Replicas | undefined,
+): Reassignment | ApiError {
+  const topic = image.getTopic(name);
+  if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find a topic named ${name}.` };
+  const { topicId } = topic;
+  if (image.getPartition(topicId, partition) === undefined)
+    return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find partition ${name}:${partition}.` };
+  if (replicas === null) return { topicId, partition, toNodeId: undefined, replicas };
+  const error =
+    findAssignmentError(image, replicas, undefined) ??
+    (fixed && findFactorChange(image, fixed, topic, partition, replicas.length)) ??
+    findStoppedBroker(image, replicas);
+  return error ?? { topicId, partition, toNodeId: replicas[0], replicas };
+}
+
+/** A client knows the factor that was granted or the number of replicas that is listed. They differ while few brokers run. */
+function findFactorChange(image: ImageView, replicas: Replicas, topic: TopicView, partition: number, factor: number): ApiError | undefined {
+  const listed = replicas.describe(topic, partition).replicaNodes.length;
+  if (factor === listed || factor === getReplicationFactor(image, topic, partition)) return undefined;
+  return { code: ErrorCodes.INVALID_REPLICATION_FACTOR, message: `The replication factor is changed from ${listed} to ${factor}` };
+}
+
+function findStoppedBroker(image: ImageView, replicas: readonly number[]): ApiError | undefined {
+  const stopped = image.brokers().find((broker) => !isRunning(broker) && replicas.includes(broker.nodeId));
+  if (stopped === undefined) return undefined;
+  const message = `The manual partition assignment includes broker ${stopped.nodeId}, but that broker is not running.`;
+  return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
+}
+
+/** Undefined: the topic has been deleted meanwhile. */
+function editAssignment(image: ImageView, plan: Reassignment, isOwnerOnly: boolean): AssignmentEdit | undefined {
+  const { topicId, partition, toNodeId } = plan;
+  const view = image.getPartition(topicId, partition);
+  if (view === undefined) return undefined;
+  const { term } = view;
+  const { replicas } = getAssignment(image, topicId, partition, term);
+  const target = isOwnerOnly && toNodeId !== undefined ? replicas && putFirst(replicas, toNodeId) : (plan.replicas ?? undefined);
+  if (target === undefined) return { topicId, partition, term, replicas };
+  return toNodeId === view.ownerNodeId ? { topicId, partition, term, replicas: target } : { topicId, partition, term, replicas, target };
+}
+
+/** A list that names no first broker stays as it is. */
+function putFirst(replicas: readonly number[], nodeId: number): readonly number[] {
+  if (replicas[0] === ANY_BROKER) return replicas;
+  return [nodeId, ...(replicas.includes(nodeId) ? replicas.filter((other) => other !== nodeId) : replicas.slice(1))];
+}
+
+function describeOutcome(outcome: MoveOutcome): ApiError | undefined {
+  switch (outcome) {
+    case "accepted":
+      return undefined;
+    case "idle":
+      return { code: ErrorCodes.NO_REASSIGNMENT_IN_PROGRESS, message: null };
+    case "unreachable":
+      return TIMED_OUT;
+  }
+}

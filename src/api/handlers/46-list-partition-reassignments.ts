@@ -1,0 +1,76 @@
+/** ListPartitionReassignments (key 46), version 0 (KIP-455): moves that have not ended, of all brokers that answer. */
+
+import type { OngoingMove } from "../../cluster/cluster-admin.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
+import { getAssignment } from "../../metadata/replica-assignments.ts";
+import {
+  type ListPartitionReassignmentsRequest,
+  type ListPartitionReassignmentsResponse,
+  listPartitionReassignmentsApi,
+  newListPartitionReassignmentsResponse,
+  newOngoingPartitionReassignment,
+  newOngoingTopicReassignment,
+  type OngoingPartitionReassignment,
+} from "../../protocol/messages/list-partition-reassignments.ts";
+import { clampDeadline } from "../answers.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import { Replicas } from "../topics/replicas.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class ListPartitionReassignmentsHandler
+  implements SerialHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>
+{
+  readonly kind = "serial";
+  readonly api = listPartitionReassignmentsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle({ topics: wanted, timeoutMs }: ListPartitionReassignmentsRequest): Promise<ListPartitionReassignmentsResponse> {
+    const { metadata, admin } = this.#services;
+    const moves = wanted?.length === 0 ? [] : await admin.listMoves(clampDeadline(timeoutMs));
+    const wantedPartitions =
+      wanted === null ? undefined : new Map(wanted.map(({ name, partitionIndexes }) => [name, new Set(partitionIndexes)]));
+    const { image } = metadata;
+    const replicas = new Replicas(image);
+    const topics = [...Map.groupBy(moves, ({ topicId }) => topicId)].flatMap(([topicId, ofTopic]) => {
+      const topic = image.getTopicById(topicId);
+      if (topic === undefined) return [];
+      const { name } = topic;
+      const told =
+        wantedPartitions === undefined ? ofTopic : ofTopic.filter(({ partition }) => wantedPartitions.get(name)?.has(partition) === true);
+      const partitions = told.map((move) => describeMove(image, replicas, topic, move));
+      return partitions.length === 0 ? [] : [newOngoingTopicReassignment({ name, partitions })];
+    });
+    return newListPartitionReassignmentsResponse({ errorMessage: null, topics });
+  }
+
+  refuse(_request: ListPartitionReassignmentsRequest, { code, message }: ApiError): ListPartitionReassignmentsResponse {
+    return newListPartitionReassignmentsResponse({ errorCode: code, errorMessage: message });
+  }
+}
+
+/** As in Kafka, the replicas are those of the target, followed by those that are being removed. */
+function describeMove(
+  image: ImageView,
+  replicas: Replicas,
+  topic: TopicView,
+  { partition, toNodeId }: OngoingMove,
+): OngoingPartitionReassignment {
+  const { leaderEpoch, replicaNodes: before } = replicas.describe(topic, partition);
+  const assignment = getAssignment(image, topic.topicId, partition, leaderEpoch);
+  const assigned = assignment.target ?? assignment.replicas;
+  const after = replicas.list(toNodeId, assigned?.length ?? topic.replicationFactor, assigned ?? []);
+  const removingReplicas = before.filter((nodeId) => !after.includes(nodeId));
+  return newOngoingPartitionReassignment({
+    partitionIndex: partition,
+    replicas: [...after, ...removingReplicas],
+    addingReplicas: after.filter((nodeId) => !before.includes(nodeId)),
+    removingReplicas,
+  });
+}

@@ -1,0 +1,85 @@
+/** DescribeClientQuotas (key 48), versions 0-1 (KIP-546): the quotas whose users, client ids or addresses match a filter. Checks and words are those of ClientQuotasImage. */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type ComponentData,
+  type DescribeClientQuotasRequest,
+  type DescribeClientQuotasResponse,
+  describeClientQuotasApi,
+  newDescribeClientQuotasResponse,
+  newEntityData,
+  newEntryData,
+  newValueData,
+} from "../../protocol/messages/describe-client-quotas.ts";
+import { isQuotaEntityType, type QuotaEntity, type QuotaEntityType, readQuotas } from "../../security/quota-entity.ts";
+import { invalidRequest } from "../config-alteration.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
+
+/** A name, null for the default, "any" for both. */
+type Match = { readonly name: string | null } | "any";
+type Filter = ReadonlyMap<QuotaEntityType, Match>;
+
+export class DescribeClientQuotasHandler implements SerialHandler<DescribeClientQuotasRequest, DescribeClientQuotasResponse> {
+  readonly kind = "serial";
+  readonly api = describeClientQuotasApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 1;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  handle({ components, strict }: DescribeClientQuotasRequest): DescribeClientQuotasResponse {
+    const filter = parseFilter(components);
+    if (!(filter instanceof Map)) return this.refuse(undefined, filter);
+    const entries = readQuotas(this.#services.metadata.image)
+      .filter(({ entity }) => matches(entity, filter, strict))
+      .map(({ entity, values }) =>
+        newEntryData({
+          entity: Array.from(entity, ([entityType, entityName]) => newEntityData({ entityType, entityName })),
+          values: Array.from(values, ([key, value]) => newValueData({ key, value })),
+        }),
+      );
+    return newDescribeClientQuotasResponse({ errorMessage: "", entries: [...entries] });
+  }
+
+  refuse(_request: unknown, { code: errorCode, message: errorMessage }: ApiError): DescribeClientQuotasResponse {
+    return newDescribeClientQuotasResponse({ errorCode, errorMessage, entries: null });
+  }
+}
+
+function parseFilter(components: readonly ComponentData[]): Map<QuotaEntityType, Match> | ApiError {
+  const filter = new Map<QuotaEntityType, Match>();
+  for (const { entityType, matchType, match } of components) {
+    if (entityType === "") return invalidRequest("Invalid empty entity type.");
+    if (!isQuotaEntityType(entityType)) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: `Unsupported entity type ${entityType}` };
+    if (filter.has(entityType)) return invalidRequest(`Entity type ${entityType} cannot appear more than once in the filter.`);
+    if (matchType === MatchType.EXACT) {
+      if (match === null) return invalidRequest("Request specified MATCH_TYPE_EXACT, but set match string to null.");
+      filter.set(entityType, { name: match });
+    } else if (matchType === MatchType.DEFAULT) {
+      if (match !== null) return invalidRequest("Request specified MATCH_TYPE_DEFAULT, but also specified a match string.");
+      filter.set(entityType, { name: null });
+    } else if (matchType === MatchType.SPECIFIED) {
+      if (match !== null) return invalidRequest("Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.");
+      filter.set(entityType, "any");
+    } else return invalidRequest(`Unknown match type ${matchType}`);
+  }
+  if (!filter.has("ip") || filter.size === 1) return filter;
+  return invalidRequest(
+    "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.",
+  );
+}
+
+/** `isStrict`: the entity has no types that the filter does not name. */
+function matches(entity: QuotaEntity, filter: Filter, isStrict: boolean): boolean {
+  if (isStrict && entity.size !== filter.size) return false;
+  return [...filter].every(([type, match]) => {
+    const name = entity.get(type);
+    return name !== undefined && (match === "any" || match.name === name);
+  });
+}

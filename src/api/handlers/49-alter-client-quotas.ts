@@ -1,0 +1,141 @@
+/**
+ * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. Answered when the metadata log holds it. Checks and words are
+ * those of ClientQuotaControlManager.
+ *
+ * An address must be one: a host's name is not resolved.
+ */
+import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
+import { OwnResourceType } from "../../metadata/own-resources.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AlterClientQuotasRequest,
+  type AlterClientQuotasRequestEntryData,
+  type AlterClientQuotasResponse,
+  type AlterClientQuotasResponseEntryData,
+  alterClientQuotasApi,
+  newAlterClientQuotasResponse,
+  newAlterClientQuotasResponseEntityData,
+  newAlterClientQuotasResponseEntryData,
+  type OpData,
+} from "../../protocol/messages/alter-client-quotas.ts";
+import { isQuotaEntityType, nameQuotaEntity, type QuotaEntity, type QuotaEntityType, QuotaKey } from "../../security/quota-entity.ts";
+import { invalidRequest } from "../config-alteration.ts";
+import type { SerialHandler } from "../handler.ts";
+import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+const MAX_LONG = 2 ** 63;
+const MAX_INT = 2 ** 31 - 1;
+/** Kafka's tolerance for whole numbers. */
+const WHOLE_WITHIN = 1e-6;
+
+/** Largest whole number; undefined: any number. */
+const CLIENT_KEYS: ReadonlyMap<string, number | undefined> = new Map([
+  [QuotaKey.PRODUCER_BYTE_RATE, MAX_LONG],
+  [QuotaKey.CONSUMER_BYTE_RATE, MAX_LONG],
+  [QuotaKey.REQUEST_PERCENTAGE, undefined],
+  [QuotaKey.CONTROLLER_MUTATION_RATE, undefined],
+]);
+const ADDRESS_KEYS: ReadonlyMap<string, number | undefined> = new Map([[QuotaKey.CONNECTION_CREATION_RATE, MAX_INT]]);
+
+export class AlterClientQuotasHandler implements SerialHandler<AlterClientQuotasRequest, AlterClientQuotasResponse> {
+  readonly kind = "serial";
+  readonly api = alterClientQuotasApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 1;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle({ entries, validateOnly }: AlterClientQuotasRequest): Promise<AlterClientQuotasResponse> {
+    const answers = new Map<string, AlterClientQuotasResponseEntryData>();
+    for (const { entity: parts, ops } of entries) {
+      // A type that is named twice: the last one counts.
+      const entity = new Map(parts.map(({ entityType, entityName }) => [entityType, entityName]));
+      const key = JSON.stringify([...entity].sort());
+      const isRepeated = answers.has(key) || new Set(ops.map((op) => op.key)).size < ops.length;
+      const error = isRepeated
+        ? invalidRequest(`Ignoring duplicate entity ClientQuotaEntity(entries=${describeEntity(entity)})`)
+        : await this.#alter(entity, ops, validateOnly);
+      answers.set(key, describeAnswer(entity, error));
+    }
+    return newAlterClientQuotasResponse({ entries: [...answers.values()] });
+  }
+
+  refuse({ entries }: AlterClientQuotasRequest, error: ApiError): AlterClientQuotasResponse {
+    const answers = entries.map(({ entity }) =>
+      describeAnswer(new Map(entity.map(({ entityType, entityName }) => [entityType, entityName])), error),
+    );
+    return newAlterClientQuotasResponse({ entries: answers });
+  }
+
+  async #alter(named: ReadonlyMap<string, string | null>, ops: AlterClientQuotasRequestEntryData["ops"], isDryRun: boolean) {
+    const entity = checkEntity(named);
+    if ("code" in entity) return entity;
+    const keys = entity.has("ip") ? ADDRESS_KEYS : CLIENT_KEYS;
+    const error = ops.map((op) => findValueError(keys, op)).find(Boolean);
+    return error !== undefined || isDryRun ? error : this.#store(entity, ops);
+  }
+
+  async #store(entity: QuotaEntity, ops: readonly OpData[]): Promise<ApiError | undefined> {
+    const { metadata, logger } = this.#services;
+    const type = OwnResourceType.CLIENT_QUOTA;
+    const name = nameQuotaEntity(entity);
+    const attempts = { subject: "quotas", failedEvent: "quota.alter-failed", fields: { entity: name } };
+    return retryConflicts(this.#services, attempts, async ({ deadlineMs }) => {
+      const current = metadata.image.getConfigs(type, name);
+      const sets = ops
+        .map(({ key, value, remove }) => ({ name: key, expected: current.get(key), value: remove ? undefined : String(value) }))
+        .filter(({ expected, value }) => expected !== value);
+      if (sets.length === 0) return undefined;
+      const [outcome] = await metadata.alterConfigs([{ resource: { kind: "other", type, name }, sets }], deadlineMs);
+      if (outcome !== "done") return "conflict";
+      logger.info("quota.altered", "client quotas were changed", { entity: name, keys: sets.map((set) => set.name).join(",") });
+      return undefined;
+    });
+  }
+}
+
+function checkEntity(named: ReadonlyMap<string, string | null>): Map<QuotaEntityType, string | null> | ApiError {
+  if (named.size === 0) return invalidRequest("Invalid empty client quota entity");
+  const entity = new Map<QuotaEntityType, string | null>();
+  for (const [type, name] of named) {
+    if (!isQuotaEntityType(type)) return invalidRequest(`Unhandled client quota entity type: ${type}`);
+    if (name === "") return invalidRequest(`Empty ${type} not supported`);
+    entity.set(type, name);
+  }
+  const address = entity.get("ip");
+  if (address === undefined) return entity;
+  if (entity.size > 1) return invalidRequest("Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId");
+  if (address !== null && canonicalAddressOrLocalhost(address) === undefined) {
+    return invalidRequest(`${address} is not a valid IP or resolvable host.`);
+  }
+  return entity;
+}
+
+function findValueError(keys: ReadonlyMap<string, number | undefined>, { key, value, remove }: OpData): ApiError | undefined {
+  if (remove) return undefined;
+  if (!keys.has(key)) return invalidRequest(`Invalid configuration key ${key}`);
+  // Not a number, too.
+  if (!(value > 0)) return invalidRequest(`Quota ${key} must be greater than 0`);
+  const max = keys.get(key);
+  if (max === undefined) return undefined;
+  if (value > max) return invalidRequest(`Proposed value for ${key} is too large for ${max === MAX_INT ? "an INT" : "a LONG"}.`);
+  return Math.abs(value - Math.round(value)) > WHOLE_WITHIN ? invalidRequest(`${key} cannot be a fractional value.`) : undefined;
+}
+
+/** As Java writes a map. */
+function describeEntity(entity: ReadonlyMap<string, string | null>): string {
+  return `{${Array.from(entity, ([type, name]) => `${type}=${name}`).join(", ")}}`;
+}
+
+function describeAnswer(entity: ReadonlyMap<string, string | null>, error: ApiError | undefined): AlterClientQuotasResponseEntryData {
+  return newAlterClientQuotasResponseEntryData({
+    errorCode: error?.code ?? ErrorCodes.NONE,
+    errorMessage: error?.message ?? null,
+    entity: Array.from(entity, ([entityType, entityName]) => newAlterClientQuotasResponseEntityData({ entityType, entityName })),
+  });
+}

@@ -1,0 +1,61 @@
+/**
+ * DescribeUserScramCredentials (key 50), version 0.
+ *
+ * Behaviour: mechanisms and iterations of the named users, or of all; never a salt or a key. Errors are in Kafka's words.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DescribeUserScramCredentialsRequest,
+  type DescribeUserScramCredentialsResponse,
+  describeUserScramCredentialsApi,
+  newCredentialInfo,
+  newDescribeUserScramCredentialsResponse,
+  newDescribeUserScramCredentialsResult,
+} from "../../protocol/messages/describe-user-scram-credentials.ts";
+import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+import { findRepeated } from "../topics/topic-names.ts";
+
+export class DescribeUserScramCredentialsHandler
+  implements SerialHandler<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>
+{
+  readonly kind = "serial";
+  readonly api = describeUserScramCredentialsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle({ users }: DescribeUserScramCredentialsRequest): Promise<DescribeUserScramCredentialsResponse> {
+    const { credentials, metadata } = this.#services;
+    await metadata.readOn();
+    const named = users === null || users.length === 0 ? credentials.users() : users.map(({ name }) => name);
+    const repeated = findRepeated(named);
+    const results = [...new Set(named)].map((user) => {
+      if (repeated.has(user)) {
+        const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
+        return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.DUPLICATE_RESOURCE, errorMessage });
+      }
+      const credentialInfos = SCRAM_MECHANISMS.flatMap((mechanism) => {
+        const iterations = credentials.find(user, mechanism)?.iterations;
+        return iterations === undefined ? [] : [newCredentialInfo({ mechanism: scramTypeOf(mechanism), iterations })];
+      });
+      if (credentialInfos.length > 0) return newDescribeUserScramCredentialsResult({ user, errorMessage: null, credentialInfos });
+      const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`;
+      return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.RESOURCE_NOT_FOUND, errorMessage });
+    });
+    return newDescribeUserScramCredentialsResponse({ errorMessage: null, results });
+  }
+  refuse(
+    { users }: DescribeUserScramCredentialsRequest,
+    { code: errorCode, message: errorMessage }: ApiError,
+  ): DescribeUserScramCredentialsResponse {
+    const results = (users ?? []).map(() => newDescribeUserScramCredentialsResult({ errorCode, errorMessage }));
+    return newDescribeUserScramCredentialsResponse({ errorCode, errorMessage, results });
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * AlterUserScramCredentials (key 51), version 0.
+ *
+ * Behaviour: one change of each user, in Kafka's order and with its errors. The client hashes the password; what arrives is as good as the password for a login, and
+ * only keys made from it are stored. Answered when every broker that runs knows the change. Connections of a user without any credential end (`server/login.ts`).
+ *
+ * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would let him in until they expire, and only he could remove them.
+ */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type AlterUserScramCredentialsRequest,
+  type AlterUserScramCredentialsResponse,
+  alterUserScramCredentialsApi,
+  newAlterUserScramCredentialsResponse,
+  newAlterUserScramCredentialsResult,
+} from "../../protocol/messages/alter-user-scram-credentials.ts";
+import type { CredentialChange } from "../../security/credential-store.ts";
+import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
+import { isEverywhere } from "../everywhere.ts";
+import type { SerialHandler } from "../handler.ts";
+import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+import { type ApiError, TIMED_OUT } from "../topics/topic-creation.ts";
+import { findRepeated } from "../topics/topic-names.ts";
+
+type Planned = CredentialChange | (ApiError & { readonly user: string });
+
+export class AlterUserScramCredentialsHandler
+  implements SerialHandler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>
+{
+  readonly kind = "serial";
+  readonly mayEndOwnLogin = true;
+  readonly api = alterUserScramCredentialsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: AlterUserScramCredentialsRequest): Promise<AlterUserScramCredentialsResponse> {
+    await this.#services.metadata.readOn();
+    const planned = this.#plan(request);
+    const repeated = findRepeated(planned.map(({ user }) => user));
+    const unique = [...new Map(planned.map((each) => [each.user, each])).values()];
+    const results = await Promise.all(
+      unique.map(async (each) => {
+        const error = repeated.has(each.user) ? firstError(planned, each.user) : "code" in each ? each : await this.#apply(each);
+        const { code = ErrorCodes.NONE, message = null } = error ?? {};
+        return newAlterUserScramCredentialsResult({ user: each.user, errorCode: code, errorMessage: message });
+      }),
+    );
+    return newAlterUserScramCredentialsResponse({ results });
+  }
+
+  refuse({ deletions, upsertions }: AlterUserScramCredentialsRequest, error: ApiError): AlterUserScramCredentialsResponse {
+    const users = new Set([...deletions, ...upsertions].map(({ name }) => name));
+    const results = [...users]
+      .sort()
+      .map((user) => newAlterUserScramCredentialsResult({ user, errorCode: error.code, errorMessage: error.message }));
+    return newAlterUserScramCredentialsResponse({ results });
+  }
+
+  #plan({ deletions, upsertions }: AlterUserScramCredentialsRequest): readonly Planned[] {
+    const { credentials } = this.#services;
+    const deleted = deletions.map(({ name: user, mechanism: type }): Planned => {
+      const mechanism = findScramMechanism(type);
+      if (user === "" || mechanism === undefined) return { user, ...refuseNames(user) };
+      if (credentials.find(user, mechanism) !== undefined) return { user, mechanism, credential: undefined };
+      return { user, code: ErrorCodes.RESOURCE_NOT_FOUND, message: "Attempt to delete a user credential that does not exist" };
+    });
+    const upserted = upsertions.map(({ name: user, mechanism: type, iterations, salt, saltedPassword }): Planned => {
+      const mechanism = findScramMechanism(type);
+      if (user === "" || mechanism === undefined) return { user, ...refuseNames(user) };
+      if (iterations < MIN_ITERATIONS) return { user, ...unacceptable("Too few iterations") };
+      if (iterations > MAX_ITERATIONS) return { user, ...unacceptable("Too many iterations") };
+      if (salt.length === 0 || saltedPassword.length === 0) return { user, ...unacceptable("Salt and salted password must not be empty") };
+      return { user, mechanism, credential: makeCredential(mechanism, { iterations, salt, saltedPassword }) };
+    });
+    return [...deleted, ...upserted];
+  }
+
+  async #apply({ user, mechanism, credential }: CredentialChange): Promise<ApiError | undefined> {
+    const { credentials, tokens, logger } = this.#services;
+    const fields = { user, mechanism };
+    return retryConflicts(this.#services, { subject: "users", failedEvent: "user.alter-failed", fields }, async ({ deadlineMs, endMs }) => {
+      if ((await credentials.change(user, [{ mechanism, credential }], deadlineMs)) === "conflict") return "conflict";
+      const owned = credentials.has(user) ? [] : [...tokens.list()].filter(([, { owner }]) => owner === `User:${user}`);
+      const tokenIds = owned.map(([tokenId]) => tokenId);
+      if (owned.length > 0 && (await tokens.change(tokenIds, undefined, deadlineMs)) === "conflict") return "conflict";
+      logger.info("user.altered", credential === undefined ? "a credential was deleted" : "a credential was set", fields);
+      return (await isEverywhere(this.#services, endMs)) ? undefined : TIMED_OUT;
+    });
+  }
+}
+
+/** As Kafka: an error of the user's first change is answered, else that there are two. */
+function firstError(planned: readonly Planned[], user: string): ApiError {
+  const first = planned.find((each) => each.user === user);
+  if (first !== undefined && "code" in first) return first;
+  return { code: ErrorCodes.DUPLICATE_RESOURCE, message: "A user credential cannot be altered twice in the same request" };
+}
+
+const unacceptable = (message: string): ApiError => ({ code: ErrorCodes.UNACCEPTABLE_CREDENTIAL, message });
+
+function refuseNames(user: string): ApiError {
+  if (user === "") return unacceptable("Username must not be empty");
+  return { code: ErrorCodes.UNSUPPORTED_SASL_MECHANISM, message: "Unknown SCRAM mechanism" };
+}

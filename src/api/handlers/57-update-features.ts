@@ -1,0 +1,146 @@
+/**
+ * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778): raises and lowers the finalised feature levels of the cluster, all that are named or none. Answered when the
+ * metadata log holds it; what a level stands for acts with the next request, on groups and transactions that are there too. Checks and words are those of
+ * FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a downgrade of v0 (`allowDowngrade`) for an upgrade.
+ *
+ * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`).
+ *
+ * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats, and is shown to no client.
+ *
+ * Where several features of one request are wrong, the first one named is told (Kafka: the first of a hash table).
+ */
+
+import type { BrokerReport } from "../../cluster/cluster-admin.ts";
+import { FIRST_FORMAT, FORMAT_FEATURE, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
+import type { FeatureUpdate } from "../../metadata/cluster-metadata.ts";
+import { isMetadataLost, KRAFT_VERSION, METADATA_VERSION, RECORDED_FEATURES, SUPPORTED_FEATURES } from "../../metadata/features.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { UpgradeType } from "../../protocol/feature-update.ts";
+import {
+  type FeatureUpdateKey,
+  newUpdatableFeatureResult,
+  newUpdateFeaturesResponse,
+  type UpdateFeaturesRequest,
+  type UpdateFeaturesResponse,
+  updateFeaturesApi,
+} from "../../protocol/messages/update-features.ts";
+import type { SerialHandler } from "../handler.ts";
+import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+const ASK_BROKERS_WITHIN_MS = 2_000;
+const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" };
+
+export class UpdateFeaturesHandler implements SerialHandler<UpdateFeaturesRequest, UpdateFeaturesResponse> {
+  readonly kind = "serial";
+  readonly api = updateFeaturesApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: UpdateFeaturesRequest): Promise<UpdateFeaturesResponse> {
+    const error = await this.#update(request);
+    if (error !== undefined) return newUpdateFeaturesResponse({ errorCode: error.code, errorMessage: error.message });
+    const results = request.featureUpdates.map(({ feature }) => newUpdatableFeatureResult({ feature, errorMessage: "NONE" }));
+    return newUpdateFeaturesResponse({ errorMessage: null, results });
+  }
+
+  refuse(_request: UpdateFeaturesRequest, { code, message }: ApiError): UpdateFeaturesResponse {
+    return newUpdateFeaturesResponse({ errorCode: code, errorMessage: message });
+  }
+
+  async #update({ featureUpdates, validateOnly, timeoutMs }: UpdateFeaturesRequest): Promise<ApiError | undefined> {
+    const format = featureUpdates.find(({ feature }) => feature === FORMAT_FEATURE);
+    if (format !== undefined) return this.#raiseFormat(format, featureUpdates.length, validateOnly, timeoutMs);
+    const { metadata, admin, logger } = this.#services;
+    const brokers = await admin.describeBrokers(ASK_BROKERS_WITHIN_MS);
+    // A feature that is named twice: the last one counts.
+    const wanted = [...new Map(featureUpdates.map((update) => [update.feature, update])).values()];
+    return retryConflicts(this.#services, { ...ATTEMPTS, timeoutMs }, async ({ deadlineMs }) => {
+      const updates = this.#plan(wanted, brokers);
+      if ("code" in updates) return updates;
+      const changed = updates.filter(({ expected, level }) => level !== expected);
+      if (validateOnly || changed.length === 0) return undefined;
+      if ((await metadata.updateFeatures(updates, deadlineMs)) === "conflict") return "conflict";
+      for (const { name, expected, level } of changed) {
+        logger.info("feature.updated", "the finalized level of a feature was changed", { feature: name, from: expected, level });
+      }
+      return undefined;
+    });
+  }
+
+  /** Kafka has no such feature; its tools can name any. */
+  async #raiseFormat(update: FeatureUpdateKey, count: number, validateOnly: boolean, timeoutMs: number): Promise<ApiError | undefined> {
+    const { maxVersionLevel: level, upgradeType } = update;
+    const invalid = (reason: string): ApiError => ({
+      code: ErrorCodes.INVALID_UPDATE_VERSION,
+      message: `Invalid update version ${level} for feature ${FORMAT_FEATURE}. ${reason}`,
+    });
+    if (count > 1) return invalid("It is updated alone.");
+    if (level < FIRST_FORMAT || level > NEWEST_FORMAT) return invalid(`This release supports ${FIRST_FORMAT}-${NEWEST_FORMAT}.`);
+    if (upgradeType !== UpgradeType.UPGRADE) return invalid("It never goes back.");
+    if (validateOnly) return undefined;
+    const { metadata, logger } = this.#services;
+    return retryConflicts(this.#services, { ...ATTEMPTS, timeoutMs }, async ({ deadlineMs }) => {
+      if (!(await metadata.raiseFormat(level, deadlineMs))) return invalid("Upgrade all brokers to this release first.");
+      logger.info("feature.updated", "the cluster may store newer formats from now on", { feature: FORMAT_FEATURE, level });
+      return undefined;
+    });
+  }
+
+  #plan(wanted: readonly FeatureUpdateKey[], brokers: readonly BrokerReport[]): readonly FeatureUpdate[] | ApiError {
+    const levels = this.#services.metadata.image.getFinalizedFeatures();
+    const updates: FeatureUpdate[] = [];
+    for (const update of wanted) {
+      const { feature: name, maxVersionLevel: level } = update;
+      const expected = levels.get(name) ?? 0;
+      const reason = findUpdateError(update, expected, this.#services.config.nodeId) ?? findOldBroker(update, brokers);
+      if (reason !== undefined) {
+        const message = `The update failed for all features since the following feature had an error: ${reason}`;
+        return { code: ErrorCodes.INVALID_UPDATE_VERSION, message };
+      }
+      updates.push({ name, expected, level });
+    }
+    return updates;
+  }
+}
+
+/** A broker of another release, which would not know what the level means. One that does not answer is not waited for. */
+function findOldBroker({ feature, maxVersionLevel: level }: FeatureUpdateKey, brokers: readonly BrokerReport[]): string | undefined {
+  if (!SUPPORTED_FEATURES.some(({ name }) => name === feature)) return undefined;
+  for (const { nodeId, features } of brokers) {
+    const supported = features?.find(({ name }) => name === feature) ?? { min: 0, max: 0 };
+    if (features === undefined || (level >= supported.min && level <= supported.max)) continue;
+    return `Invalid update version ${level} for feature ${feature}. Broker ${nodeId} only supports versions ${supported.min}-${supported.max}`;
+  }
+  return undefined;
+}
+
+function findUpdateError({ feature, maxVersionLevel: level, upgradeType }: FeatureUpdateKey, current: number, nodeId: number) {
+  const invalid = (reason: string): string => `Invalid update version ${level} for feature ${feature}. ${reason}`;
+  if (upgradeType < UpgradeType.UPGRADE || upgradeType > UpgradeType.UNSAFE_DOWNGRADE)
+    return invalid("The controller does not support the given upgrade type.");
+  if (level < 0) return invalid("A feature version cannot be less than 0.");
+  const supported = [...SUPPORTED_FEATURES, ...RECORDED_FEATURES].find(({ name }) => name === feature);
+  if (supported === undefined)
+    return invalid(level === 0 ? `Feature ${feature} not found.` : `Local controller ${nodeId} does not support this feature.`);
+  const { min, max } = supported;
+  if (level < min || level > max) return invalid(`Local controller ${nodeId} only supports versions ${min}-${max}`);
+  if (level < current && feature === KRAFT_VERSION) return invalid("Can't downgrade the version of this feature.");
+  const isUpgrade = upgradeType === UpgradeType.UPGRADE;
+  if (level < current && isUpgrade) {
+    return invalid("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.");
+  }
+  if (level > current && !isUpgrade) return invalid("Can't downgrade to a newer version.");
+  if (feature !== METADATA_VERSION || level >= current || !isMetadataLost(current, level)) return undefined;
+  const refusal =
+    upgradeType === UpgradeType.UNSAFE_DOWNGRADE
+      ? "Unsafe metadata downgrade is not supported in this version."
+      : "Refusing to perform the requested downgrade because it might delete metadata information.";
+  return `Unsupported metadata.version downgrade from ${current} to ${level}. ${refusal}`;
+}

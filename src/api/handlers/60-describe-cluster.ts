@@ -1,0 +1,109 @@
+/**
+ * DescribeCluster (key 60), versions 0-2: brokers of the listener that was asked, fenced ones from v2 when wanted. There is no controller endpoint. `weir cluster brokers`
+ * and `weir cluster cost` ask for more (`protocol/broker-report.ts`, `protocol/cost-report.ts`).
+ */
+
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { asksForReports, type BrokerReportFields, tagReports } from "../../protocol/broker-report.ts";
+import { asksForCosts, tagCosts } from "../../protocol/cost-report.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  type DescribeClusterRequest,
+  type DescribeClusterResponse,
+  describeClusterApi,
+  newDescribeClusterBroker,
+  newDescribeClusterResponse,
+} from "../../protocol/messages/describe-cluster.ts";
+import { findEndpoint } from "../answers.ts";
+import { listClusterOperations } from "../authorized-operations.ts";
+import { reportCosts } from "../cost-report.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+const BROKER_ENDPOINTS = 1;
+const CONTROLLER_ENDPOINTS = 2;
+const REPORT_WITHIN_MS = 5_000;
+
+export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequest, DescribeClusterResponse> {
+  readonly kind = "serial";
+  readonly api = describeClusterApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 2;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DescribeClusterRequest, context: RequestContext): Promise<DescribeClusterResponse> {
+    const { image } = this.#services.metadata;
+    const { endpointType } = request;
+    if (endpointType === CONTROLLER_ENDPOINTS) {
+      const errorMessage = "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER";
+      return newDescribeClusterResponse({ errorCode: ErrorCodes.MISMATCHED_ENDPOINT_TYPE, errorMessage });
+    }
+    if (endpointType !== BROKER_ENDPOINTS) {
+      const errorMessage = `Unsupported endpoint type ${endpointType}`;
+      return newDescribeClusterResponse({ errorCode: ErrorCodes.UNSUPPORTED_ENDPOINT_TYPE, errorMessage });
+    }
+    const { reports } = RIGHTS[60];
+    if ((asksForReports(request) || asksForCosts(request)) && !isAllowedOnCluster(this.#services, context, reports)) {
+      const { code, message } = refusalOf(reports);
+      return newDescribeClusterResponse({ errorCode: code, errorMessage: message });
+    }
+    const { controllerNodeId: controllerId } = this.#services.admin;
+    const response = newDescribeClusterResponse({ clusterId: image.clusterId, controllerId });
+    for (const broker of image.brokers()) {
+      if (broker.isFenced && !(context.apiVersion >= 2 && request.includeFencedBrokers)) continue;
+      const endpoint = findEndpoint(broker, context.connection.listenerName);
+      if (endpoint === undefined) continue;
+      response.brokers.push(
+        newDescribeClusterBroker({
+          brokerId: broker.nodeId,
+          host: endpoint.host,
+          port: endpoint.port,
+          rack: broker.rack ?? null,
+          isFenced: broker.isFenced,
+        }),
+      );
+    }
+    if (request.includeClusterAuthorizedOperations) {
+      response.clusterAuthorizedOperations = listClusterOperations(this.#services, context, RIGHTS[60].reports);
+    }
+    if (asksForReports(request)) response.unknownTaggedFields = tagReports(await this.#report());
+    else if (asksForCosts(request)) {
+      const isVisible = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[60].topic, name, true);
+      response.unknownTaggedFields = tagCosts(reportCosts(this.#services, isVisible));
+    }
+    return response;
+  }
+
+  async #report(): Promise<readonly BrokerReportFields[]> {
+    const { metadata, admin } = this.#services;
+    const racks = new Map(metadata.image.brokers().map(({ nodeId, rack }) => [nodeId, rack] as const));
+    const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
+    const counts = countPartitions(metadata.image);
+    return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs }) => ({
+      id: nodeId,
+      rack: racks.get(nodeId) ?? null,
+      state: condition,
+      wal: walPlace,
+      walId,
+      sinceMs: startedAtMs ?? null,
+      partitions: counts.get(nodeId) ?? 0,
+    }));
+  }
+}
+
+/** By the node id of their owner. */
+function countPartitions(image: ImageView): ReadonlyMap<number, number> {
+  const counts = new Map<number, number>();
+  for (const { topicId, partitionCount } of image.topics()) {
+    for (let partition = 0; partition < partitionCount; partition++) {
+      const owner = image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
+      counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    }
+  }
+  return counts;
+}

@@ -1,0 +1,57 @@
+/**
+ * UnregisterBroker (key 64), version 0: forgets a broker that has left the cluster. One that runs, or that partitions wait for, is refused. Kafka forgets that one too,
+ * and leaves its partitions without a leader.
+ */
+
+import { Trouble } from "../../base/trouble.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  newUnregisterBrokerResponse,
+  type UnregisterBrokerRequest,
+  type UnregisterBrokerResponse,
+  unregisterBrokerApi,
+} from "../../protocol/messages/unregister-broker.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+import { TIMED_OUT } from "../topics/topic-creation.ts";
+
+/** The request names no deadline; clients wait for 30 s by default. */
+const DEADLINE_MS = 20_000;
+
+export class UnregisterBrokerHandler implements SerialHandler<UnregisterBrokerRequest, UnregisterBrokerResponse> {
+  readonly kind = "serial";
+  readonly api = unregisterBrokerApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle({ brokerId }: UnregisterBrokerRequest): Promise<UnregisterBrokerResponse> {
+    const { metadata, admin, logger } = this.#services;
+    if (!metadata.image.brokers().some(({ nodeId }) => nodeId === brokerId)) {
+      const errorMessage = `Broker ID ${brokerId} is not currently registered`;
+      return newUnregisterBrokerResponse({ errorCode: ErrorCodes.BROKER_ID_NOT_REGISTERED, errorMessage });
+    }
+    try {
+      const refusal = await admin.removeBroker(brokerId, DEADLINE_MS);
+      if (refusal === undefined) {
+        logger.info("broker.unregistered", `broker ${brokerId} was removed from the cluster`, { peer: brokerId });
+        return newUnregisterBrokerResponse({ errorMessage: null });
+      }
+      const errorMessage = `Broker ${brokerId} cannot be unregistered: ${refusal}. Stop it first.`;
+      return newUnregisterBrokerResponse({ errorCode: ErrorCodes.INVALID_REQUEST, errorMessage });
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      logger.warn("broker.unregister-failed", error.message, { code: error.code, peer: brokerId });
+      return newUnregisterBrokerResponse({ errorCode: TIMED_OUT.code, errorMessage: TIMED_OUT.message });
+    }
+  }
+
+  refuse(_request: UnregisterBrokerRequest, { code, message }: ApiError): UnregisterBrokerResponse {
+    return newUnregisterBrokerResponse({ errorCode: code, errorMessage: message });
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * DescribeTransactions (key 65), version 0 (KIP-664).
+ *
+ * Behaviour: the state of transactional ids whose coordinator this broker is; partitions are those that still lack their marker once it ends.
+ */
+
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import {
+  type DescribeTransactionsRequest,
+  type DescribeTransactionsResponse,
+  describeTransactionsApi,
+  newDescribeTransactionsResponse,
+  newTopicData,
+  newTransactionState,
+  type TopicData,
+  type TransactionState,
+} from "../../protocol/messages/describe-transactions.ts";
+import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
+import type { RequestContext, SerialHandler } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+export class DescribeTransactionsHandler implements SerialHandler<DescribeTransactionsRequest, DescribeTransactionsResponse> {
+  readonly kind = "serial";
+  readonly api = describeTransactionsApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  async handle(request: DescribeTransactionsRequest, context: RequestContext): Promise<DescribeTransactionsResponse> {
+    const transactionStates = await Promise.all(
+      request.transactionalIds.map((transactionalId) => this.#describe(transactionalId, context)),
+    );
+    return newDescribeTransactionsResponse({ transactionStates });
+  }
+
+  async #describe(transactionalId: string, context: RequestContext): Promise<TransactionState> {
+    const { transaction, topic } = RIGHTS[65];
+    if (!isAllowed(this.#services, context, transaction, transactionalId))
+      return newTransactionState({ transactionalId, errorCode: transaction.refusal });
+    const found = await this.#services.transactions.describe(transactionalId);
+    if (typeof found === "string") return newTransactionState({ transactionalId, errorCode: transactionErrorCode(found) });
+    return newTransactionState({
+      transactionalId,
+      transactionState: found.state,
+      transactionTimeoutMs: found.timeoutMs,
+      transactionStartTimeMs: BigInt(found.startTimestampMs),
+      producerId: BigInt(found.producerId),
+      producerEpoch: found.producerEpoch,
+      topics: byTopic(found.partitions).filter((data) => isAllowed(this.#services, context, topic, data.topic, true)),
+    });
+  }
+}
+
+function byTopic(partitions: readonly TopicPartition[]): TopicData[] {
+  const topics = new Map<string, TopicData>();
+  for (const { topic, partition } of partitions) {
+    const data = topics.get(topic) ?? newTopicData({ topic });
+    topics.set(topic, data);
+    data.partitions.push(partition);
+  }
+  return [...topics.values()];
+}

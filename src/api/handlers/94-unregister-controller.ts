@@ -1,0 +1,37 @@
+/** UnregisterController (key 94), version 0: refused for every broker, because each of them can become the controller. UnregisterBroker removes one that has left. */
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  newUnregisterControllerResponse,
+  type UnregisterControllerRequest,
+  type UnregisterControllerResponse,
+  unregisterControllerApi,
+} from "../../protocol/messages/unregister-controller.ts";
+import type { SerialHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { ApiError } from "../topics/topic-creation.ts";
+
+export class UnregisterControllerHandler implements SerialHandler<UnregisterControllerRequest, UnregisterControllerResponse> {
+  readonly kind = "serial";
+  readonly api = unregisterControllerApi;
+  readonly minVersion = 0;
+  readonly maxVersion = 0;
+  readonly #services: ApiServices;
+
+  constructor(services: ApiServices) {
+    this.#services = services;
+  }
+
+  handle({ controllerId }: UnregisterControllerRequest): UnregisterControllerResponse {
+    const { image } = this.#services.metadata;
+    if (!image.brokers().some(({ nodeId }) => nodeId === controllerId)) {
+      const errorMessage = `Controller ID ${controllerId} is not currently registered.`;
+      return newUnregisterControllerResponse({ errorCode: ErrorCodes.CONTROLLER_ID_NOT_REGISTERED, errorMessage });
+    }
+    const errorMessage = `Broker ${controllerId} can become the controller for as long as it is in the cluster. Stop it and unregister the broker.`;
+    return newUnregisterControllerResponse({ errorCode: ErrorCodes.INVALID_REQUEST, errorMessage });
+  }
+
+  refuse(_request: UnregisterControllerRequest, { code, message }: ApiError): UnregisterControllerResponse {
+    return newUnregisterControllerResponse({ errorCode: code, errorMessage: message });
+  }
+}

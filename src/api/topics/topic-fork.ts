@@ -1,0 +1,160 @@
+/**
+ * Forks of topics, asked for with CreateTopics so that every client can make one (`config/fork-settings.ts`).
+ *
+ * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its own partitions, while it waits for
+ * what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can ask all owners at once.
+ *
+ * The fork takes over the source's settings and replication factor. Those of the request go first. A client that may describe the settings of the fork but
+ * not those of the source would learn them in this way. Its fork takes over none, and keeps every record until it is given other settings.
+ */
+
+import { messageOf } from "../../base/trouble.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
+import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { clampDeadline } from "../answers.ts";
+import { findTopic } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import { getReplicationFactor } from "./replicas.ts";
+import { type ApiError, TIMED_OUT, type TopicRequest } from "./topic-creation.ts";
+
+/** Between looks at what other brokers have uploaded. */
+const LOOK_MS = 50;
+const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
+/** With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the old ones would expire at once. */
+const KEEP_EVERYTHING = [
+  ["cleanup.policy", "delete"],
+  ["retention.ms", "-1"],
+  ["retention.bytes", "-1"],
+] as const;
+
+interface WantedEnd {
+  readonly offset: number;
+  readonly takesMore: boolean;
+}
+
+export interface PlannedFork {
+  /** The request as one for a topic like the source. */
+  readonly request: TopicRequest;
+  readonly fork: TopicFork;
+  /** Those of the source. "hidden": taken over, and the client must not see them. "withheld": not taken over. */
+  readonly settings: "shown" | "hidden" | "withheld";
+}
+
+export interface ForkOptions {
+  readonly timeoutMs: number;
+  readonly isDryRun: boolean;
+  readonly mayRead: (topicName: string) => boolean;
+  readonly mayDescribeConfigs: (topicName: string) => boolean;
+}
+
+export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
+  return configs.some(({ name }) => FORK_SETTINGS.has(name));
+}
+
+/** Never rejects. */
+export async function planFork(services: ApiServices, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
+  const sourceName = findSetting(request, FORK_SOURCE) ?? "";
+  if (!options.mayRead(sourceName)) {
+    return { code: ErrorCodes.TOPIC_AUTHORIZATION_FAILED, message: `Not authorized to read topic ${sourceName}, which is to be forked.` };
+  }
+  const source = await findTopic(services.metadata, sourceName);
+  if (source === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${sourceName} to fork.` };
+  if (source.isInternal) return refuse(`Topic ${sourceName} is internal and cannot be forked.`);
+  const ends = parseEnds(findSetting(request, FORK_AT) ?? "");
+  if (ends?.length !== source.partitionCount) {
+    return refuse(`${FORK_AT} must name an offset for each of the ${source.partitionCount} partitions of ${sourceName}, such as 120,98+`);
+  }
+  if (request.partitionCount !== -1 || request.assignments.length > 0) return refuse("A fork has the partitions of its source.");
+  const uncleaned = findSetting(request, FORK_UNCLEANED)?.trim().toLowerCase() ?? "false";
+  if (uncleaned !== "true" && uncleaned !== "false") return refuse(`${FORK_UNCLEANED} must be true or false.`);
+  const isUncleaned = uncleaned === "true";
+  try {
+    const endOffsets = await findEndOffsets(services, source, ends, options);
+    if (endOffsets === undefined) return TIMED_OUT;
+    const isSourceHidden = !options.mayDescribeConfigs(sourceName);
+    const inherits = !isSourceHidden || !options.mayDescribeConfigs(request.name);
+    const inherited = inherits ? source.configs : KEEP_EVERYTHING;
+    const configs = new Map<string, string | null>([...inherited, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
+    for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
+    const { partitionCount } = source;
+    const replicationFactor =
+      request.replicationFactor === -1 ? getReplicationFactor(services.metadata.image, source) : request.replicationFactor;
+    return {
+      request: { ...request, partitionCount, replicationFactor, configs: [...configs].map(([name, value]) => ({ name, value })) },
+      fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned },
+      settings: inherits ? (isSourceHidden ? "hidden" : "shown") : "withheld",
+    };
+  } catch (error) {
+    services.logger.warn("topic.fork-failed", messageOf(error), { topic: request.name, source: sourceName });
+    return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: `Topic ${sourceName} cannot be forked now: ${messageOf(error)}` };
+  }
+}
+
+/** What the answer says of a fork, as settings. `created` is undefined in a dry run. */
+export function describeFork(
+  image: ImageView,
+  { endOffsets, isUncleaned }: TopicFork,
+  created: TopicView | undefined,
+): ReadonlyMap<string, string> {
+  const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
+  if (isUncleaned !== true || created === undefined) return settings;
+  const firstOffsets = endOffsets.map((endOffset, partition) => {
+    const view = image.getPartition(created.topicId, partition);
+    return view === undefined ? endOffset : Math.max(view.logStartOffset, view.compaction?.completeFromOffset ?? 0);
+  });
+  return settings.set(FORK_COMPLETE_FROM, firstOffsets.join(","));
+}
+
+function findSetting({ configs }: TopicRequest, setting: string): string | undefined {
+  return configs.find(({ name }) => name === setting)?.value ?? undefined;
+}
+
+function parseEnds(text: string): readonly WantedEnd[] | undefined {
+  if (!/^\d{1,15}\+?(,\d{1,15}\+?)*$/.test(text)) return undefined;
+  return text.split(",").map((each) => ({ offset: Number.parseInt(each, 10), takesMore: each.endsWith("+") }));
+}
+
+/** undefined: what others own was not uploaded in time. Rejects with a Trouble. */
+async function findEndOffsets(
+  services: ApiServices,
+  { topicId }: TopicView,
+  ends: readonly WantedEnd[],
+  { timeoutMs, isDryRun }: ForkOptions,
+): Promise<readonly number[] | undefined> {
+  const { clock, metadata, partitions, storage } = services;
+  const deadlineMs = clampDeadline(timeoutMs);
+  const endMs = clock.monotonicMs() + deadlineMs;
+  const committedEnd = (partition: number): number => metadata.image.getPartition(topicId, partition)?.committedEndOffset ?? 0;
+  const listMissing = (): readonly number[] => [...ends.keys()].filter((partition) => committedEnd(partition) < ends[partition]!.offset);
+  const isOwn = (partition: number): boolean => partitions.find(topicId, partition) !== "not-owner";
+  if (listMissing().some(isOwn)) {
+    const late = new AbortController();
+    const timer = clock.schedule(deadlineMs, () => late.abort(TIMED_OUT));
+    try {
+      await storage.flushToObjects(late.signal);
+    } catch (error) {
+      if (late.signal.aborted) return undefined;
+      throw error;
+    } finally {
+      timer.cancel();
+    }
+  }
+  // An own partition that is still missing ends below the offset, which the controller refuses.
+  while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
+    if (clock.monotonicMs() >= endMs) return undefined;
+    await clock.sleep(LOOK_MS);
+    await metadata.readOn();
+  }
+  return Promise.all(
+    ends.map(({ offset, takesMore }, partition) => {
+      const end = committedEnd(partition);
+      if (takesMore) return Math.max(end, offset);
+      return offset >= end ? offset : storage.findBorder({ topicId, partition }, offset);
+    }),
+  );
+}
+
+function refuse(message: string): ApiError {
+  return { code: ErrorCodes.INVALID_REQUEST, message };
+}

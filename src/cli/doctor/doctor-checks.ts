@@ -1,0 +1,278 @@
+/**
+ * What `weir doctor` looks at, a function each; every one gives rows and never rejects. They leave no object and no file behind: probe objects are deleted, the scratch
+ * file is removed (a directory store keeps empty folders), and on a formatted device only block 3 is written, which its format keeps for probes (`storage/wal/wal-format.ts`).
+ */
+import { rmSync } from "node:fs";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
+import type { World } from "../../broker/world.ts";
+import { ClientConnection, formatPlace } from "../../client/client-connection.ts";
+import type { Config, ObjectStoreConfig } from "../../config/config.ts";
+import { readVolumeLimits } from "../../config/volume-settings.ts";
+import { findClusterId } from "../../metadata/log/cluster-id.ts";
+import type { Addon } from "../../native/addon.ts";
+import { deleteAll, type ObjectStore } from "../../objectstore/object-store.ts";
+import { findDirectoryBucketTrouble, probeConditionalWrites } from "../../objectstore/probe-store.ts";
+import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { countFlushes, describeQueue, readDeviceQueue } from "../../storage/wal/device-queue.ts";
+import { awaitWalDevice, openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
+import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
+import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
+import { askForVolume, measureVolume } from "./doctor-volume.ts";
+
+const FLUSHES = 200;
+const SCRATCH_BLOCK = 3;
+/** A device that takes longer for one read or write hangs. */
+const HUNG_MS = 10_000;
+const HUNG_REMEDY = "look at the kernel log and the volume's health; a volume that hangs must be detached or the machine restarted";
+/** A device slower than this keeps acknowledgements from being single-digit milliseconds. */
+const SLOW_FLUSH_MS = 10;
+/** AWS refuses signatures beyond 15 minutes; Weir wants far less. */
+const MAX_SKEW_MS = 60_000;
+const WARN_SKEW_MS = 2_000;
+const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
+const CONNECT_TIMEOUT_MS = 3000;
+
+/** `isRunning`: a process holds the device, so nothing is measured on it. */
+export async function checkDevice(
+  config: Config,
+  world: World,
+  addon: Addon,
+): Promise<{ readonly rows: readonly Check[]; readonly isRunning: boolean }> {
+  const { wal, walWriteMethod } = config;
+  if (wal.kind === "memory") {
+    return {
+      rows: [warning("device", "wal=memory: loses all records when the process ends", "use wal=block:DEVICE or wal=file:PATH")],
+      isRunning: false,
+    };
+  }
+  const place = `wal=${wal.kind}:${wal.path}`;
+  try {
+    await inTime(awaitWalDevice(addon, wal.path), world, `opening ${wal.path}`);
+    const found = addon.inspectDevice(wal.path);
+    if (wal.kind === "block" && found.content !== "weir") {
+      const holds = found.exists ? `holds ${found.content === "" ? "nothing" : found.content}` : "does not exist";
+      return {
+        rows: [failed("device", `${place} ${holds}`, `run \`weir wal format ${wal.path}\` once for a new volume`)],
+        isRunning: false,
+      };
+    }
+    if (wal.kind === "block") {
+      const device = openNativeWalDevice(addon, {
+        path: wal.path,
+        kind: "block",
+        writeDepth: WAL_WRITE_DEPTH,
+        writeMethod: walWriteMethod,
+      });
+      return { rows: await measureOpen(place, wal.path, device, config, world), isRunning: false };
+    }
+    if (found.exists) await openNativeWalDevice(addon, { path: wal.path, kind: "file", writeDepth: 1 }).close();
+    // A file's latency is that of its file system: a scratch file beside it tells it without touching the log.
+    const scratch = `${wal.path}.doctor`;
+    try {
+      const options = { path: scratch, createSizeBytes: 16 * WAL_BLOCK_BYTES, writeDepth: WAL_WRITE_DEPTH, writeMethod: walWriteMethod };
+      const rows = await measureOpen(place, scratch, openNativeWalDevice(addon, options), config, world);
+      return { rows, isRunning: false };
+    } finally {
+      rmSync(scratch, { force: true });
+    }
+  } catch (error) {
+    if (error instanceof Trouble && error.code === "wal-device-busy") {
+      return {
+        rows: [
+          ok("device", `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`),
+          await askForVolume(config.httpListener, world.askWeb),
+        ],
+        isRunning: true,
+      };
+    }
+    return { rows: [failedBy("device", error, "check the path and the permissions of this user")], isRunning: false };
+  }
+}
+
+/** No row for a WAL on a local file system or a block device. */
+export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
+  if (wal.kind !== "file") return [];
+  // A file system that hangs is reported by `checkDevice`.
+  const kind = await inTime(world.findNetworkFileSystem(wal.path), world, `looking at ${wal.path}`).catch(() => undefined);
+  if (kind === undefined) return [];
+  const detail = `wal=file:${wal.path} is on ${kind}, where a free lock does not prove that a broker has ended; no other broker takes it over`;
+  return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
+}
+
+/** `path` is the device's; closes it. */
+async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
+  const queue = readDeviceQueue(path);
+  const cache = queue === undefined ? "" : `, ${describeQueue(queue)}`;
+  const rows = [ok("device", `${place}: ${device.description}${cache}`), await measureFlushes(path, device, world)];
+  const block = world.allocateRing(WAL_BLOCK_BYTES);
+  const write = (): Promise<void> => inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
+  rows.push(await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeLimits(config)?.iops }));
+  // Not after a failure: closing waits for a write that hangs. The process ends soon.
+  await device.close();
+  return rows;
+}
+
+/** Rejects with a Trouble when the device hangs. `what` begins its message. */
+async function inTime<Value>(operation: Promise<Value>, { clock }: World, what: string): Promise<Value> {
+  const late = Promise.withResolvers<never>();
+  const timer = clock.schedule(HUNG_MS, () => {
+    const message = `the device hangs: ${what} has not finished for ${HUNG_MS / 1000} s`;
+    late.reject(new Trouble({ code: "wal-device-hung", message, remedy: HUNG_REMEDY, retryable: true }));
+  });
+  try {
+    return await Promise.race([operation, late.promise]);
+  } finally {
+    timer.cancel();
+  }
+}
+
+async function measureFlushes(path: string, device: WalDevice, world: World): Promise<Check> {
+  const { clock, allocateRing } = world;
+  const block = allocateRing(WAL_BLOCK_BYTES);
+  const took: number[] = [];
+  const before = readDeviceQueue(path);
+  for (let index = 0; index < FLUSHES; index++) {
+    const startedMs = clock.monotonicMs();
+    await inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
+    took.push(clock.monotonicMs() - startedMs);
+  }
+  const flushes = countFlushes(before, readDeviceQueue(path), FLUSHES);
+  took.sort((left, right) => left - right);
+  const p50 = took[Math.floor(FLUSHES * 0.5)] ?? 0;
+  const p99 = took[Math.floor(FLUSHES * 0.99)] ?? 0;
+  const detail = `durable 4 KiB writes: p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms of ${FLUSHES}${
+    flushes === undefined ? "" : `, ${flushes.toFixed(2)} flushes of the device's cache for each`
+  }`;
+  if (p99 <= SLOW_FLUSH_MS) return ok("flush latency", detail);
+  return warning(
+    "flush latency",
+    detail,
+    "each acknowledgement waits for such a write; use a faster volume, or stop other programs that write to it",
+  );
+}
+
+/** Bucket, clock, permissions, conditional writes, listings and deletion, each by trying. */
+export async function checkStore(
+  config: ObjectStoreConfig,
+  store: ObjectStore,
+  { random }: World,
+  crc32c: Addon["crc32c"],
+): Promise<readonly Check[]> {
+  const rows: Check[] = [];
+  let scoped: ObjectStore;
+  try {
+    const found = await findClusterId({ store, random, crc32c });
+    scoped = new ScopedStore(store, found.clusterId);
+    rows.push(ok("bucket", `${store.description}: ${found.exists ? `cluster ${found.clusterId}` : "no cluster yet"}`));
+  } catch (error) {
+    return [failedBy("bucket", error, "check object.store and the credentials")];
+  }
+  rows.push(checkClock(store));
+  const nonce = Buffer.from(random.fillBytes(new Uint8Array(8))).toString("hex");
+  rows.push(...(await checkPermissions(scoped, nonce)));
+  const unfit = findDirectoryBucketTrouble(config);
+  rows.push(...(unfit === undefined ? await checkManyKeys(scoped, nonce) : [failedBy("listing order", unfit, "")]));
+  try {
+    await probeConditionalWrites(scoped, random, STORE_DEADLINE);
+    rows.push(ok("conditional writes", "creating an existing key is refused"));
+  } catch (error) {
+    rows.push(failedBy("conditional writes", error, "Weir needs PUT with If-None-Match: *"));
+  }
+  return rows;
+}
+
+/** Exported for its thresholds: beyond two seconds a warning, beyond a minute a failure. */
+export function checkClock({ clockSkewMs }: ObjectStore): Check {
+  if (clockSkewMs === undefined) return ok("clock", "not checked, because this store has no clock");
+  const detail = `the store's clock is ${Math.abs(Math.round(clockSkewMs))} ms ${clockSkewMs < 0 ? "behind" : "ahead"} (its Date has a resolution of 1 s)`;
+  if (Math.abs(clockSkewMs) > MAX_SKEW_MS)
+    return failed("clock", detail, "run an NTP client; S3 signatures and retention depend on the time");
+  if (Math.abs(clockSkewMs) > WARN_SKEW_MS) return warning("clock", detail, "run an NTP client");
+  return ok("clock", detail);
+}
+
+async function checkPermissions(store: ObjectStore, nonce: string): Promise<readonly Check[]> {
+  const key = `probe/doctor-${nonce}`;
+  const bytes = Buffer.from(`doctor ${nonce}\n`);
+  const attempt = async (name: string, permission: string, body: () => Promise<unknown>): Promise<Check> => {
+    try {
+      await body();
+      return ok(`permission ${name}`, "allowed");
+    } catch (error) {
+      return failedBy(`permission ${name}`, error, `allow ${permission} on the bucket's prefix`);
+    }
+  };
+  return [
+    await attempt("put", "s3:PutObject", () => store.put(key, bytes, STORE_DEADLINE)),
+    await attempt("get", "s3:GetObject", () => store.get(key, undefined, STORE_DEADLINE)),
+    await attempt("list", "s3:ListBucket", () => store.list("probe/", undefined, STORE_DEADLINE)),
+    await attempt("delete", "s3:DeleteObject", () => deleteAll(store, [key], STORE_DEADLINE)),
+  ];
+}
+
+/** In byte order: what an order by folder, by letter or by number would list otherwise. */
+const ORDERED_NAMES = ["10", "9", "B", "a-b", "a/b", "b"];
+
+/** Objects are listed from a key on, so listings must have an order; they are deleted many at a time. */
+async function checkManyKeys(store: ObjectStore, nonce: string): Promise<readonly Check[]> {
+  const folder = `probe/doctor-${nonce}/`;
+  const keys = ORDERED_NAMES.map((name) => folder + name);
+  const rows: Check[] = [];
+  try {
+    for (const key of keys.toReversed()) await store.put(key, Buffer.from(nonce), STORE_DEADLINE);
+    const { objects, wasUnordered } = await store.list(folder, undefined, STORE_DEADLINE);
+    const listed = objects.map(({ key }) => key.slice(folder.length)).join(" ");
+    const remedy = "use a store that lists keys as Amazon S3 does";
+    if (wasUnordered === true) rows.push(failed("listing order", "keys are not listed in byte order", remedy));
+    else if (listed === ORDERED_NAMES.join(" ")) rows.push(ok("listing order", "keys are listed in byte order"));
+    else rows.push(failed("listing order", `of the keys ${ORDERED_NAMES.join(" ")} the store lists ${listed}`, remedy));
+  } catch (error) {
+    rows.push(failedBy("listing order", error, "see the store's answer"));
+  }
+  const remedy = "without it the bucket only grows: allow s3:DeleteObject, and look at what the store says of DeleteObjects";
+  try {
+    await deleteAll(store, keys, STORE_DEADLINE);
+    const { objects } = await store.list(folder, undefined, STORE_DEADLINE);
+    const left = `the store confirmed ${keys.length} deletions and still lists ${objects.length} of the keys`;
+    if (objects.length > 0) rows.push(failed("bulk delete", left, remedy));
+    else if (store.deletesSingly === true)
+      rows.push(warning("bulk delete", "the store refuses DeleteObjects", "expect a request for each object"));
+    else rows.push(ok("bulk delete", `${keys.length} keys were deleted in one request`));
+  } catch (error) {
+    rows.push(failedBy("bulk delete", error, remedy));
+  }
+  return rows;
+}
+
+/** Of the listeners without TLS (`doctor-tls.ts` has the others). As a client would: the answer must be a broker that lists our node id. Nothing there is a failure only while a broker runs. */
+export async function checkAdvertised(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
+  const asked = config.advertisedListeners.filter(({ securityProtocol }) => !securityProtocol.endsWith("SSL"));
+  return Promise.all(
+    asked.map(async (listener) => {
+      const name = `advertised ${listener.name}`;
+      if (listener.port === 0) return ok(name, "port 0: the port is chosen when the broker starts");
+      const place = { host: listener.host, port: listener.port };
+      const options = {
+        ...world,
+        clientId: "weir-doctor",
+        softwareVersion: world.version,
+        connectTimeoutMs: CONNECT_TIMEOUT_MS,
+        requestTimeoutMs: CONNECT_TIMEOUT_MS,
+      };
+      try {
+        const connection = await ClientConnection.open(place, options);
+        const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
+        connection.close();
+        if (answer.brokers.some(({ brokerId }) => brokerId === config.nodeId))
+          return ok(name, `${formatPlace(place)} is a broker of cluster ${answer.clusterId}`);
+        return failed(name, `${formatPlace(place)} belongs to a cluster without node.id=${config.nodeId}`, "correct advertised.listeners");
+      } catch (error) {
+        const remedy = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
+        if (isRunning) return failedBy(name, error, remedy);
+        return warning(name, messageOf(error), "start the broker and run this again");
+      }
+    }),
+  );
+}

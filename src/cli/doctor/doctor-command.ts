@@ -1,0 +1,73 @@
+/** `weir doctor`: reads a broker's configuration as `weir start` does and tries what that broker will need. Exit code 1 when a check failed. */
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { makeSystemWorld } from "../../broker/system-world.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { loadAddon } from "../../native/load-addon.ts";
+import { readLifecycleRules } from "../../objectstore/s3/s3-lifecycle.ts";
+import { StructuredLogger } from "../../telemetry/logger.ts";
+import { type OutputForm, renderJson, renderTable } from "../output.ts";
+import { printAll } from "../remote/broker-session.ts";
+import { listBrokers, readBrokerConfig, type StartOptions } from "../start-command.ts";
+import { renderEnd, writeLine } from "../terminal.ts";
+import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
+import { checkLifecycle } from "./doctor-lifecycle.ts";
+import { checkPorts } from "./doctor-ports.ts";
+import { type Check, failedBy, warning } from "./doctor-rows.ts";
+import { checkTlsListeners } from "./doctor-tls.ts";
+import { checkTokenKeys } from "./doctor-tokens.ts";
+
+const LONGEST_RUN_MS = 10 * 60_000;
+
+/** Resolves with the exit code; rejects with a Trouble for a configuration that is wrong. */
+export async function runDoctor(options: StartOptions, output: OutputForm): Promise<number> {
+  const { config, warnings } = readBrokerConfig(options);
+  const clock = new SystemClock({ holdsProcess: true });
+  const logger = new StructuredLogger({ clock, level: "error", format: "text", write: (line) => writeLine(2, line) });
+  const world = makeSystemWorld(config, logger, (error) => {
+    writeLine(2, renderEnd(error).line);
+    process.exit(1);
+  });
+  const addon = loadAddon();
+  // Waits of the store's retries do not hold the process.
+  const hold = clock.schedule(LONGEST_RUN_MS, () => {});
+  const rows: Check[] = warnings.map(({ message, names }) =>
+    warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
+  );
+  const others: Check[] = [];
+  for (const [broker, own] of listConfigs(config, options)) {
+    const device = await checkDevice(own, world, addon);
+    const ports = device.isRunning || own.wal.kind === "memory" ? [] : checkPorts(own, world.transport);
+    const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });
+    rows.push(...[...device.rows, ...(await checkFileSystem(own, world))].map(ofBroker));
+    const advertised = [
+      ...(await checkAdvertised(own, world, device.isRunning)),
+      ...(await checkTlsListeners(own, world, device.isRunning)),
+      ...(await checkTokenKeys(own, world)),
+    ];
+    others.push(...[...ports, ...advertised].map(ofBroker));
+  }
+  try {
+    const store = await world.openObjectStore();
+    rows.push(...(await checkStore(config.objectStore, store, world, addon.crc32c)));
+    await store.close();
+  } catch (error) {
+    rows.push(failedBy("bucket", error, "check object.store"));
+  }
+  rows.push(...(await checkLifecycle(config.objectStore, (bucket) => readLifecycleRules(bucket, clock))));
+  rows.push(...others);
+  hold.cancel();
+  const hasSeveral = rows.some(({ broker }) => broker !== undefined);
+  const table = (): string =>
+    renderTable(
+      [...(hasSeveral ? ["broker"] : []), "check", "verdict", "detail", "remedy"],
+      rows.map((row) => [...(hasSeveral ? [row.broker ?? null] : []), row.check, row.verdict, row.detail, row.remedy]),
+    );
+  await printAll(output === "json" ? renderJson(rows) : table());
+  return rows.some(({ verdict }) => verdict === "failed") ? 1 : 0;
+}
+
+/** Of each broker that `weir start` would run; undefined: the only one. */
+function listConfigs(config: BrokerConfig, options: StartOptions): readonly (readonly [number | undefined, BrokerConfig])[] {
+  const brokers = [...listBrokers(config, options)];
+  return brokers.length === 0 ? [[undefined, config]] : brokers.map(([nodeId, own]) => [nodeId, readBrokerConfig(own).config]);
+}

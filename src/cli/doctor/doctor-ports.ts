@@ -1,0 +1,44 @@
+/** `weir doctor`: whether a broker that does not run yet could listen on its ports. */
+import type { AcceptEvents, Transport } from "../../base/transport.ts";
+import type { Config } from "../../config/config.ts";
+import { type Check, failedBy, ok } from "./doctor-rows.ts";
+
+interface Place {
+  readonly setting: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Whoever connects in the moment that the port is open is told nothing. */
+const NOBODY: AcceptEvents = {
+  accept: (connection) => {
+    connection.terminate();
+    return { data: () => {}, drained: () => {}, ended: () => {} };
+  },
+  paused: () => {},
+  resumed: () => {},
+};
+
+/** One row, or one for each port that cannot be used. */
+export function checkPorts(config: Config, transport: Transport): readonly Check[] {
+  const places = listPlaces(config).filter(({ port }) => port !== 0);
+  const failures = places.flatMap((place) => {
+    try {
+      transport.listen({ ...place, backlog: 1 }, NOBODY).close();
+      return [];
+    } catch (error) {
+      return [failedBy("ports", error, "set another port")];
+    }
+  });
+  if (failures.length > 0) return failures;
+  const detail = places.map(({ host, port }) => `${host === "" ? "*" : host}:${port}`).join(", ");
+  return [ok("ports", detail === "" ? "chosen when the broker starts" : `free: ${detail}`)];
+}
+
+function listPlaces({ listeners, httpListener, peerListener }: Config): readonly Place[] {
+  return [
+    ...listeners.map(({ host, port }) => ({ setting: "listeners", host, port })),
+    ...(httpListener === undefined ? [] : [{ setting: "http.listener", ...httpListener }]),
+    { setting: "peer.listener", ...peerListener },
+  ];
+}

@@ -1,0 +1,70 @@
+/** `weir doctor`: whether clients will accept the certificates of the TLS listeners, and whether something answers there by TLS. */
+import { X509Certificate } from "node:crypto";
+import type { ConnectionEvents } from "../../base/transport.ts";
+import { messageOf } from "../../base/trouble.ts";
+import type { World } from "../../broker/world.ts";
+import { formatPlace } from "../../client/client-connection.ts";
+import type { Config, ListenerConfig } from "../../config/config.ts";
+import type { TlsConfig } from "../../config/security/listener-security.ts";
+import { loadTls } from "../../security/certificates.ts";
+import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
+
+const DAY_MS = 86_400_000;
+const NEAR_DAYS = 14;
+const REPLACE = "replace the certificate; the broker takes it without a restart";
+
+/** Two rows for each TLS listener, and one for HTTPS. */
+export async function checkTlsListeners(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
+  const rows: Check[] = [];
+  for (const advertised of config.advertisedListeners) {
+    const tls = config.listeners.find(({ name }) => name === advertised.name)?.security?.tls;
+    if (tls === undefined) continue;
+    rows.push(checkCertificate(advertised, tls, world.clock.wallMs()));
+    if (advertised.port !== 0) rows.push(await checkReach(advertised, world, isRunning));
+  }
+  const https = config.httpListener?.tls;
+  if (https !== undefined) rows.push(checkCertificate({ name: "HTTP", host: undefined }, https, world.clock.wallMs()));
+  return rows;
+}
+
+interface Advertised extends Partial<Omit<ListenerConfig, "host">> {
+  readonly name: string;
+  /** What clients connect to, and so look for in the certificate. Undefined: it is not known. */
+  readonly host: string | undefined;
+}
+
+export function checkCertificate({ name: listener, host }: Advertised, tls: TlsConfig, nowMs: number): Check {
+  const name = `certificate ${listener}`;
+  let certificate: X509Certificate;
+  try {
+    certificate = new X509Certificate(loadTls(tls, undefined, nowMs).cert);
+  } catch (error) {
+    return failedBy(name, error, "replace the files");
+  }
+  const names = certificate.subjectAltName ?? "no name at all";
+  if (host !== undefined && (/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
+    const remedy = "clients refuse it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
+    return failed(name, `advertised.listeners has ${host}, and the certificate is for ${names}`, remedy);
+  }
+  const expires = `it expires on ${new Date(certificate.validTo).toISOString().slice(0, 10)}`;
+  const leftMs = Date.parse(certificate.validTo) - nowMs;
+  if (leftMs <= 0) return failed(name, expires.replace("expires", "expired"), REPLACE);
+  if (leftMs < NEAR_DAYS * DAY_MS) return warning(name, expires, REPLACE);
+  return ok(name, `names ${host ?? names}; ${expires}`);
+}
+
+/** Without a login, which only clients can try. Nothing there is a failure only while a broker runs. */
+async function checkReach({ name: listener, host, port }: ListenerConfig, { transport }: World, isRunning: boolean): Promise<Check> {
+  const name = `advertised ${listener}`;
+  const place = formatPlace({ host, port });
+  const events: ConnectionEvents = { data: () => {}, drained: () => {}, ended: () => {} };
+  try {
+    const connection = await transport.connect(host, port, events, { verify: "nothing" });
+    connection.terminate();
+    return ok(name, `${place} speaks TLS`);
+  } catch (error) {
+    const remedy = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
+    const detail = `${place}: ${messageOf(error)}`;
+    return isRunning ? failed(name, detail, remedy) : warning(name, detail, "start the broker and run this again");
+  }
+}

@@ -1,0 +1,37 @@
+/** `weir wal abandon ID`: says what is lost with a WAL, and with --accept-data-loss opens its partitions again (`recovery/abandonment.ts`). */
+import { abandonWal, type Loss, SKIPPED_OFFSETS } from "../../recovery/abandonment.ts";
+import { renderJson, renderTable } from "../output.ts";
+import { writeLine } from "../terminal.ts";
+import { describeTransactions, lossNotAccepted, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
+
+export interface AbandonOptions extends RecoveryOptions {
+  readonly walId: string;
+}
+
+/** Gives the exit code. Rejects with a Trouble. */
+export async function runAbandon({ walId, isLossAccepted, isForced, output, ...options }: AbandonOptions): Promise<number> {
+  let lostCount = 0;
+  const accept = (loss: Loss): boolean => {
+    lostCount = loss.partitions.length;
+    writeLine(1, output === "json" ? renderJson(loss).trimEnd() : describe(walId, loss));
+    return isLossAccepted;
+  };
+  await withRecoveryWorld(options, (config, world) => abandonWal(config, world, { walId, accept, isForced }));
+  if (isLossAccepted || lostCount === 0) return 0;
+  throw lossNotAccepted("the WAL is lost for good");
+}
+
+function describe(walId: string, { nodeId, partitions, transactions }: Loss): string {
+  if (partitions.length === 0) return `no partition depends on WAL ${walId} of broker ${nodeId}: nothing is lost with it`;
+  const commits = transactions.filter(({ outcome }) => outcome === "commit");
+  const countMarkers = (topic: string, partition: number): number =>
+    commits.filter((commit) => commit.topic === topic && commit.partition === partition).length;
+  const rows = partitions.map(({ topic, partition, committedEndOffset }) => [
+    topic,
+    partition,
+    committedEndOffset,
+    committedEndOffset + SKIPPED_OFFSETS + countMarkers(topic, partition),
+  ]);
+  const table = renderTable(["topic", "partition", "lost from", "continues at"], rows);
+  return `WAL ${walId} of broker ${nodeId}: records that were not uploaded are lost\n${table}${describeTransactions(transactions)}`.trimEnd();
+}

@@ -1,0 +1,138 @@
+/** `weir audit`: one line for each finding, and a summary as the last line. Exit code 1 when there are findings. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type AuditSummary, auditBucket } from "../../audit/bucket-audit.ts";
+import { describeFinding, type Finding, type ObjectCount } from "../../audit/findings.ts";
+import { countLiveBytes, type LiveBytes } from "../../audit/live-bytes.ts";
+import { type ScrubState, scrubBucket } from "../../audit/scrub.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { parseSize } from "../../config/values.ts";
+import { invalidValue, type OutputForm, renderBytes, renderJson } from "../output.ts";
+import { printAll } from "../remote/broker-session.ts";
+import type { StartOptions } from "../start-command.ts";
+import { writeLine } from "../terminal.ts";
+import { withBucket } from "./bucket-session.ts";
+
+export interface AuditCommandOptions extends StartOptions {
+  readonly isScrubbed: boolean;
+  readonly countsLiveBytes: boolean;
+  /** Bytes a second, as the user wrote them. */
+  readonly rate: string;
+  /** undefined: `weir-scrub-CLUSTER.json` in the current folder. */
+  readonly stateFile: string | undefined;
+  readonly output: OutputForm;
+}
+
+const PROGRESS_EVERY_MS = 5_000;
+
+/** Gives the exit code. Rejects with a Trouble. */
+export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
+  const bytesPerSecond = parseSize(rate) ?? 0;
+  if (bytesPerSecond < 1) throw invalidValue("--rate", rate, "use bytes a second, 50MiB for example");
+  return withBucket(options, async ({ cluster, world }) => {
+    const { clock } = world;
+    const { clusterId } = cluster;
+    const counts = { missing: 0, orphaned: 0, corrupt: 0 };
+    const known = new Set<string>();
+    let printed: Promise<unknown> = Promise.resolve();
+    const print = (text: string): void => {
+      printed = printed.then(() => printAll(text));
+    };
+    const report = (found: Finding): void => {
+      const finding = { ...found, key: `${clusterId}/${found.key}` };
+      counts[finding.finding]++;
+      known.add(found.key);
+      print(output === "json" ? renderJson(finding) : `${describeFinding(finding)}\n`);
+    };
+    let shownMs = clock.monotonicMs();
+    const showProgress = (text: () => string): void => {
+      if (clock.monotonicMs() - shownMs < PROGRESS_EVERY_MS) return;
+      shownMs = clock.monotonicMs();
+      writeLine(2, text());
+    };
+
+    const showText = (text: string): void => showProgress(() => text);
+    const summary = await auditBucket({ cluster, clock, report, onProgress: showText });
+    const live = countsLiveBytes ? await countLiveBytes({ cluster, crc32c: world.crc32c, onProgress: showText }) : undefined;
+    let verified: Readonly<ObjectCount> | undefined;
+    if (isScrubbed) {
+      const file = new StateFile(stateFile ?? `weir-scrub-${clusterId}.json`, clusterId);
+      const state = file.read();
+      if (state !== undefined) writeLine(2, `continuing after ${showCount(state.verified, " objects")}, as ${file.path} says`);
+      const { referenced } = summary;
+      const onProgress = (count: Readonly<ObjectCount>): void =>
+        showProgress(() => `${showCount(count, " objects")} of ${showCount(referenced)} verified`);
+      const save = (now: ScrubState | undefined): void => file.write(now);
+      verified = await scrubBucket({ cluster, world, bytesPerSecond, state, save, report, known, onProgress });
+    }
+    print(
+      output === "json"
+        ? renderJson({ summary: { ...summary, ...counts, verified: verified ?? null, liveBytes: null, deadBytes: null, ...live } })
+        : render(summary, counts, verified, live),
+    );
+    await printed;
+    return known.size === 0 ? 0 : 1;
+  });
+}
+
+function render(
+  { all, referenced, keptAfterMerge, garbage }: AuditSummary,
+  { missing, orphaned, corrupt }: Readonly<Record<Finding["finding"], number>>,
+  verified: Readonly<ObjectCount> | undefined,
+  live: LiveBytes | undefined,
+): string {
+  const objects = `${showCount(all, " objects")}: ${showCount(referenced)} referenced, ${showCount(keptAfterMerge)} kept after merges, ${showCount(garbage)} garbage`;
+  const checksums =
+    verified === undefined ? "checksums not verified (see --scrub)" : `checksums of ${showCount(verified, " objects")} verified`;
+  const use = live === undefined ? "" : `; ${renderBytes(live.liveBytes)} live of ${renderBytes(all.bytes)} stored`;
+  return `${objects}; ${missing} missing, ${orphaned} orphaned, ${corrupt} corrupt; ${checksums}${use}\n`;
+}
+
+function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string {
+  return `${objects}${what} (${renderBytes(bytes)})`;
+}
+
+/** Where a scrub continues. The file is there only while a round is not complete. */
+class StateFile {
+  readonly path: string;
+  readonly #clusterId: string;
+
+  constructor(path: string, clusterId: string) {
+    this.path = path;
+    this.#clusterId = clusterId;
+  }
+
+  read(): ScrubState | undefined {
+    try {
+      const { clusterId, ...state } = JSON.parse(readFileSync(this.path, "utf8")) as ScrubState & { clusterId: string };
+      if (clusterId === this.#clusterId && Array.isArray(state.damagedKeys)) return state;
+    } catch (error) {
+      if ((error as { code?: string }).code === "ENOENT") return undefined;
+      throw this.#trouble("cannot be read", error);
+    }
+    throw this.#trouble("cannot be used", "it belongs to another cluster");
+  }
+
+  write(state: ScrubState | undefined): void {
+    try {
+      if (state === undefined) {
+        rmSync(this.path, { force: true });
+        return;
+      }
+      // Whole or not at all: the process may be ended at any time.
+      writeFileSync(`${this.path}.new`, renderJson({ clusterId: this.#clusterId, ...state }));
+      renameSync(`${this.path}.new`, this.path);
+    } catch (error) {
+      throw this.#trouble("cannot be written", error);
+    }
+  }
+
+  #trouble(what: string, reason: unknown): Trouble {
+    return new Trouble({
+      code: "scrub-state",
+      message: `the state of the scrub, ${this.path}, ${what}: ${typeof reason === "string" ? reason : messageOf(reason)}`,
+      remedy: "name another file with --state, or delete this one to begin anew",
+      retryable: false,
+      exitCode: 2,
+    });
+  }
+}

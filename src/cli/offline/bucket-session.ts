@@ -1,0 +1,43 @@
+/** What the verbs get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to read. */
+import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../audit/audited-cluster.ts";
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { SystemJobs } from "../../base/system/system-jobs.ts";
+import { SystemRandom } from "../../base/system/system-random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { loadAddon } from "../../native/load-addon.ts";
+import { openObjectStore } from "../../objectstore/open-store.ts";
+import { StructuredLogger } from "../../telemetry/logger.ts";
+import { PrometheusMetrics } from "../../telemetry/prometheus-metrics.ts";
+import { readConfig, type StartOptions } from "../start-command.ts";
+import { writeLine } from "../terminal.ts";
+
+export interface BucketSession {
+  readonly cluster: AuditedCluster;
+  readonly world: AuditWorld;
+}
+
+/** Gives what `body` gives. Rejects with a Trouble. */
+export async function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
+  const { objectStore } = readConfig(options).config;
+  if (objectStore.kind === "memory") {
+    throw new Trouble({
+      code: "bucket-not-readable",
+      message: "object.store=memory: the objects are in the memory of the broker, where no other process can read them",
+      remedy: "name the configuration of a broker that uses a bucket or a directory",
+      retryable: false,
+      exitCode: 2,
+    });
+  }
+  const { crc32c, zstdDecompressInto } = loadAddon();
+  // A pause between two tries must not be taken for the end of the program.
+  const clock = new SystemClock({ holdsProcess: true });
+  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const world = { clock, random: new SystemRandom(), logger, crc32c, jobs: new SystemJobs(zstdDecompressInto) };
+  const bucket = await openObjectStore(objectStore, { ...world, metrics: new PrometheusMetrics(), isReadOnly: true });
+  try {
+    return await body({ cluster: await openAuditedCluster(bucket, world), world });
+  } finally {
+    await bucket.close();
+    logger.flush();
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * `weir wal evacuate --node N`: gives the partitions of a dead broker of this machine to the living ones. Brokers start it by themselves; it can be repeated.
+ * Exit code 0: done, 75: the broker is alive, 1 and 2: trouble.
+ *
+ * With `--standby` the parent names the broker later (`machine/evacuator-process.ts`). Nothing is logged until then: the parent tells of the same object store.
+ *
+ * A process that a broker has started ends with that broker. An evacuation can be cut short at any step, and the next broker repeats it.
+ */
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { stackOf, Trouble } from "../../base/trouble.ts";
+import { makeSystemWorld } from "../../broker/system-world.ts";
+import type { EvacuationNews } from "../../machine/evacuator-process.ts";
+import { WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
+import { evacuate } from "../../recovery/evacuation.ts";
+import { getPatience, refused } from "../../recovery/existing-cluster.ts";
+import { Standby, type StandbyOrder } from "../../recovery/standby.ts";
+import { dieWithParent } from "../../server/libc.ts";
+import { LOG_LEVELS, StructuredLogger } from "../../telemetry/logger.ts";
+import { readConfig, type StartOptions } from "../start-command.ts";
+import { renderEnd, renderTrouble, writeLine } from "../terminal.ts";
+
+export interface EvacuationFlags {
+  readonly node: string | undefined;
+  readonly isStandby: boolean;
+}
+
+export async function runEvacuation({ node, isStandby }: EvacuationFlags, options: StartOptions): Promise<number> {
+  if (isStandby ? process.send === undefined : !/^\d+$/.test(node ?? ""))
+    throw refused("usage", "no broker is named", "give its node.id with --node; only brokers use --standby");
+  const isChild = process.send !== undefined;
+  if (isChild) {
+    // The signal also ends a process that is stopped or busy. The event covers a parent that has ended before this line.
+    dieWithParent(process.ppid);
+    process.on("disconnect", () => process.exit(1));
+  }
+  const commonFields: { broker?: number } = {};
+  const { config } = readConfig(options);
+  const logger = new StructuredLogger({
+    clock: new SystemClock(),
+    level: LOG_LEVELS.find((level) => level === config.get("logger.level")) ?? "info",
+    format: config.get("logger.format") === "json" ? "json" : "text",
+    commonFields,
+    write: (line) => {
+      if (commonFields.broker !== undefined) writeLine(1, line);
+    },
+  });
+  const world = makeSystemWorld(config, logger, (error) => {
+    logger.flush();
+    logger.error("broker.crashed", "the evacuation ends because of a bug", { error: stackOf(error) });
+    writeLine(2, renderEnd(error).line);
+    process.exit(1);
+  });
+  getPatience(world, isChild);
+  const standby = new Standby(world);
+  const nodeId = isStandby ? await awaitOrder(standby, world.onBug) : Number(node);
+  commonFields.broker = nodeId;
+  // The monotonic clock counts from the start of the process.
+  const startMs = isStandby ? 0 : world.clock.monotonicMs();
+  try {
+    const onSlot = (slot: number): void => {
+      if (process.connected) process.send?.({ slot } satisfies EvacuationNews);
+    };
+    const { movedCount, tookMs, steps } = await evacuate(config, world, nodeId, { onSlot, standby });
+    logger.info("takeover.done", `the partitions of broker ${nodeId} were handed over`, {
+      peer: nodeId,
+      partitions: movedCount,
+      tookMs,
+      startMs: Math.round(startMs),
+      ...steps,
+    });
+    return 0;
+  } catch (error) {
+    if (!(error instanceof Trouble) || error.code !== "wal-device-busy") throw error;
+    writeLine(2, renderTrouble(error));
+    return WAL_IN_USE_EXIT_CODE;
+  } finally {
+    logger.flush();
+  }
+}
+
+/** The node id of the broker that has ended. */
+function awaitOrder(standby: Standby, onBug: (error: unknown) => void): Promise<number> {
+  return new Promise((resolve) => {
+    process.on("message", (order: StandbyOrder) => {
+      if (order.kind === "evacuate") resolve(order.nodeId);
+      else standby.follow(order.slot).catch(onBug);
+    });
+  });
+}

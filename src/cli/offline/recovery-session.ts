@@ -1,0 +1,63 @@
+/** What `weir restore` and `weir wal abandon` have in common: their options, their world, and parts of their output. */
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { makeSystemWorld } from "../../broker/system-world.ts";
+import type { World } from "../../broker/world.ts";
+import type { Config } from "../../config/config.ts";
+import type { TransactionAtGap } from "../../recovery/open-transactions.ts";
+import { StructuredLogger } from "../../telemetry/logger.ts";
+import { type OutputForm, renderTable } from "../output.ts";
+import { readConfig, type StartOptions } from "../start-command.ts";
+import { renderEnd, writeLine } from "../terminal.ts";
+
+export interface RecoveryOptions extends StartOptions {
+  readonly isLossAccepted: boolean;
+  readonly isForced: boolean;
+  readonly output: OutputForm;
+}
+
+export async function withRecoveryWorld(options: StartOptions, body: (config: Config, world: World) => Promise<void>): Promise<void> {
+  const { config } = readConfig(options);
+  // A wait must not be taken for the end of the program.
+  const clock = new SystemClock({ holdsProcess: true });
+  const logger = new StructuredLogger({ clock: new SystemClock(), level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const world = makeSystemWorld(config, logger, (error) => {
+    logger.flush();
+    writeLine(2, renderEnd(error).line);
+    process.exit(1);
+  });
+  try {
+    await body(config, { ...world, clock });
+  } finally {
+    logger.flush();
+  }
+}
+
+/** `condition`: when the operator should accept the loss. */
+export function lossNotAccepted(condition: string): Trouble {
+  return new Trouble({
+    code: "data-loss-not-accepted",
+    message: "nothing was changed",
+    remedy: `if ${condition}, repeat the command with --accept-data-loss`,
+    retryable: false,
+    exitCode: 2,
+  });
+}
+
+/** Empty if there are none. */
+export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
+  if (transactions.length === 0) return "";
+  const rows = transactions.map(({ transactionalId, producerId, producerEpoch, topic, partition, firstOffset, outcome }) => [
+    // Clients choose the id, and it may contain control characters.
+    transactionalId === null ? null : JSON.stringify(transactionalId).slice(1, -1),
+    producerId,
+    producerEpoch,
+    topic,
+    partition,
+    firstOffset,
+    outcome,
+  ]);
+  const table = renderTable(["transactional id", "producer id", "epoch", "topic", "partition", "first offset", "outcome"], rows);
+  const title = "these transactions are open where the loss begins; each is aborted unless its coordinator proves a commit";
+  return `\n${title}\n${table}`;
+}

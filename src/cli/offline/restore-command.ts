@@ -1,0 +1,29 @@
+/** `weir restore`: says what is lost with the machines of a cluster, and with --accept-data-loss gives the rest back (`recovery/restoration.ts`). */
+import { type ClusterLoss, restoreCluster } from "../../recovery/restoration.ts";
+import { renderJson, renderTable } from "../output.ts";
+import { writeLine } from "../terminal.ts";
+import { describeTransactions, lossNotAccepted, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
+
+/** Gives the exit code. Rejects with a Trouble. */
+export async function runRestore({ isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
+  let hasLoss = false;
+  const accept = (loss: ClusterLoss): boolean => {
+    hasLoss = loss.wals.length > 0;
+    writeLine(1, output === "json" ? renderJson(loss).trimEnd() : describe(loss));
+    return isLossAccepted;
+  };
+  await withRecoveryWorld(options, (config, world) => restoreCluster(config, world, accept, { isForced }));
+  if (hasLoss && !isLossAccepted) throw lossNotAccepted("the write-ahead logs are lost for good");
+  if (output !== "json") writeLine(1, "everything else is in the object store: continue with `weir start`");
+  return 0;
+}
+
+function describe({ clusterId, wals, transactions }: ClusterLoss): string {
+  if (wals.length === 0) return `cluster ${clusterId}: nothing is lost, all brokers were stopped cleanly`;
+  const rows = wals.flatMap(({ walId, nodeId, partitions }) =>
+    partitions.map(({ topic, partition, committedEndOffset }) => [topic, partition, committedEndOffset, nodeId, walId] as const),
+  );
+  rows.sort(([leftTopic, left], [rightTopic, right]) => leftTopic.localeCompare(rightTopic) || left - right);
+  const title = `cluster ${clusterId}: records that were not uploaded are lost with ${wals.length === 1 ? "a write-ahead log" : `${wals.length} write-ahead logs`}`;
+  return `${title}\n${renderTable(["topic", "partition", "lost from", "broker", "wal"], rows)}${describeTransactions(transactions)}`.trimEnd();
+}

@@ -1,0 +1,165 @@
+/** `weir acl`: what users may do, in the words of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
+
+import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
+import { parseAclHost } from "../../security/acl-host.ts";
+import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
+import { ROLES } from "../../security/roles.ts";
+import { invalidValue, renderJson, renderTable, usage } from "../output.ts";
+import { createAcls, deleteAcls, describe, findAcls, rowOf } from "./acl-requests.ts";
+import type { BrokerSession } from "./broker-session.ts";
+
+/** As the command line has them. */
+export interface AclWords {
+  readonly topic: readonly string[];
+  readonly group: readonly string[];
+  readonly transactionalId: readonly string[];
+  readonly delegationToken: readonly string[];
+  readonly userPrincipal: readonly string[];
+  readonly cluster: boolean;
+  readonly resourcePatternType: string;
+  readonly allowPrincipal: readonly string[];
+  readonly denyPrincipal: readonly string[];
+  readonly allowHost: readonly string[];
+  readonly denyHost: readonly string[];
+  readonly operation: readonly string[];
+  readonly producer: boolean;
+  readonly consumer: boolean;
+  readonly idempotent: boolean;
+}
+
+interface Resource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+}
+
+const { IDEMPOTENT_WRITE, ALL } = Operation;
+const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
+
+export async function addAcls({ client, print, warn }: BrokerSession, words: AclWords): Promise<number> {
+  const acls = listAcls(words);
+  await createAcls(client, acls);
+  warnOfHosts(acls, warn);
+  await print(acls.map((acl) => `added: ${describe(acl)}\n`).join(""));
+  return 0;
+}
+
+export async function showAcls(
+  { client, output, print, warn }: BrokerSession,
+  words: AclWords,
+  principals: readonly string[],
+): Promise<number> {
+  const filters = listFilters(words, principals.length === 0 ? [null] : principals);
+  const found = await findAcls(client, filters);
+  warnOfHosts(found, warn);
+  await print(render(found, output));
+  return 0;
+}
+
+export async function removeAcls({ client, output, print }: BrokerSession, words: AclWords): Promise<number> {
+  if (listResources(words).length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
+  const filters = hasPrincipals(words) || hasRole(words) || hasHosts(words) ? listAcls(words) : listFilters(words, [null]);
+  const removed = await deleteAcls(client, filters);
+  await print(removed.length === 0 && output === "table" ? "no ACL matches\n" : render(removed, output));
+  return 0;
+}
+
+function warnOfHosts(acls: readonly Acl[], warn: BrokerSession["warn"]): void {
+  for (const host of new Set(acls.map((acl) => acl.host))) {
+    if (parseAclHost(host) !== "none") continue;
+    warn(`ACLs for host ${JSON.stringify(host)} apply to no client; use an IP address or a network such as 10.0.0.0/8`);
+  }
+}
+
+const NAME_A_RESOURCE = "add --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal";
+const hasPrincipals = ({ allowPrincipal, denyPrincipal }: AclWords): boolean => allowPrincipal.length + denyPrincipal.length > 0;
+const hasHosts = ({ allowHost, denyHost }: AclWords): boolean => allowHost.length + denyHost.length > 0;
+const hasRole = ({ producer, consumer }: AclWords): boolean => producer || consumer;
+
+function listResources(words: AclWords): readonly Resource[] {
+  const named = (resourceType: number, names: readonly string[]) => names.map((resourceName) => ({ resourceType, resourceName }));
+  return [
+    ...named(TOPIC, words.topic),
+    ...named(GROUP, words.group),
+    ...named(CLUSTER, words.cluster ? [CLUSTER_NAME] : []),
+    ...named(TRANSACTIONAL_ID, words.transactionalId),
+    ...named(DELEGATION_TOKEN, words.delegationToken),
+    ...named(USER, words.userPrincipal),
+  ];
+}
+
+/** As kafka-acls.sh: a role stands for what such a client needs, without one each resource gets the operations that are named, or all. */
+function listRights(words: AclWords): readonly (Resource & { readonly operation: number })[] {
+  const resources = listResources(words);
+  if (resources.length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
+  if (!hasRole(words)) {
+    const operations = words.operation.length === 0 ? [ALL] : words.operation.map(parseOperation);
+    return resources.flatMap((resource) => operations.map((operation) => ({ ...resource, operation })));
+  }
+  if (words.operation.length > 0) throw usage("--operation cannot be combined with --producer or --consumer", "name one or the other");
+  const roles = [...(words.producer ? [ROLES.producer] : []), ...(words.consumer ? [ROLES.consumer] : [])];
+  const rights = resources.flatMap((each) => {
+    const operations = new Set(roles.flatMap((role) => role.rights.get(each.resourceType) ?? []));
+    return [...operations].map((operation) => ({ ...each, operation }));
+  });
+  const idempotent = { resourceType: CLUSTER, resourceName: CLUSTER_NAME, operation: IDEMPOTENT_WRITE };
+  return words.idempotent ? [...rights, idempotent] : rights;
+}
+
+function listAcls(words: AclWords): readonly Acl[] {
+  if (!hasPrincipals(words)) throw usage("no user is named", "add --allow-principal User:NAME or --deny-principal User:NAME");
+  // Without this check the hosts would be dropped, and the ACL would be for every host.
+  for (const [kind, hosts, principals] of [
+    ["allow", words.allowHost, words.allowPrincipal],
+    ["deny", words.denyHost, words.denyPrincipal],
+  ] as const) {
+    if (hosts.length > 0 && principals.length === 0) throw usage(`--${kind}-host has no user`, `add --${kind}-principal User:NAME`);
+  }
+  const patternType = parsePatternType(words.resourcePatternType, [PatternType.LITERAL, PatternType.PREFIXED]);
+  const rulesFor = (permission: number, principals: readonly string[], hosts: readonly string[]) =>
+    principals.flatMap((principal) => (hosts.length === 0 ? [WILDCARD] : hosts).map((host) => ({ permission, principal, host })));
+  const rules = [
+    ...rulesFor(Permission.ALLOW, words.allowPrincipal, words.allowHost),
+    ...rulesFor(Permission.DENY, words.denyPrincipal, words.denyHost),
+  ];
+  return listRights(words).flatMap((right) => {
+    // The cluster has one name: a prefix means nothing there.
+    const pattern = right.resourceType === CLUSTER ? PatternType.LITERAL : patternType;
+    return rules.map((rule) => ({ ...right, ...rule, patternType: pattern }));
+  });
+}
+
+function listFilters(words: AclWords, principals: readonly (string | null)[]): readonly AclFilter[] {
+  const patternType = parsePatternType(words.resourcePatternType, Object.values(PatternType));
+  const resources = listResources(words);
+  const wanted = resources.length === 0 ? [{ resourceType: AclResource.ANY, resourceName: null }] : resources;
+  return wanted.flatMap((resource) =>
+    principals.map((principal) => ({
+      ...resource,
+      patternType: resource.resourceName === null ? PatternType.ANY : patternType,
+      principal,
+      host: null,
+      operation: Operation.ANY,
+      permission: Permission.ANY,
+    })),
+  );
+}
+
+/** "Read", "DescribeConfigs" and "DESCRIBE_CONFIGS". */
+function parseOperation(text: string): number {
+  const plain = (word: string): string => word.replaceAll(/[_-]/g, "").toLowerCase();
+  const found = Object.entries(Operation).find(([name, operation]) => operation !== Operation.ANY && plain(name) === plain(text));
+  if (found !== undefined) return found[1];
+  throw invalidValue("--operation", text, `use one of ${Object.keys(Operation).slice(1).join(", ")}`);
+}
+
+function parsePatternType(text: string, allowed: readonly number[]): number {
+  const found = Object.entries(PatternType).find(([name, type]) => allowed.includes(type) && name.toLowerCase() === text.toLowerCase());
+  if (found !== undefined) return found[1];
+  throw invalidValue("--resource-pattern-type", text, `use ${allowed.map((type) => nameOf(PatternType, type).toLowerCase()).join(", ")}`);
+}
+
+function render(acls: readonly Acl[], output: BrokerSession["output"]): string {
+  const rows = acls.map(rowOf).sort((left, right) => (JSON.stringify(left) < JSON.stringify(right) ? -1 : 1));
+  if (output === "json") return renderJson({ acls: rows });
+  return renderTable(["resource", "name", "pattern", "principal", "host", "operation", "permission"], rows.map(Object.values));
+}

@@ -1,0 +1,78 @@
+/** The ACL APIs as the verbs of `weir acl` use them, and one ACL in words. */
+import { expectNone } from "../../client/client-troubles.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../protocol/messages/create-acls.ts";
+import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
+import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
+import { type Acl, type AclFilter, PatternType, Permission } from "../../security/acl.ts";
+import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
+
+export async function createAcls(client: KafkaClient, acls: readonly Acl[]): Promise<void> {
+  const creations = acls.map(({ patternType, permission, ...acl }) =>
+    newAclCreation({ ...acl, resourcePatternType: patternType, permissionType: permission }),
+  );
+  await client.retrying(async () => {
+    const { results } = await (await client.any()).request(createAclsApi, newCreateAclsRequest({ creations }));
+    for (const [index, { errorCode, errorMessage }] of results.entries()) expectNone(errorCode, describe(acls[index]!), errorMessage);
+  });
+}
+
+/** Each ACL once, also where several filters find it. */
+export async function findAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
+  const found = new Map<string, Acl>();
+  for (const filter of filters) {
+    const answer = await client.retrying(async () => {
+      const request = newDescribeAclsRequest(toRequest(filter));
+      const described = await (await client.any()).request(describeAclsApi, request);
+      expectNone(described.errorCode, "ACLs cannot be listed", described.errorMessage);
+      return described;
+    });
+    for (const { acls, ...pattern } of answer.resources) {
+      for (const { permissionType, principal, host, operation } of acls) {
+        const { resourceType, resourceName, patternType } = pattern;
+        const acl = { resourceType, resourceName, patternType, principal, host, operation, permission: permissionType };
+        found.set(JSON.stringify(acl), acl);
+      }
+    }
+  }
+  return [...found.values()];
+}
+
+/** Answers those that were deleted. */
+export async function deleteAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
+  return client.retrying(async () => {
+    const request = newDeleteAclsRequest({ filters: filters.map((filter) => newDeleteAclsFilter(toRequest(filter))) });
+    const { filterResults } = await (await client.any()).request(deleteAclsApi, request);
+    return filterResults.flatMap(({ errorCode, errorMessage, matchingAcls }) => {
+      expectNone(errorCode, "no ACL was removed", errorMessage);
+      return matchingAcls.map(({ permissionType, ...acl }): Acl => ({ ...acl, permission: permissionType }));
+    });
+  });
+}
+
+function toRequest({ resourceType, resourceName, patternType, principal, host, operation, permission }: AclFilter) {
+  return {
+    resourceTypeFilter: resourceType,
+    resourceNameFilter: resourceName,
+    patternTypeFilter: patternType,
+    principalFilter: principal,
+    hostFilter: host,
+    operation,
+    permissionType: permission,
+  };
+}
+
+export const rowOf = ({ resourceType, resourceName, patternType, principal, host, operation, permission }: Acl) => ({
+  resource: nameOf(AclResource, resourceType),
+  name: resourceName,
+  pattern: nameOf(PatternType, patternType),
+  principal,
+  host,
+  operation: nameOf(Operation, operation),
+  permission: nameOf(Permission, permission),
+});
+
+export function describe(acl: Acl): string {
+  const { permission, operation, resource, pattern, name, principal, host } = rowOf(acl);
+  return `${permission} ${principal} from ${host}: ${operation} on ${resource} ${name}${pattern === "PREFIXED" ? "..." : ""}`;
+}

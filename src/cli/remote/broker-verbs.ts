@@ -1,0 +1,523 @@
+/** The verbs that talk to a broker: their options and help. What they do is loaded when one is run. */
+import { type Command, Option } from "commander";
+import { ROLES } from "../../security/roles.ts";
+import { invalidValue, usage } from "../output.ts";
+import type { AclWords } from "./acl-command.ts";
+import type { BrokerFlags, BrokerSession } from "./broker-session.ts";
+import type { RoleWords } from "./role-command.ts";
+import type { TokenWish } from "./token-command.ts";
+
+type Finish = (exitCode: number) => void;
+type Body = (session: BrokerSession) => Promise<number>;
+
+const TOPIC_EXAMPLES = `
+Examples:
+  weir topic list
+  weir topic create orders --partitions 4 --config retention.ms=86400000
+  weir topic describe orders --output json
+  weir topic add-partitions orders --total 8
+  weir topic fork orders orders-test --at 2026-05-01T12:00:00Z
+  weir topic delete orders --bootstrap-server broker1:9092,broker2:9092
+
+The flags of kafka-topics.sh work too: weir topic --create --topic orders --partitions 4`;
+
+const collect = (value: string, previous: readonly string[]): readonly string[] => [...previous, value];
+
+/** The options that every one of them takes. */
+export function withBrokerOptions(command: Command): Command {
+  return command
+    .option("--bootstrap-server <host:port,...>", "brokers to connect to first (default: 127.0.0.1:9092, or bootstrap.servers of the file)")
+    .option("--command-config <file>", "a properties file for the client: request.timeout.ms, retries, client.id, ...")
+    .option("--command-property <key=value>", "one setting of that file; can be repeated", collect, [])
+    .option("--output <form>", "table or json", "table");
+}
+
+export function parseCount(name: string): (text: string) => number {
+  return (text) => {
+    if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+    throw invalidValue(name, text, "use an integer of at least 1");
+  };
+}
+
+export function makeRunner(finish: Finish): (flags: BrokerFlags, body: Body) => Promise<void> {
+  return async (flags, body) => {
+    const { withBroker } = await import("./broker-session.ts");
+    finish(await withBroker(flags, body));
+  };
+}
+
+interface CreateFlags extends BrokerFlags {
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  readonly config: readonly string[];
+  readonly topicConfig: readonly string[];
+  readonly ifNotExists: boolean;
+}
+
+interface ForkFlags extends BrokerFlags {
+  readonly at: string;
+  readonly withGroup: readonly string[];
+  readonly config: readonly string[];
+}
+
+function addTopicVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const topic = program.command("topic").description("list, create, describe, fork, delete topics").addHelpText("after", TOPIC_EXAMPLES);
+  withBrokerOptions(topic.command("list").description("list topics with partitions and ids"))
+    .option("--internal", "include internal topics", false)
+    .action((flags: BrokerFlags & { readonly internal: boolean }) =>
+      run(flags, async (session) => (await import("./topic-command.ts")).listTopics(session, flags.internal)),
+    );
+  withBrokerOptions(topic.command("create <name>").description("create a topic"))
+    .option("--partitions <count>", "number of partitions (default: num.partitions of the broker)", parseCount("--partitions"))
+    .option(
+      "--replication-factor <count>",
+      "how many brokers are listed as replicas; nothing is copied to them",
+      parseCount("--replication-factor"),
+    )
+    .option("--config <key=value>", "a setting of the topic; can be repeated", collect, [])
+    .addOption(new Option("--topic-config <key=value>", "the same").argParser(collect).default([]).hideHelp())
+    .option("--if-not-exists", "do not fail if the topic exists", false)
+    .action((name: string, flags: CreateFlags) =>
+      run(flags, async (session) =>
+        (await import("./topic-command.ts")).createTopic(session, {
+          name,
+          partitions: flags.partitions,
+          replicationFactor: flags.replicationFactor,
+          configs: [...flags.config, ...flags.topicConfig],
+          ifNotExists: flags.ifNotExists,
+        }),
+      ),
+    );
+  withBrokerOptions(
+    topic.command("describe [names...]").description("show leaders and offsets of all partitions (default: of all topics)"),
+  ).action((names: readonly string[], flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./topic-command.ts")).describeTopics(session, names)),
+  );
+  withBrokerOptions(
+    topic.command("fork <source> <name>").description("create a topic that begins with the log of another one, without copying it"),
+  )
+    .option("--at <place>", "where it begins: latest, an offset, a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS", "latest")
+    .option("--with-group <group>", "copy the offsets that this group has committed for the source; can be repeated", collect, [])
+    .option("--config <key=value>", "a setting of the new topic, instead of the source's; can be repeated", collect, [])
+    .action((source: string, name: string, flags: ForkFlags) =>
+      run(flags, async (session) => {
+        const { at, withGroup: groups, config: configs } = flags;
+        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at, groups, configs, isUncleaned: false });
+      }),
+    );
+  withBrokerOptions(
+    topic
+      .command("restore-uncleaned <source> <name>")
+      .description("fork a topic with the records that log compaction has removed recently"),
+  )
+    .option("--with-group <group>", "copy the offsets that this group has committed for the source; can be repeated", collect, [])
+    .option("--config <key=value>", "a setting of the new topic, which otherwise keeps all records; can be repeated", collect, [])
+    .action((source: string, name: string, flags: Omit<ForkFlags, "at">) =>
+      run(flags, async (session) => {
+        const { withGroup: groups, config: configs } = flags;
+        return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
+      }),
+    );
+  withBrokerOptions(topic.command("delete <names...>").description("delete topics and all their records"))
+    .option("--if-exists", "do not fail if a topic does not exist", false)
+    .action((names: readonly string[], flags: BrokerFlags & { readonly ifExists: boolean }) =>
+      run(flags, async (session) => (await import("./topic-command.ts")).deleteTopics(session, names, flags.ifExists)),
+    );
+  withBrokerOptions(topic.command("add-partitions <name>").description("increase the number of partitions"))
+    .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
+    .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
+      run(flags, async (session) => (await import("./topic-command.ts")).addPartitions(session, name, flags.total)),
+    );
+}
+
+const PRODUCE_EXAMPLES = `
+Examples:
+  printf 'one\\ntwo\\n' | weir produce greetings
+  printf 'k1:v1\\nk2:v2\\n' | weir produce orders --key-separator : --compression zstd
+  weir produce orders --output json < records.txt         print the number of records when all are acknowledged
+
+The flags of kafka-console-producer.sh work too.`;
+
+const CONSUME_EXAMPLES = `
+Examples:
+  weir consume greetings --from beginning --until-end
+  weir consume orders --from 2026-05-01T12:00:00Z --format json | jq .value
+  weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value
+  weir consume orders                                     new records, until Ctrl-C
+
+The flags of kafka-console-consumer.sh work too.`;
+
+export function parseNumber(name: string): (text: string) => number {
+  return (text) => {
+    if (/^\d{1,9}$/.test(text)) return Number(text);
+    throw invalidValue(name, text, "use an integer of at least 0");
+  };
+}
+
+interface ProduceFlags extends BrokerFlags {
+  readonly keySeparator?: string;
+  readonly partition?: number;
+  readonly acks: string;
+  readonly compression: string;
+  readonly idempotence: boolean;
+}
+
+function addProduceVerb(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  withBrokerOptions(program.command("produce <topic>").description("write a record for each line of stdin"))
+    .option("--key-separator <text>", "text between key and value of a line (default: lines have no key)")
+    .option("--partition <number>", "write to this partition (default: chosen by key, or at random)", parseNumber("--partition"))
+    .option("--acks <which>", "acknowledgements to wait for: all, 1 or 0", "all")
+    .option("--compression <codec>", "none, gzip, snappy, lz4 or zstd", "none")
+    .option("--no-idempotence", "allow a retry to write a record twice")
+    .addHelpText("after", PRODUCE_EXAMPLES)
+    .action((topic: string, flags: ProduceFlags) =>
+      run(flags, async (session) => {
+        const { produce } = await import("./produce-command.ts");
+        const { keySeparator, partition, acks, compression, idempotence: isIdempotent } = flags;
+        return produce(session, { topic, keySeparator, partition, acks, compression, isIdempotent }, Bun.stdin.stream());
+      }),
+    );
+}
+
+interface ConsumeFlags extends BrokerFlags {
+  readonly partition: readonly number[];
+  readonly from: string;
+  readonly maxMessages?: number;
+  readonly untilEnd: boolean;
+  readonly timeoutMs?: number;
+  readonly format: string;
+  readonly keySeparator: string;
+}
+
+function addConsumeVerb(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [
+    ...previous,
+    parseNumber("--partition")(text),
+  ];
+  withBrokerOptions(program.command("consume <topic>").description("print records to stdout"))
+    .option("--partition <number>", "read this partition; can be repeated (default: all)", collectPartition, [])
+    .option("--from <place>", "where to start: beginning, latest, an offset, a time, or @MILLISECONDS", "latest")
+    .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
+    .option("--until-end", "exit at the offsets where the topic ends now", false)
+    .option("--timeout-ms <ms>", "exit when no record arrives for this time", parseCount("--timeout-ms"))
+    .option("--format <form>", "value, key-value or json", "value")
+    .option("--key-separator <text>", "text between key and value", "\t")
+    .addHelpText("after", CONSUME_EXAMPLES)
+    .action((topic: string, flags: ConsumeFlags) =>
+      run(flags, async (session) => {
+        const { consume } = await import("./consume-command.ts");
+        const { partition: partitions, from, maxMessages, untilEnd, timeoutMs, format, keySeparator } = flags;
+        return consume(session, { topic, partitions, from, maxMessages, untilEnd, timeoutMs, format, keySeparator });
+      }),
+    );
+}
+
+const GROUP_EXAMPLES = `
+Examples:
+  weir group list
+  weir group describe billing                   committed offsets, ends and lag of each partition
+  weir group describe billing --members         current and target assignment of each member
+  weir group describe billing --output json | jq '[.partitions[].lag] | add'
+  weir group delete billing
+
+The flags of kafka-consumer-groups.sh work too, except for resetting offsets.`;
+
+const CONFIG_EXAMPLES = `
+Examples:
+  weir config describe topic orders             settings that are not the default
+  weir config describe broker 1 --all
+  weir config set topic orders retention.ms=86400000 cleanup.policy=delete
+  weir config unset topic orders retention.ms   back to the default
+  weir config set broker all log.retention.ms=86400000
+  weir config set group billing consumer.session.timeout.ms=50000
+
+The flags of kafka-configs.sh work too.`;
+
+const FEATURE_EXAMPLES = `
+Examples:
+  weir features describe
+  weir features upgrade --latest                   after all brokers are upgraded
+  weir features upgrade group.version=1 --dry-run  check whether it is allowed
+  weir features downgrade group.version=0          disable the consumer protocol
+
+The flags of kafka-features.sh work too.`;
+
+function addGroupVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const group = program.command("group").description("list, describe, delete consumer groups").addHelpText("after", GROUP_EXAMPLES);
+  withBrokerOptions(group.command("list").description("list groups with their states")).action((flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
+  );
+  withBrokerOptions(
+    group
+      .command("describe <group>")
+      .description("show committed offsets and lag, or the members")
+      .option("--members", "show current and target assignment of each member instead of offsets; --output json has both"),
+  ).action((groupId: string, flags: BrokerFlags & { readonly members?: boolean }) =>
+    run(flags, async (session) =>
+      (await import("./group-command.ts")).describeGroup(session, groupId, { members: flags.members === true }),
+    ),
+  );
+  withBrokerOptions(group.command("delete <groups...>").description("delete groups that have no members, and their offsets")).action(
+    (groupIds: readonly string[], flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
+  );
+}
+
+function addConfigVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const config = program
+    .command("config")
+    .description("show and change settings of topics, brokers and groups")
+    .addHelpText("after", CONFIG_EXAMPLES);
+  withBrokerOptions(
+    config
+      .command("describe <kind> <name>")
+      .description("show settings; <kind> is topic, broker or group; `broker all` is the default of all brokers"),
+  )
+    .option("--all", "include defaults", false)
+    .action((kind: string, name: string, flags: BrokerFlags & { readonly all: boolean }) =>
+      run(flags, async (session) => (await import("./config-command.ts")).describeConfig(session, kind, name, flags.all)),
+    );
+  withBrokerOptions(config.command("set <kind> <name> <settings...>").description("set KEY=VALUE; takes effect without a restart")).action(
+    (kind: string, name: string, settings: readonly string[], flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./config-command.ts")).setConfigs(session, kind, name, settings)),
+  );
+  withBrokerOptions(config.command("unset <kind> <name> <keys...>").description("return settings to their defaults")).action(
+    (kind: string, name: string, keys: readonly string[], flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./config-command.ts")).unsetConfigs(session, kind, name, keys)),
+  );
+}
+
+interface LevelFlags extends BrokerFlags {
+  readonly dryRun: boolean;
+}
+
+function addFeatureVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const features = program
+    .command("features")
+    .description("show and change the feature levels of the cluster")
+    .addHelpText("after", FEATURE_EXAMPLES);
+  withBrokerOptions(features.command("describe").description("show current levels and the levels that the broker supports")).action(
+    (flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)),
+  );
+  withBrokerOptions(
+    features
+      .command("upgrade [levels...]")
+      .description("raise levels, given as FEATURE=LEVEL, all or none; takes effect without a restart"),
+  )
+    .option("--latest", "raise every feature to the highest level that the broker supports", false)
+    .option("--dry-run", "check whether it is allowed, without a change", false)
+    .action((levels: readonly string[], flags: LevelFlags & { readonly latest: boolean }) => {
+      if (levels.length > 0 === flags.latest)
+        throw usage("the new levels are not clear", "write FEATURE=LEVEL for each feature, or --latest for all");
+      return run(flags, async (session) =>
+        (await import("./features-command.ts")).changeFeatures(session, flags.latest ? "latest" : levels, {
+          kind: "upgrade",
+          isDryRun: flags.dryRun,
+        }),
+      );
+    });
+  withBrokerOptions(
+    features.command("downgrade <levels...>").description("lower levels, given as FEATURE=LEVEL, all or none; level 0 disables a feature"),
+  )
+    .option("--unsafe", "allow a downgrade that can lose data (never for metadata.version)", false)
+    .option("--dry-run", "check whether it is allowed, without a change", false)
+    .action((levels: readonly string[], flags: LevelFlags & { readonly unsafe: boolean }) =>
+      run(flags, async (session) =>
+        (await import("./features-command.ts")).changeFeatures(session, levels, {
+          kind: flags.unsafe ? "unsafe downgrade" : "downgrade",
+          isDryRun: flags.dryRun,
+        }),
+      ),
+    );
+}
+
+const CLUSTER_EXAMPLES = `
+Examples:
+  weir cluster                                  cluster id, brokers, controller and features
+  weir cluster brokers                          state, partitions and WAL of each broker
+  weir cluster move orders --to 2               move all partitions of a topic
+  weir cluster move orders:0,3 billing --to 2
+  weir cluster drain 1                          move all partitions of a broker away
+
+The commands wait until the partitions have moved. Producers and consumers follow by themselves.`;
+
+function addClusterVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const cluster = program
+    .command("cluster")
+    .description("show the cluster and its brokers, and move partitions between them")
+    .addHelpText("after", CLUSTER_EXAMPLES);
+  withBrokerOptions(
+    cluster.command("describe", { isDefault: true }).description("show cluster id, brokers, controller and features (the default)"),
+  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
+  withBrokerOptions(cluster.command("brokers").description("show state, partitions and WAL of each broker")).action((flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)),
+  );
+  withBrokerOptions(
+    cluster.command("cost").description("show what the object store costs: requests, bytes and dollars per GB and month, and by topic"),
+  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cost-command.ts")).showCost(session)));
+  withBrokerOptions(
+    cluster.command("move <partitions...>").description("move partitions, given as TOPIC or TOPIC:PARTITION,..., to another broker"),
+  )
+    .requiredOption("--to <id>", "node.id of the new owner", parseNumber("--to"))
+    .action((names: readonly string[], flags: BrokerFlags & { readonly to: number }) =>
+      run(flags, async (session) => (await import("./move-command.ts")).movePartitions(session, names, flags.to)),
+    );
+  withBrokerOptions(cluster.command("drain <id>").description("move all partitions of a broker to the others")).action(
+    (id: string, flags: BrokerFlags) =>
+      run(flags, async (session) => (await import("./move-command.ts")).drainBroker(session, parseNumber("<id>")(id))),
+  );
+}
+
+/** `finish` gets the exit code of the command that ran. */
+const ACL_EXAMPLES = `
+Examples:
+  weir acl grant consumer --user billing --topic orders --group billing
+  weir acl grant producer --user shop --topic-prefix orders-
+  weir acl grant operator --user carol
+  weir acl roles
+  weir acl revoke consumer --user billing
+  weir acl add --deny-principal User:bob --operation Read --topic salaries
+  weir acl list --topic orders --resource-pattern-type match   all that apply to the topic
+  weir acl remove --topic orders --allow-principal User:billing --operation Read
+
+The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
+
+/** Those of kafka-acls.sh. */
+function withResourceOptions(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--topic <name>", "a topic; this and the other resources can be repeated", collect, [])
+    .option("--group <name>", "a consumer group", collect, [])
+    .option("--cluster", "the cluster", false)
+    .option("--transactional-id <id>", "a transactional id", collect, [])
+    .option("--delegation-token <id>", "a delegation token", collect, [])
+    .option("--user-principal <principal>", "a user, for operations on tokens", collect, [])
+    .option("--resource-pattern-type <type>", "literal or prefixed; to list and remove also match and any", "literal");
+}
+
+function withRuleOptions(command: Command): Command {
+  return withResourceOptions(command)
+    .option("--allow-principal <principal>", "who may, as User:NAME; User:* is everybody", collect, [])
+    .option("--deny-principal <principal>", "who may not, whatever else allows it", collect, [])
+    .option("--allow-host <address>", "only from this IP address (default: from everywhere)", collect, [])
+    .option("--deny-host <address>", "only from this IP address (default: from everywhere)", collect, [])
+    .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
+    .option("--producer", "what a producer needs, instead of --operation", false)
+    .option("--consumer", "what a consumer needs, instead of --operation", false)
+    .option("--idempotent", "with --producer: also for brokers before Kafka 2.8", false);
+}
+
+const ROLES_HELP = `
+Roles:
+${Object.entries(ROLES)
+  .reverse()
+  .map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
+  .join("\n")}
+
+viewer and operator are for the whole cluster, or for the topics and groups that are named.`;
+
+function withScopeOptions(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--user <name>", "the user; this and the other options can be repeated", collect, [])
+    .option("--topic <name>", "a topic; '*' is all", collect, [])
+    .option("--topic-prefix <prefix>", "all topics that begin with it", collect, [])
+    .option("--group <name>", "a consumer group; '*' is all", collect, [])
+    .option("--group-prefix <prefix>", "all groups that begin with it", collect, [])
+    .option("--transactional-id <id>", "a transactional id; '*' is all", collect, [])
+    .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
+}
+
+function addAclVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const acl = program.command("acl").description("add, list, remove rights of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
+  withScopeOptions(acl.command("grant <role>").description("give a user what a role needs"))
+    .addHelpText("after", ROLES_HELP)
+    .action((role: string, flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).grantRole(session, role, flags)),
+    );
+  withScopeOptions(
+    acl.command("revoke <role>").description("take a role from a user: on what is named, or wherever the user has it"),
+  ).action((role: string, flags: BrokerFlags & RoleWords) =>
+    run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
+  );
+  withBrokerOptions(acl.command("roles").description("list the roles of users"))
+    .option("--user <name>", "only those of this user; can be repeated", collect, [])
+    .action((flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
+    );
+  withRuleOptions(acl.command("add").description("allow or deny operations on resources")).action((flags: BrokerFlags & AclWords) =>
+    run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
+  );
+  withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
+    .option("--principal <principal>", "only those of this user; can be repeated", collect, [])
+    .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
+      run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
+    );
+  withRuleOptions(acl.command("remove").description("remove ACLs: those that are described, or all of the resources")).action(
+    (flags: BrokerFlags & AclWords) => run(flags, async (session) => (await import("./acl-command.ts")).removeAcls(session, flags)),
+  );
+}
+
+const TOKEN_EXAMPLES = `
+Examples:
+  weir token create --renewer-principal User:scheduler
+  weir token list --owner-principal User:billing
+  weir token renew ID
+  weir token remove ID
+
+A client logs in with the id as its name and the HMAC as its password. The brokers need delegation.token.secret.key.`;
+
+/** Milliseconds, or Kafka's -1 for the broker's own. */
+function parsePeriod(name: string): (text: string) => number {
+  return (text) => {
+    if (/^(-1|[1-9]\d{0,14})$/.test(text)) return Number(text);
+    throw invalidValue(name, text, "use a number of milliseconds");
+  };
+}
+
+function addTokenVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const token = program.command("token").description("create, list, renew, remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
+  withBrokerOptions(token.command("create").description("create a token, with which programs can log in as its owner"))
+    .option("--owner-principal <principal>", "whose token it is, as User:NAME (default: yours)", collect, [])
+    .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])
+    .option(
+      "--max-life-time-period <ms>",
+      "its longest life with all renewals (default: that of the broker)",
+      parsePeriod("--max-life-time-period"),
+    )
+    .action((flags: BrokerFlags & TokenWish) =>
+      run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
+    );
+  withBrokerOptions(token.command("list").description("list tokens that you own, have asked for, can renew, or have a right to see"))
+    .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
+    .action((flags: BrokerFlags & TokenWish) =>
+      run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
+    );
+  withBrokerOptions(token.command("renew <id>").description("move the time at which a token expires"))
+    .option("--renew-time-period <ms>", "how long from now (default: that of the broker)", parsePeriod("--renew-time-period"))
+    .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
+      run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
+    );
+  withBrokerOptions(token.command("remove <id>").description("end a token and its connections")).action((id: string, flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
+  );
+}
+
+export function addBrokerVerbs(program: Command, finish: Finish): void {
+  addTopicVerbs(program, finish);
+  addProduceVerb(program, finish);
+  addConsumeVerb(program, finish);
+  addGroupVerbs(program, finish);
+  addConfigVerbs(program, finish);
+  addFeatureVerbs(program, finish);
+  addClusterVerbs(program, finish);
+  addAclVerbs(program, finish);
+  addTokenVerbs(program, finish);
+}

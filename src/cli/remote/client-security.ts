@@ -1,0 +1,59 @@
+/** Kafka's client settings for TLS and SASL, from `--command-config`: how a verb proves who it is, and whom it believes. */
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import type { ClientTls } from "../../base/transport.ts";
+import type { ClientLogin } from "../../client/client-login.ts";
+import type { ReadFile } from "../../security/certificates.ts";
+import { parseJaas } from "../../security/jaas.ts";
+import { SCRAM_MECHANISMS } from "../../security/scram.ts";
+import { usage } from "../output.ts";
+import { readClientTls } from "./client-tls.ts";
+import { readTokenSource } from "./token-source.ts";
+
+export interface ClientSecurity {
+  readonly tls?: ClientTls;
+  readonly login?: ClientLogin;
+}
+
+const PROTOCOLS = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+const LOGIN_MODULES: Readonly<Record<string, readonly string[]>> = {
+  PlainLoginModule: ["PLAIN"],
+  ScramLoginModule: SCRAM_MECHANISMS,
+  OAuthBearerLoginModule: ["OAUTHBEARER"],
+};
+const MECHANISMS = Object.values(LOGIN_MODULES).flat();
+
+/** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
+export function readClientSecurity(take: (key: string) => string | undefined, readFile?: ReadFile): ClientSecurity {
+  const named = take("security.protocol") ?? "PLAINTEXT";
+  const protocol = named.toUpperCase();
+  if (!PROTOCOLS.includes(protocol))
+    throw usage(`invalid client setting security.protocol=${hideSecrets(named)}`, `use one of ${PROTOCOLS.join(", ")}`);
+  return {
+    ...(protocol.endsWith("SSL") ? { tls: readClientTls(take, readFile) } : {}),
+    ...(protocol.startsWith("SASL") ? { login: readLogin(take, readFile) } : {}),
+  };
+}
+
+function readLogin(take: (key: string) => string | undefined, readFile?: ReadFile): ClientLogin {
+  const text = take("sasl.jaas.config");
+  const entry = text === undefined ? undefined : parseJaas(text);
+  const ofModule = LOGIN_MODULES[entry?.loginModule ?? ""] ?? [];
+  const mechanism = take("sasl.mechanism")?.toUpperCase();
+  const example = `org.apache.kafka.common.security.scram.ScramLoginModule required username="USER" password="PASSWORD";`;
+  if (mechanism === undefined || !MECHANISMS.includes(mechanism)) {
+    throw usage(
+      mechanism === undefined ? "sasl.mechanism is not set" : `Weir's client does not support sasl.mechanism=${hideSecrets(mechanism)}`,
+      `use one of ${MECHANISMS.join(", ")}`,
+    );
+  }
+  if (mechanism === "OAUTHBEARER") return { mechanism, getToken: readTokenSource(take, entry?.options ?? new Map(), readFile) };
+  const [user, password] = ["username", "password"].map((option) => entry?.options.get(option));
+  if (!user || !password || !ofModule.includes(mechanism)) {
+    throw usage(
+      `sasl.jaas.config ${text === undefined ? "is not set" : `has no name and password for ${mechanism}`}`,
+      `write sasl.jaas.config=${example.replace("scram.Scram", mechanism === "PLAIN" ? "plain.Plain" : "scram.Scram")}`,
+    );
+  }
+  const isToken = mechanism !== "PLAIN" && entry?.options.get("tokenauth")?.toLowerCase() === "true";
+  return { mechanism, user, password, isToken };
+}

@@ -1,0 +1,129 @@
+/**
+ * `--bootstrap-server` and `--command-config`: what a verb needs to reach a cluster, from text. Reads nothing but the files that the
+ * settings name.
+ */
+
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import type { Place } from "../../client/client-connection.ts";
+import { SETTINGS } from "../../config/settings.ts";
+import { NO_FILES } from "../../config/sources/config-files.ts";
+import { findMistypedKey } from "../../config/sources/nearest-key.ts";
+import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } from "../../config/sources/providers.ts";
+import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "../../config/sources/sources.ts";
+import type { ReadFile } from "../../security/certificates.ts";
+import { invalidValue, usage } from "../output.ts";
+import { type Take, withDialects } from "./client-dialects.ts";
+import { type ClientSecurity, readClientSecurity } from "./client-security.ts";
+
+export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
+const DEFAULT_PORT = 9092;
+
+export interface ClientSettings extends ClientSecurity {
+  readonly bootstrap: readonly Place[];
+  readonly clientId: string;
+  readonly connectTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  readonly retries: number;
+  readonly retryBackoffMs: number;
+  /** One line for all keys without effect, and for placeholders that were not resolved. */
+  readonly warning: string | undefined;
+}
+
+export interface ClientSettingsInput {
+  /** As given on the command line; undefined: the file's, else 127.0.0.1:9092. */
+  readonly bootstrapServer: string | undefined;
+  /** "KEY=VALUE" each; win over the file. */
+  readonly properties: readonly string[];
+  readonly file: PropertiesFile | undefined;
+  /** For the certificates that the settings name. */
+  readonly readFile?: ReadFile;
+  /** For providers and for the JAAS file of KAFKA_OPTS. Default: no variables and no files. */
+  readonly world?: ProviderWorld;
+}
+
+/** "HOST[:PORT][,...]", "[::1]:9092". Throws Trouble "usage". */
+export function parseBootstrap(text: string, name = "--bootstrap-server"): readonly Place[] {
+  return text.split(",").map((each) => {
+    const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s/]+))(?::(\d{1,5}))?$/.exec(each.trim());
+    const port = Number(match?.[3] ?? DEFAULT_PORT);
+    const host = match?.[1] ?? match?.[2];
+    if (host === undefined || port < 1 || port > 65_535) throw invalidValue(name, text, "write HOST:PORT[,HOST:PORT]");
+    return { host, port };
+  });
+}
+
+const NUMBERS = {
+  "socket.connection.setup.timeout.ms": 10_000,
+  "request.timeout.ms": 30_000,
+  retries: 5,
+  "retry.backoff.ms": 100,
+} as const;
+
+/** The password of a store or a key may really end with a blank. It is tried with and without it. */
+function trimValue(key: string, value: string): string {
+  return /^ssl\..*\.password$/.test(key) && value.trim() !== "" ? value : value.trim();
+}
+
+/** Throws a Trouble with exit code 2 for an invalid setting, and "tls-bad-certificate". */
+export function readClientSettings(input: ClientSettingsInput): ClientSettings {
+  const { world = { environment: {}, files: NO_FILES } } = input;
+  const given = [...readClientFile(input.file), ...readArgumentSettings("--command-property", input.properties, "usage")];
+  const providers = new ConfigProviders(given, world);
+  const unused = new Map(given.filter(({ key }) => !isProviderKey(key)).map((each) => [each.key, each]));
+  const missing = new Set<string>();
+  const take: Take = (key) => {
+    const set = unused.get(key);
+    if (!given.some((each) => each.key === key)) missing.add(key);
+    unused.delete(key);
+    return set === undefined ? undefined : trimValue(key, providers.resolve(key, set).value);
+  };
+  let settings: Omit<ClientSettings, "warning">;
+  try {
+    settings = providers.hidingValues(() => takeSettings(withDialects(take, world), input));
+  } finally {
+    // A mistyped key is also the better explanation of an error about the missing one.
+    refuseMistypedSecurity(unused.values(), missing);
+  }
+  const warnings = [
+    ["client settings without effect", [...unused.values()].map(({ shownKey }) => shownKey).sort()],
+    [LITERAL_WARNING, providers.literalKeys],
+  ] as const;
+  const lines = warnings.filter(([, keys]) => keys.length > 0).map(([message, keys]) => `${message}: ${keys.join(", ")}`);
+  return { ...settings, warning: lines.length === 0 ? undefined : lines.join("; ") };
+}
+
+/** Only librdkafka's tools have `sasl.password`, and they know no escapes. */
+function readClientFile(file: PropertiesFile | undefined): readonly GivenValue[] {
+  const text = file?.text.replace(/^[ \t]*sasl\.(username|password)[ \t]*=.*$/gm, (line) => line.replaceAll("\\", "\\\\")) ?? "";
+  return readFileSettings(file && { path: file.path, text });
+}
+
+function takeSettings(take: Take, { bootstrapServer, readFile }: ClientSettingsInput): Omit<ClientSettings, "warning"> {
+  const takeNumber = (key: keyof typeof NUMBERS): number => {
+    const text = take(key) ?? String(NUMBERS[key]);
+    if (/^\d{1,10}$/.test(text)) return Math.min(Number(text), 2 ** 31 - 1);
+    throw usage(`invalid client setting ${key}=${hideSecrets(text)}`, "use an integer of at least 0");
+  };
+  const named = take("bootstrap.servers");
+  return {
+    ...readClientSecurity(take, readFile),
+    bootstrap:
+      bootstrapServer === undefined && named !== undefined
+        ? parseBootstrap(named, "bootstrap.servers")
+        : parseBootstrap(bootstrapServer ?? DEFAULT_BOOTSTRAP),
+    clientId: take("client.id") ?? "weir-cli",
+    connectTimeoutMs: takeNumber("socket.connection.setup.timeout.ms"),
+    requestTimeoutMs: takeNumber("request.timeout.ms"),
+    retries: takeNumber("retries"),
+    retryBackoffMs: takeNumber("retry.backoff.ms"),
+  };
+}
+
+/** `missing`: the keys that were looked for and are not set. Without `security.protocol`, for example, a command would use no TLS. */
+function refuseMistypedSecurity(unused: Iterable<GivenValue>, missing: ReadonlySet<string>): void {
+  const candidates = [...missing].filter((key) => /^(security|ssl|sasl)\./.test(key));
+  for (const { key, source } of unused) {
+    const meant = SETTINGS.has(key) ? undefined : findMistypedKey(key, candidates);
+    if (meant !== undefined) throw usage(`${key} (${source}) is not a known client setting`, `did you mean ${meant}?`);
+  }
+}

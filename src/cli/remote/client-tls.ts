@@ -1,0 +1,110 @@
+/** The TLS settings of `--command-config`, under the names of Kafka's Java client and of librdkafka. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { isUsableCipherList } from "../../base/tls-options.ts";
+import type { ClientTls } from "../../base/transport.ts";
+import { chooseClientSuites } from "../../config/security/cipher-suites.ts";
+import {
+  type FindStoreSetting,
+  readKeystore,
+  readTruststore,
+  type StoresConfig,
+  type TruststoreConfig,
+} from "../../config/security/store-settings.ts";
+import { splitList } from "../../config/values.ts";
+import { loadIdentity, loadTrusted, type ReadFile } from "../../security/certificates.ts";
+import { usage } from "../output.ts";
+
+type Take = (key: string) => string | undefined;
+
+/** A Java client needs these. Here the content of a file decides. */
+const NEEDLESS = ["ssl.truststore.type", "ssl.keystore.type"];
+
+/** Kafka's settings that make each pair of librdkafka's (`.location` and `.pem`) needless. A store with a password holds its key. */
+const REPLACED_BY: Readonly<Record<string, readonly string[]>> = {
+  "ssl.ca": ["ssl.truststore.location", "ssl.truststore.certificates"],
+  "ssl.certificate": ["ssl.keystore.location", "ssl.keystore.certificate.chain"],
+  "ssl.key": ["ssl.keystore.key.location", "ssl.keystore.key", "ssl.keystore.password"],
+};
+
+/** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
+export function readClientTls(take: Take, readFile?: ReadFile): ClientTls {
+  for (const key of NEEDLESS) take(key);
+  if (take("ssl.crl.location"))
+    throw usage("Weir's client does not support ssl.crl.location", "remove it, if revoked certificates of brokers may be accepted");
+  const verify = readVerification(take);
+  const { keystore, truststore } = readStores(take);
+  const hasIdentity = (keystore.location ?? keystore.certificateChain ?? keystore.keyLocation ?? keystore.key) !== undefined;
+  return {
+    ca: loadAuthorities(truststore, readFile),
+    ...(hasIdentity ? { identity: loadIdentity({ keystore }, readFile, new SystemClock().wallMs()) } : {}),
+    verify,
+    ...readHandshake(take),
+  };
+}
+
+/**
+ * One file may serve both kinds of clients and name everything twice. What Kafka's names give is not taken from librdkafka's, and the
+ * caller's warning lists those.
+ */
+function readStores(take: Take): StoresConfig {
+  const taken = new Map<string, string | undefined>();
+  const find = (name: string): string | undefined => {
+    if (!taken.has(name)) taken.set(name, take(name) || undefined);
+    return taken.get(name);
+  };
+  const isReplaced = (name: string): boolean => REPLACED_BY[name.replace(/\.(location|pem)$/, "")]?.some(find) === true;
+  const findFirst: FindStoreSetting = (names) => {
+    const name = names.find((each) => !isReplaced(each) && find(each) !== undefined);
+    return name === undefined ? undefined : { name, value: find(name) ?? "" };
+  };
+  return { keystore: readKeystore(findFirst), truststore: readTruststore(findFirst) };
+}
+
+/** Versions before TLS 1.2 are never used. `ssl.protocol=TLSv1.2` turns TLS 1.3 off, as in Java. */
+function readHandshake(take: Take): Pick<ClientTls, "version" | "ciphers"> {
+  const listed = take("ssl.enabled.protocols") || "TLSv1.2,TLSv1.3";
+  const versions = take("ssl.protocol") === "TLSv1.2" ? (["TLSv1.2"] as const) : (["TLSv1.2", "TLSv1.3"] as const);
+  const enabled = versions.filter((each) => splitList(listed).includes(each));
+  if (enabled.length === 0) throw usage(`invalid client setting ssl.enabled.protocols=${listed}`, `list ${versions.join(" or ")}`);
+  const { ciphers, versions: ofSuites } = chooseClientSuites(take("ssl.cipher.suites") ?? "");
+  if (ciphers !== undefined && !isUsableCipherList(ciphers)) {
+    throw usage("Weir's client cannot use the list in ssl.cipher.suites", "list suites by name, such as ECDHE-RSA-AES256-GCM-SHA384");
+  }
+  const [version, other] = enabled.filter((each) => ofSuites.includes(each));
+  if (version === undefined) {
+    throw usage(`ssl.cipher.suites has no usable suite for ${enabled.join(" or ")}`, "add suites, or change ssl.enabled.protocols");
+  }
+  return { ...(other === undefined ? { version } : {}), ...(ciphers === undefined ? {} : { ciphers }) };
+}
+
+function readVerification(take: Take): ClientTls["verify"] {
+  const [algorithmKey, switchKey] = ["ssl.endpoint.identification.algorithm", "enable.ssl.certificate.verification"] as const;
+  const algorithm = take(algorithmKey) ?? "https";
+  // Java's value for no check of the name is empty, and librdkafka's is "none".
+  if (!["", "none", "https"].includes(algorithm.toLowerCase()))
+    throw usage(`invalid client setting ${algorithmKey}=${algorithm}`, "use https, or leave it empty to accept any host name");
+  const isVerified = take(switchKey) || "true";
+  if (/^(false|f|0)$/i.test(isVerified)) return "nothing";
+  if (!/^(true|t|1)$/i.test(isVerified)) throw usage(`invalid client setting ${switchKey}=${isVerified}`, "use true or false");
+  return algorithm.toLowerCase() === "https" ? "host" : "chain";
+}
+
+/** librdkafka's `ssl.ca.location` may also be a directory, or "probe" for the system's authorities. */
+function loadAuthorities(truststore: TruststoreConfig, readFile: ReadFile = readFileSync): string | undefined {
+  if (truststore.names?.location === undefined) return loadTrusted({ truststore }, readFile);
+  if (truststore.location === "probe") return undefined;
+  return loadTrusted({ truststore }, (path) => (isDirectory(path) ? readHashedCertificates(path) : readFile(path)));
+}
+
+function isDirectory(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+}
+
+/** OpenSSL trusts only those files of a directory that `openssl rehash` has named. */
+function readHashedCertificates(directory: string): Uint8Array {
+  const names = readdirSync(directory).filter((name) => /^[0-9a-f]{8}\.\d+$/.test(name));
+  if (names.length === 0) throw new Error("it is a directory without the links that openssl rehash makes");
+  return Buffer.concat(names.map((name) => readFileSync(join(directory, name))));
+}

@@ -1,0 +1,42 @@
+/** Views of a whole cluster while a broker of it does not answer: what the others know is shown, and what is missing is said. */
+import { Trouble } from "../../base/trouble.ts";
+import { EARLIEST, LATEST, readKnownOffsets, readOffsets } from "../../client/consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import type { BrokerSession } from "./broker-session.ts";
+
+/** Told why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
+export type OnMissing = ((trouble: Trouble) => void) | undefined;
+
+export interface KnownAnswer<Found> {
+  readonly found: Found;
+  /** 1 when something is missing. */
+  readonly exitCode: 0 | 1;
+}
+
+/** Asks for everything, with retries. If that fails, asks once more for what can be had, and warns of the rest. Rejects with a Trouble when there is nothing. */
+export async function readKnown<Found>(
+  { client, warn }: Pick<BrokerSession, "client" | "warn">,
+  read: (onMissing: OnMissing) => Promise<Found>,
+): Promise<KnownAnswer<Found>> {
+  try {
+    return { found: await client.retrying(() => read(undefined)), exitCode: 0 };
+  } catch (error) {
+    if (!(error instanceof Trouble) || !error.retryable) throw error;
+  }
+  const reasons = new Set<string>();
+  const found = await read(({ message }) => reasons.add(message));
+  for (const reason of reasons) warn(`not everything can be shown: ${reason}`);
+  return { found, exitCode: reasons.size === 0 ? 0 : 1 };
+}
+
+export interface LogBounds {
+  readonly starts: ReadonlyMap<number, bigint>;
+  readonly ends: ReadonlyMap<number, bigint>;
+}
+
+export async function readLogBounds(client: KafkaClient, topic: TopicInfo, onMissing: OnMissing): Promise<LogBounds> {
+  const read = (place: bigint): Promise<ReadonlyMap<number, bigint>> =>
+    onMissing === undefined ? readOffsets(client, topic, place) : readKnownOffsets(client, topic, place, onMissing);
+  const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
+  return { starts, ends };
+}

@@ -1,0 +1,219 @@
+/** `weir cluster move` and `weir cluster drain`: reassigns partitions as Kafka's tools do, and waits until the new owners serve them. */
+
+import { Trouble } from "../../base/trouble.ts";
+import { expectNone } from "../../client/client-troubles.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { askForReports, readReports } from "../../protocol/broker-report.ts";
+import {
+  alterPartitionReassignmentsApi,
+  newAlterPartitionReassignmentsRequest,
+  newReassignablePartition,
+  newReassignableTopic,
+} from "../../protocol/messages/alter-partition-reassignments.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { describeLogDirsApi, newDescribeLogDirsRequest } from "../../protocol/messages/describe-log-dirs.ts";
+import {
+  listPartitionReassignmentsApi,
+  newListPartitionReassignmentsRequest,
+} from "../../protocol/messages/list-partition-reassignments.ts";
+import { askForOwnerMove } from "../../protocol/owner-move.ts";
+import { invalidValue, renderJson } from "../output.ts";
+import { writeLine } from "../terminal.ts";
+import type { BrokerSession } from "./broker-session.ts";
+
+interface Move {
+  readonly topic: string;
+  readonly partition: number;
+  readonly to: number;
+}
+
+/** What of a topic a drain must know. */
+export interface LedTopic {
+  readonly name: string;
+  readonly partitions: readonly { readonly partition: number; readonly leaderId: number }[];
+}
+
+const TIMEOUT_MS = 30_000;
+const POLL_MS = 200;
+/** The broker that is asked may learn of a new owner a moment after the move has ended. */
+const MAX_GONE_POLLS = 25;
+/** Topics may be created, and get partitions on the broker, while it is drained. */
+const MAX_DRAIN_ROUNDS = 10;
+
+export async function movePartitions(session: BrokerSession, names: readonly string[], to: number): Promise<number> {
+  const { client, output, print } = session;
+  const wanted = names.map(parseName);
+  const topics = await client.retrying(() => client.topics([...new Set(wanted.map(({ topic }) => topic))]));
+  const moves = wanted.flatMap(({ topic, partitions }) => {
+    const count = topics.find(({ name }) => name === topic)?.partitions.length ?? 0;
+    const unknown = partitions?.find((partition) => partition >= count);
+    if (unknown !== undefined) throw invalidValue("<partitions>", `${topic}:${unknown}`, `topic ${topic} has partitions 0 to ${count - 1}`);
+    return (partitions ?? Array.from({ length: count }, (_, partition) => partition)).map((partition) => ({ topic, partition, to }));
+  });
+  await moveAll(session, moves);
+  await print(output === "json" ? renderJson({ moved: moves.length, to }) : `moved ${count(moves.length)} to broker ${to}\n`);
+  return 0;
+}
+
+export async function drainBroker(session: BrokerSession, nodeId: number): Promise<number> {
+  const { client, output, print } = session;
+  let moved = 0;
+  let hiddenBefore = 0;
+  for (let round = 0; round < MAX_DRAIN_ROUNDS; round++) {
+    const { brokers } = await client.retrying(() => client.metadata([]));
+    if (!brokers.some((broker) => broker.nodeId === nodeId))
+      throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
+    const topics = await client.retrying(() => client.topics(null));
+    const moves = planDrain(
+      topics,
+      brokers.map((broker) => broker.nodeId),
+      nodeId,
+    );
+    const hidden = moves.length === 0 ? await client.retrying(() => countRemaining(client, nodeId, topics)) : 0;
+    // They may be of a topic that was created a moment ago, which the next round sees.
+    if (hidden > 0 && hiddenBefore > 0) throw hiddenTrouble(nodeId, hidden, moved);
+    hiddenBefore = hidden;
+    if (hidden > 0) continue;
+    if (moves.length === 0) {
+      await print(
+        output === "json" ? renderJson({ drained: nodeId, moved }) : `broker ${nodeId} has no partitions; ${count(moved)} moved\n`,
+      );
+      return 0;
+    }
+    await moveAll(session, moves);
+    moved += moves.length;
+  }
+  throw new Trouble({
+    code: "drain-incomplete",
+    message: `broker ${nodeId} receives new partitions as fast as they are moved away`,
+    remedy: "stop the broker: it hands its partitions over before it ends",
+    retryable: false,
+  });
+}
+
+/** How many partitions the broker still has when it owns none of `visible`. Metadata leaves out the topics that this user may not describe. */
+async function countRemaining(client: KafkaClient, nodeId: number, visible: readonly LedTopic[]): Promise<number> {
+  const failure = `the partitions of broker ${nodeId} cannot be counted`;
+  const cluster = await (await client.any()).request(
+    describeClusterApi,
+    newDescribeClusterRequest({ unknownTaggedFields: askForReports() }),
+  );
+  expectNone(cluster.errorCode, failure, cluster.errorMessage);
+  const reported = readReports(cluster)?.find(({ id }) => id === nodeId)?.partitions;
+  if (reported !== undefined) return reported;
+  // Earlier releases and Kafka report no count. Their log directories name all topics.
+  const dirs = await (await client.broker(nodeId)).request(describeLogDirsApi, newDescribeLogDirsRequest({ topics: null }));
+  expectNone(dirs.errorCode, failure);
+  const names = new Set(visible.map(({ name }) => name));
+  return dirs.results.flatMap(({ topics }) => topics.flatMap(({ name, partitions }) => (names.has(name) ? [] : partitions))).length;
+}
+
+function hiddenTrouble(nodeId: number, hidden: number, moved: number): Trouble {
+  return new Trouble({
+    code: "drain-incomplete",
+    message: `broker ${nodeId} still has ${count(hidden)} of topics that ACLs hide from this user; ${count(moved)} moved`,
+    remedy: "repeat the command as a user with DESCRIBE on all topics, or stop the broker: it hands its partitions over before it ends",
+    retryable: false,
+  });
+}
+
+/** Each partition of the broker goes to the other one that has the fewest then. */
+export function planDrain(topics: readonly LedTopic[], brokerIds: readonly number[], nodeId: number): readonly Move[] {
+  const counts = new Map(brokerIds.filter((id) => id !== nodeId).map((id) => [id, 0]));
+  const led: Omit<Move, "to">[] = [];
+  for (const { name, partitions } of topics) {
+    for (const { partition, leaderId } of partitions) {
+      if (leaderId === nodeId) led.push({ topic: name, partition });
+      else if (counts.has(leaderId)) counts.set(leaderId, (counts.get(leaderId) ?? 0) + 1);
+    }
+  }
+  return led.map((partition) => {
+    const [fewest] = [...counts].sort(([leftId, left], [rightId, right]) => left - right || leftId - rightId);
+    if (fewest === undefined)
+      throw new Trouble({
+        code: "no-other-broker",
+        message: `no other broker is running that could take the partitions of broker ${nodeId}`,
+        remedy: "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
+        retryable: false,
+      });
+    const [to, held] = fewest;
+    counts.set(to, held + 1);
+    return { ...partition, to };
+  });
+}
+
+/** "orders" or "orders:0,3". Throws Trouble "usage". */
+function parseName(text: string): { readonly topic: string; readonly partitions: readonly number[] | undefined } {
+  const [topic = "", list, ...rest] = text.split(":");
+  if (topic === "" || rest.length > 0 || (list !== undefined && !/^\d{1,9}(?:,\d{1,9})*$/.test(list)))
+    throw invalidValue("<partitions>", text, "use TOPIC, or TOPIC:PARTITION,PARTITION");
+  return { topic, partitions: list === undefined ? undefined : [...new Set(list.split(",").map(Number))] };
+}
+
+async function moveAll(session: BrokerSession, moves: readonly Move[]): Promise<void> {
+  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) =>
+    newReassignableTopic({
+      name,
+      partitions: ofTopic.map(({ partition, to }) => newReassignablePartition({ partitionIndex: partition, replicas: [to] })),
+    }),
+  );
+  await session.client.retrying(async () => {
+    const connection = await session.client.any();
+    const answer = await connection.request(
+      alterPartitionReassignmentsApi,
+      newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: askForOwnerMove() }),
+    );
+    expectNone(answer.errorCode, "the partitions cannot be moved", answer.errorMessage);
+    for (const { name, partitions } of answer.responses)
+      for (const { partitionIndex, errorCode, errorMessage } of partitions)
+        expectNone(errorCode, `partition ${partitionIndex} of topic ${name} cannot be moved`, errorMessage);
+  });
+  await awaitMoves(session, moves);
+}
+
+async function awaitMoves(session: BrokerSession, moves: readonly Move[]): Promise<void> {
+  const { client } = session;
+  let left = moves;
+  for (let gonePolls = 0; ; gonePolls++) {
+    const names = [...new Set(left.map(({ topic }) => topic))];
+    const leaders = new Map<string, number>();
+    for (const { name, partitions } of await client.retrying(() => client.topics(names)))
+      for (const { partition, leaderId } of partitions) leaders.set(`${name}:${partition}`, leaderId);
+    const before = left.length;
+    left = left.filter((move) => leaders.get(nameOf(move)) !== move.to);
+    if (left.length < before && moves.length > 1) writeLine(2, `${moves.length - left.length} of ${count(moves.length)} moved`);
+    const [first] = left;
+    if (first === undefined) return;
+    if (gonePolls > MAX_GONE_POLLS) throw droppedTrouble(first, left.length);
+    const underWay = await client.retrying(() => listUnderWay(session));
+    if (left.some((move) => underWay.has(nameOf(move)))) gonePolls = 0;
+    await client.options.clock.sleep(POLL_MS);
+  }
+}
+
+/** "TOPIC:PARTITION" of each move that has not ended, whoever asked for it. */
+async function listUnderWay({ client }: BrokerSession): Promise<ReadonlySet<string>> {
+  const connection = await client.any();
+  const answer = await connection.request(listPartitionReassignmentsApi, newListPartitionReassignmentsRequest({ topics: null }));
+  expectNone(answer.errorCode, "the moves cannot be listed", answer.errorMessage);
+  return new Set(
+    answer.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex }) => nameOf({ topic: name, partition: partitionIndex })),
+    ),
+  );
+}
+
+const nameOf = ({ topic, partition }: Omit<Move, "to">): string => `${topic}:${partition}`;
+
+function droppedTrouble({ topic, partition, to }: Move, leftCount: number): Trouble {
+  return new Trouble({
+    code: "move-ended",
+    message: `${count(leftCount)} did not move, the first is ${topic}:${partition}: the move was cancelled, or broker ${to} has stopped`,
+    remedy: "`weir cluster brokers` shows which brokers serve; then try again",
+    retryable: false,
+  });
+}
+
+function count(partitions: number): string {
+  return `${partitions} ${partitions === 1 ? "partition" : "partitions"}`;
+}

@@ -1,0 +1,115 @@
+/** `weir token`: delegation tokens, with which programs log in as a user without the user's password (CreateDelegationToken and the three APIs beside it). */
+import { expectNone } from "../../client/client-troubles.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  createDelegationTokenApi,
+  newCreatableRenewers,
+  newCreateDelegationTokenRequest,
+} from "../../protocol/messages/create-delegation-token.ts";
+import {
+  type DescribedDelegationToken,
+  describeDelegationTokenApi,
+  newDescribeDelegationTokenOwner,
+  newDescribeDelegationTokenRequest,
+} from "../../protocol/messages/describe-delegation-token.ts";
+import { expireDelegationTokenApi, newExpireDelegationTokenRequest } from "../../protocol/messages/expire-delegation-token.ts";
+import { newRenewDelegationTokenRequest, renewDelegationTokenApi } from "../../protocol/messages/renew-delegation-token.ts";
+import { renderJson, renderTable, usage } from "../output.ts";
+import type { BrokerSession } from "./broker-session.ts";
+
+/** The broker's longest. */
+const DEFAULT_PERIOD = -1n;
+const AT_ONCE = -1n;
+
+export interface TokenWish {
+  readonly ownerPrincipal: readonly string[];
+  readonly renewerPrincipal: readonly string[];
+  readonly maxLifeTimePeriod?: number;
+}
+
+export async function createToken(
+  session: BrokerSession,
+  { ownerPrincipal, renewerPrincipal, maxLifeTimePeriod }: TokenWish,
+): Promise<number> {
+  if (ownerPrincipal.length > 1) throw usage("a token has one owner", "name --owner-principal once");
+  const [owner] = ownerPrincipal.map(parsePrincipal);
+  const request = newCreateDelegationTokenRequest({
+    ...(owner && { ownerPrincipalType: owner.principalType, ownerPrincipalName: owner.principalName }),
+    renewers: renewerPrincipal.map((renewer) => newCreatableRenewers(parsePrincipal(renewer))),
+    maxLifetimeMs: maxLifeTimePeriod === undefined ? DEFAULT_PERIOD : BigInt(maxLifeTimePeriod),
+  });
+  // Not tried again: a second token would be there that nobody knows of.
+  const answer = await (await session.client.any()).request(createDelegationTokenApi, request, { min: owner === undefined ? 1 : 3 });
+  expectNone(answer.errorCode, "no token was created");
+  const [token] = (await describeTokens(session, null)).filter(({ tokenId }) => tokenId === answer.tokenId);
+  await show(session, token === undefined ? [] : [token]);
+  return 0;
+}
+
+export async function listTokens(session: BrokerSession, owners: readonly string[]): Promise<number> {
+  await show(session, await describeTokens(session, owners.length === 0 ? null : owners));
+  return 0;
+}
+
+export async function renewToken(session: BrokerSession, id: string, periodMs: number | undefined): Promise<number> {
+  const { hmac } = await findToken(session, id);
+  await session.client.retrying(async () => {
+    const request = newRenewDelegationTokenRequest({ hmac, renewPeriodMs: periodMs === undefined ? DEFAULT_PERIOD : BigInt(periodMs) });
+    expectNone((await (await session.client.any()).request(renewDelegationTokenApi, request)).errorCode, `token ${id}`);
+  });
+  await show(session, [await findToken(session, id)]);
+  return 0;
+}
+
+export async function removeToken(session: BrokerSession, id: string): Promise<number> {
+  const { hmac } = await findToken(session, id);
+  await session.client.retrying(async () => {
+    const request = newExpireDelegationTokenRequest({ hmac, expiryTimePeriodMs: AT_ONCE });
+    const { errorCode } = await (await session.client.any()).request(expireDelegationTokenApi, request);
+    // An earlier try has removed it.
+    if (errorCode !== ErrorCodes.DELEGATION_TOKEN_NOT_FOUND) expectNone(errorCode, `token ${id}`);
+  });
+  await session.print(session.output === "json" ? renderJson({ removed: id }) : `removed: ${id}\n`);
+  return 0;
+}
+
+/** The other verbs take the id, because everybody on the machine can read a command line, and the HMAC is a password. */
+async function findToken(session: BrokerSession, id: string): Promise<DescribedDelegationToken> {
+  const token = (await describeTokens(session, null)).find(({ tokenId }) => tokenId === id);
+  if (token === undefined) expectNone(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND, `token ${id}`);
+  return token!;
+}
+
+function describeTokens({ client }: BrokerSession, owners: readonly string[] | null): Promise<readonly DescribedDelegationToken[]> {
+  return client.retrying(async () => {
+    const request = newDescribeDelegationTokenRequest({
+      owners: owners?.map((owner) => newDescribeDelegationTokenOwner(parsePrincipal(owner))) ?? null,
+    });
+    const { errorCode, tokens } = await (await client.any()).request(describeDelegationTokenApi, request);
+    expectNone(errorCode, "tokens cannot be listed");
+    return tokens;
+  });
+}
+
+async function show({ output, print }: BrokerSession, tokens: readonly DescribedDelegationToken[]): Promise<unknown> {
+  const rows = tokens.map((token) => ({
+    token: token.tokenId,
+    hmac: Buffer.from(token.hmac).toString("base64"),
+    owner: `${token.principalType}:${token.principalName}`,
+    renewers: token.renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`),
+    expires: formatTime(token.expiryTimestamp),
+    max: formatTime(token.maxTimestamp),
+  }));
+  rows.sort((left, right) => (left.token < right.token ? -1 : 1));
+  if (output === "json") return print(renderJson({ tokens: rows }));
+  const cells = rows.map(({ renewers, ...row }) => [row.token, row.hmac, row.owner, renewers.join(",") || "-", row.expires, row.max]);
+  return print(renderTable(["token", "hmac", "owner", "renewers", "expires", "max"], cells));
+}
+
+const formatTime = (ms: bigint): string => `${new Date(Number(ms)).toISOString().slice(0, 19)}Z`;
+
+function parsePrincipal(text: string): { readonly principalType: string; readonly principalName: string } {
+  const [, principalType = "", principalName = ""] = /^([^:]+):(.+)$/s.exec(text) ?? [];
+  if (principalName === "") throw usage(`${text} is not a principal`, "write it as User:NAME");
+  return { principalType, principalName };
+}

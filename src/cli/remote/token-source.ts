@@ -1,0 +1,65 @@
+/** Where a verb gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC 6749, 4.4). */
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import { askWeb } from "../../base/system/system-web.ts";
+import { isUntrustedCertificate } from "../../base/tls-options.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import type { ReadFile } from "../../security/certificates.ts";
+import { loadTrustedOf } from "../../security/jaas.ts";
+import { usage } from "../output.ts";
+
+const URL_KEY = "sasl.oauthbearer.token.endpoint.url";
+const CREDENTIALS = "sasl.oauthbearer.client.credentials.";
+const UNTRUSTED_REMEDY =
+  "name the issuer's authority with the option ssl.truststore.location of sasl.jaas.config. Without that option, NODE_EXTRA_CA_CERTS counts";
+/** Java classes that do what happens here. */
+const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
+
+/** `jaas`: options of `sasl.jaas.config`, which older clients have. Throws Trouble "usage". */
+export function readTokenSource(
+  take: (key: string) => string | undefined,
+  jaas: ReadonlyMap<string, string>,
+  readFile?: ReadFile,
+): () => Promise<string> {
+  for (const key of NEEDLESS) take(key);
+  const [client = jaas.get("clientId"), secret = jaas.get("clientSecret")] = ["id", "secret"].map((name) =>
+    take(`${CREDENTIALS}client.${name}`),
+  );
+  const scope = take("sasl.oauthbearer.scope") ?? jaas.get("scope");
+  const url = take(URL_KEY) ?? "";
+  if (!/^(https?|file):/i.test(url) || !URL.canParse(url)) {
+    const problem = url === "" ? `${URL_KEY} is not set` : `invalid client setting ${URL_KEY}=${hideSecrets(url)}`;
+    throw usage(problem, "set it to the issuer's address for tokens, or to file:///PATH of a file that holds a token");
+  }
+  const isFile = /^file:/i.test(url);
+  if (!isFile && (!client || !secret))
+    throw usage(`${CREDENTIALS}client.id or ${CREDENTIALS}client.secret is not set`, `the issuer at ${URL_KEY} asks for them`);
+  const ca = loadTrustedOf(jaas, readFile);
+  const encode = take("sasl.oauthbearer.header.urlencode") === "true" ? encodeURIComponent : String;
+  const request = {
+    url,
+    ca,
+    form: { grant_type: "client_credentials", ...(scope === undefined ? {} : { scope }) },
+    headers: { Authorization: `Basic ${Buffer.from(`${encode(client ?? "")}:${encode(secret ?? "")}`).toString("base64")}` },
+  };
+  return async () => {
+    try {
+      const text = await askWeb(isFile ? { url } : request);
+      return isFile ? text.trim() : readAccessToken(text);
+    } catch (error) {
+      const general = isFile ? "check the file" : `check ${URL_KEY}, and the client's id and secret`;
+      const remedy = isUntrustedCertificate(error) ? UNTRUSTED_REMEDY : general;
+      throw new Trouble({
+        code: "no-token",
+        message: `there is no token from ${hideSecrets(url)}: ${messageOf(error)}`,
+        remedy,
+        retryable: false,
+      });
+    }
+  };
+}
+
+function readAccessToken(text: string): string {
+  const { access_token: token } = JSON.parse(text) as { readonly access_token?: unknown };
+  if (typeof token !== "string") throw new Error("the answer has no access_token");
+  return token;
+}

@@ -1,0 +1,96 @@
+/**
+ * Notices when the living brokers of a cluster do not check their clients alike. ACLs belong to the cluster, but whether they are obeyed is a setting of each broker: one
+ * without an authorizer takes changes for the whole cluster from everybody.
+ *
+ * A difference does not make a broker unready: it is normal during a rolling restart, which would stop for ever if it did.
+ */
+import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { Config } from "../config/config.ts";
+import { type AuthorizerSettings, readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+
+const LOOK_MS = 10_000;
+const ASK_WITHIN_MS = 2_000;
+
+const STANCES = {
+  open: "has no authorizer",
+  "log-only": "only logs what ACLs would refuse",
+  acls: "obeys ACLs",
+  "acls-or-everybody": "obeys ACLs, and lets everybody use what has none",
+} as const;
+/** Brokers tell each other this word. */
+export type AccessStance = keyof typeof STANCES;
+
+export function readStance(config: Pick<Config, "get" | "getBoolean">): AccessStance {
+  const settings: AuthorizerSettings | undefined = readAuthorizerSettings(config);
+  if (settings === undefined) return "open";
+  if (settings.isLogOnly) return "log-only";
+  return settings.isAllowedWithoutAcl ? "acls-or-everybody" : "acls";
+}
+
+export interface AccessWatchOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly onBug: (error: unknown) => void;
+  /** By node id, this broker included. Brokers that do not answer are missing, and older releases say nothing. */
+  readonly askStances: (deadlineMs: number) => Promise<ReadonlyMap<number, string | undefined>>;
+}
+
+export class AccessWatch {
+  readonly #options: AccessWatchOptions;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+  #difference: string | undefined;
+
+  constructor(options: AccessWatchOptions) {
+    this.#options = options;
+    options.metrics.observedGauge(
+      "weir_authorizer_differs",
+      "1 while living brokers of the cluster differ in whether and how they check ACLs.",
+      () => Number(this.#difference !== undefined),
+    );
+  }
+
+  /** "broker 1 obeys ACLs; broker 2 has no authorizer, broker 3 has no authorizer"; undefined while all are alike. */
+  get difference(): string | undefined {
+    return this.#difference;
+  }
+
+  start(): void {
+    this.#look().then(() => {
+      if (!this.#isClosed) this.#timer = this.#options.clock.schedule(LOOK_MS, () => this.start());
+    }, this.#options.onBug);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  async #look(): Promise<void> {
+    const { askStances, logger } = this.#options;
+    const stances = await askStances(ASK_WITHIN_MS);
+    if (this.#isClosed) return;
+    const before = this.#difference;
+    this.#difference = describeDifference(stances);
+    if (this.#difference === before) return;
+    if (this.#difference === undefined) logger.info("authorizer.agrees", "all living brokers check their clients alike again");
+    else
+      logger.warn("authorizer.differs", `the brokers of the cluster do not check their clients alike: ${this.#difference}`, {
+        remedy: "give all brokers the same authorizer.class.name, authorizer.log.only and allow.everyone.if.no.acl.found",
+      });
+  }
+}
+
+function describeDifference(stances: ReadonlyMap<number, string | undefined>): string | undefined {
+  const known = [...stances].filter(([, stance]) => stance !== undefined).sort(([left], [right]) => left - right);
+  const byStance = [...Map.groupBy(known, ([, stance]) => stance ?? "")];
+  if (byStance.length < 2) return undefined;
+  return byStance
+    .map(([stance, same]) => {
+      const text = STANCES[stance as AccessStance] ?? `says ${JSON.stringify(stance)}`;
+      return same.map(([nodeId]) => `broker ${nodeId} ${text}`).join(", ");
+    })
+    .join("; ");
+}

@@ -1,0 +1,52 @@
+/** The cluster as a whole, for the handlers that administer it: what the brokers of a cluster know only together. `cluster/peer-cluster-admin.ts` asks them. */
+
+import type { SupportedFeature } from "../metadata/features.ts";
+
+/** A partition and the broker that is to own it. undefined: the one that owns it now, so a move that is under way is cancelled. */
+export interface MoveRequest {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly toNodeId: number | undefined;
+}
+
+/** "idle": there was nothing to cancel. "unreachable": the partition's owner does not answer, and what it does is not known. */
+export type MoveOutcome = "accepted" | "idle" | "unreachable";
+
+export interface OngoingMove {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly fromNodeId: number;
+  readonly toNodeId: number;
+}
+
+/**
+ * "serving": it answers. "draining": it answers, and is about to stop. "silent": it is registered and does not answer. "stopped": it has stopped, and partitions may wait for its next start. "left": it has
+ * left the cluster, or it died and others have its partitions.
+ */
+export type BrokerCondition = "serving" | "draining" | "silent" | "stopped" | "left";
+
+export interface BrokerReport {
+  readonly nodeId: number;
+  readonly condition: BrokerCondition;
+  readonly walId: string;
+  /** As in the setting `wal`, without options; "" when its registration does not say it. */
+  readonly walPlace: string;
+  /** Wall time at which it began to serve; undefined when it does not answer. */
+  readonly startedAtMs: number | undefined;
+  /** Up to which slot it has read the metadata log; undefined when it does not answer. */
+  readonly slot: number | undefined;
+  /** Feature levels that its release understands; undefined when it does not answer. */
+  readonly features: readonly SupportedFeature[] | undefined;
+}
+
+export interface ClusterAdmin {
+  /** Whom clients should ask to change the cluster: the controller while it can be reached, else this broker, which can do it too. */
+  readonly controllerNodeId: number;
+  /** Answers when the owners have taken the moves, which go on after that. In the order of `requests`. */
+  move(requests: readonly MoveRequest[], deadlineMs: number): Promise<readonly MoveOutcome[]>;
+  listMoves(deadlineMs: number): Promise<readonly OngoingMove[]>;
+  /** All registered brokers in order of node id. */
+  describeBrokers(deadlineMs: number): Promise<readonly BrokerReport[]>;
+  /** Forgets a broker that has left. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */
+  removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined>;
+}

@@ -1,0 +1,99 @@
+/**
+ * Keeps the connections between brokers and the metadata log in step: who may connect follows from each image, and whoever writes a slot sends it to the others.
+ * What gets lost is found by the next poll.
+ */
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { isServing } from "../controller/placement.ts";
+import { hasSignedOff } from "../controller/registration.ts";
+import type { Neighbours } from "../machine/neighbours.ts";
+import type { BrokerState } from "../metadata/entities.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import type { PeerNetwork, PeerPlace } from "../peer/peer-network.ts";
+import type { Logger } from "../telemetry/telemetry.ts";
+
+export interface MembershipOptions {
+  readonly metadata: BrokerMetadata;
+  readonly peers: PeerNetwork;
+  readonly nodeId: number;
+  readonly logger: Logger;
+}
+
+export function followMembers({ metadata, peers, nodeId, logger }: MembershipOptions): void {
+  let ended = listEnded(metadata.image);
+  const follow = (): void => {
+    const { image } = metadata;
+    const endedBefore = ended;
+    ended = listEnded(image);
+    for (const id of ended) {
+      if (id !== nodeId && !endedBefore.has(id))
+        logger.info("broker.ended", `broker ${id} has left the cluster; others own its partitions`, { peer: id });
+    }
+    // When this broker has left, the others cut it off: there is nobody to miss.
+    const hasLeft = image.getBroker(nodeId)?.isFenced === true;
+    if (!hasLeft) peers.setPeers(listPeers(image, nodeId));
+    if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
+    if (hasLeft) peers.setPeers([]);
+  };
+  peers.handle("nudge", async (_from, body) => {
+    const { slot, bytes } = body as { readonly slot: number; readonly bytes?: Uint8Array };
+    await (bytes === undefined ? metadata.reach(slot) : metadata.accept({ slot, bytes }));
+  });
+  peers.onDoubt(() => metadata.reach(metadata.image.slot + 1));
+  metadata.onChange(follow);
+  follow();
+}
+
+interface SlotNews {
+  readonly metadata: Pick<BrokerMetadata, "image" | "newestSlot">;
+  readonly peers: Pick<PeerNetwork, "tell">;
+  readonly nodeId: number;
+}
+
+/** So that the others have the slot at once, mostly without reading it from the object store. */
+export function tellNewSlot({ metadata, peers, nodeId }: SlotNews): void {
+  const { image, newestSlot } = metadata;
+  const news = newestSlot ?? { slot: image.slot };
+  for (const place of listPeers(image, nodeId)) peers.tell(place.nodeId, "nudge", news);
+}
+
+/** The process that evacuates a broker has no connections: this broker reads what it writes at once, and tells the others. */
+export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }: Omit<MembershipOptions, "logger">): Neighbours {
+  const passOn = async (slot: number): Promise<void> => {
+    await metadata.reach(slot);
+    tellNewSlot({ metadata, peers, nodeId });
+  };
+  return {
+    isNear: (member) => neighbours.isNear(member),
+    look: (member) => neighbours.look(member),
+    countSwitches: (member) => neighbours.countSwitches(member),
+    kill: (member) => neighbours.kill(member),
+    standBy: (slot) => neighbours.standBy(slot),
+    evacuate: (id) => neighbours.evacuate(id, (slot) => void passOn(slot)),
+  };
+}
+
+function listEnded(image: ClusterImage): ReadonlySet<number> {
+  return new Set([...image.parts.brokersById.values()].filter(({ isFenced }) => isFenced).map(({ nodeId }) => nodeId));
+}
+
+/** All that own partitions or may be given some, by node id. One that was killed is among them until its WAL is evacuated. */
+export function listServing(image: ClusterImage): readonly BrokerState[] {
+  return [...image.parts.brokersById.values()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
+}
+
+/** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */
+export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
+  if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;
+  return [...image.parts.wals.values()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));
+}
+
+/** The other living brokers that can be reached. */
+export function listPeers(image: ClusterImage, nodeId: number): readonly PeerPlace[] {
+  const places: PeerPlace[] = [];
+  for (const broker of image.parts.brokersById.values()) {
+    const member = broker.nodeId === nodeId || hasSignedOff(broker) ? undefined : image.getMember(broker.nodeId);
+    if (member === undefined || member.peerPort === 0) continue;
+    places.push({ nodeId: broker.nodeId, host: member.peerHost, port: member.peerPort, fingerprint: member.fingerprint });
+  }
+  return places;
+}

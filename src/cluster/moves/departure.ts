@@ -1,0 +1,44 @@
+/**
+ * A broker that stops while others live gives them its partitions first, while it goes on serving. Clients follow without an error. Then its registration ends,
+ * and only after that does it refuse connections.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import type { OwnedPartitions } from "../../broker/owned-partitions.ts";
+import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import { listPeers } from "../membership.ts";
+
+export interface DepartureOptions {
+  readonly metadata: BrokerMetadata;
+  readonly peers: PeerNetwork;
+  readonly owned: Pick<OwnedPartitions, "ownership" | "handOver">;
+  readonly nodeId: number;
+  readonly logger: Logger;
+}
+
+/**
+ * Those of one batch pause together, for as long as one upload and one slot of the metadata log take. A larger batch pauses hardly longer, and a producer that writes to
+ * partitions of two batches pauses twice.
+ */
+export const BATCH_PARTITIONS = 500;
+/** Others may hand partitions to this broker meanwhile, and topics may be created. */
+const MAX_ROUNDS = 10;
+
+/** False: this broker keeps what it has, because nobody else lives or the object store is away. Its registration has not ended then. */
+export async function depart({ metadata, peers, owned, nodeId, logger }: DepartureOptions): Promise<boolean> {
+  const hasOthers = (): boolean => listPeers(metadata.image, nodeId).some((peer) => isAnswering(peers.getState(peer.nodeId)));
+  try {
+    for (let round = 0; round < MAX_ROUNDS && hasOthers(); round++) {
+      const ids = [...owned.ownership.list()];
+      for (let first = 0; first < ids.length && hasOthers(); first += BATCH_PARTITIONS) {
+        await owned.handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS));
+      }
+      if (owned.ownership.list().next().done === true && (await metadata.leave("drained")) === undefined) return true;
+    }
+  } catch (error) {
+    if (!(error instanceof Trouble)) throw error;
+    logger.warn("broker.keeps-partitions", `partitions could not be handed over: ${error.message}`, { code: error.code });
+  }
+  return false;
+}

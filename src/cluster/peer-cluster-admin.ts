@@ -1,0 +1,199 @@
+/**
+ * Administers the cluster from any broker: what concerns a partition goes to its owner, and reports come from everybody. A broker that does not answer in time
+ * is left out, so that the others can be seen and moved while it is ill.
+ */
+
+import type { Clock } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { hasSignedOff } from "../controller/registration.ts";
+import type { BrokerState } from "../metadata/entities.ts";
+import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
+import { isAnswering, type PeerNetwork, type PeerRequestKind } from "../peer/peer-network.ts";
+import type { AccessStance } from "./access-watch.ts";
+import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
+import { listPeers } from "./membership.ts";
+import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
+
+export interface ClusterAdminOptions {
+  readonly metadata: BrokerMetadata;
+  readonly peers: PeerNetwork;
+  readonly moves: MoveQueue;
+  readonly nodeId: number;
+  readonly clock: Clock;
+  /** How this broker checks its clients. */
+  readonly stance: AccessStance;
+}
+
+interface Status {
+  readonly slot: number;
+  readonly features: readonly SupportedFeature[];
+  readonly startedAtMs: number;
+  readonly moves: readonly PartitionMove[];
+  readonly isLeaving: boolean;
+  /** It moves partitions now, or is about to (`claimMoves`). */
+  readonly hasClaimed: boolean;
+  /** Missing in older releases. */
+  readonly stance?: string;
+}
+
+/** "elsewhere": the partition has another owner by now. */
+type OwnerAnswer = "accepted" | "idle" | "elsewhere";
+
+/** An owner that says "elsewhere" has read on; so does the asker, and finds the new one. */
+const MAX_ROUNDS = 3;
+/** A report is worth no longer wait, whatever the client's deadline. */
+const STATUS_WITHIN_MS = 2_000;
+
+export class PeerClusterAdmin implements ClusterAdmin {
+  readonly #options: ClusterAdminOptions;
+  readonly #startedAtMs: number;
+  #hasClaimed = false;
+
+  constructor(options: ClusterAdminOptions) {
+    this.#options = options;
+    this.#startedAtMs = options.clock.wallMs();
+    options.peers.handle("reassign", async (_from, body) => this.#takeMoves(body as readonly MoveRequest[]));
+    options.peers.handle("status", async () => this.#describeSelf());
+  }
+
+  /** The metadata log names whoever wrote to it last. That can be a dead broker, in whose name another process gave its partitions away. */
+  get controllerNodeId(): number {
+    const { metadata, peers, nodeId } = this.#options;
+    const { controllerNodeId } = metadata.image;
+    return isAnswering(peers.getState(controllerNodeId)) ? controllerNodeId : nodeId;
+  }
+
+  async move(requests: readonly MoveRequest[], deadlineMs: number): Promise<readonly MoveOutcome[]> {
+    const { metadata, nodeId } = this.#options;
+    const outcomes = new Map<MoveRequest, MoveOutcome>();
+    let left = requests;
+    for (let round = 0; round < MAX_ROUNDS && left.length > 0; round++) {
+      if (round > 0) await metadata.reach(metadata.image.slot + 1);
+      const ownerOf = ({ topicId, partition }: MoveRequest): number => metadata.image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
+      const work = [...Map.groupBy(left, ownerOf)].map(async ([owner, asked]) => {
+        const answers = await (owner === nodeId
+          ? this.#untilDeadline(this.#takeMoves(asked), deadlineMs)
+          : this.#ask<readonly OwnerAnswer[]>(owner, "reassign", asked, deadlineMs));
+        for (const [index, request] of asked.entries()) {
+          const answer = answers?.[index] ?? "unreachable";
+          if (answer !== "elsewhere") outcomes.set(request, answer);
+        }
+      });
+      await Promise.all(work);
+      left = left.filter((request) => !outcomes.has(request));
+    }
+    return requests.map((request) => outcomes.get(request) ?? "unreachable");
+  }
+
+  async listMoves(deadlineMs: number): Promise<readonly OngoingMove[]> {
+    const statuses = await this.#askAll(deadlineMs);
+    return [...statuses].flatMap(([fromNodeId, { moves }]) => moves.map((move) => ({ ...move, fromNodeId })));
+  }
+
+  /**
+   * Before this broker moves partitions of its own accord: whether it may. Only one broker does at a time, and none while partitions are moved by request or by a
+   * broker that leaves. The claim is made before the others are asked, so of two that ask at once at least one sees the other; the lower node id goes first.
+   */
+  async claimMoves(): Promise<boolean> {
+    const { metadata, nodeId } = this.#options;
+    this.#hasClaimed = true;
+    const statuses = await this.#askAll(STATUS_WITHIN_MS);
+    const claimants = [...statuses].filter(([, { hasClaimed }]) => hasClaimed).map(([claimant]) => claimant);
+    if (Math.min(...claimants) < nodeId) this.#hasClaimed = false;
+    if (claimants.length > 1 || [...statuses.values()].some(({ moves, isLeaving }) => isLeaving || moves.length > 0)) return false;
+    // What was moved until now counts.
+    await metadata.reach(Math.max(...[...statuses.values()].map(({ slot }) => slot)));
+    return true;
+  }
+
+  releaseMoves(): void {
+    this.#hasClaimed = false;
+  }
+
+  async describeBrokers(deadlineMs: number): Promise<readonly BrokerReport[]> {
+    const { image } = this.#options.metadata;
+    const statuses = await this.#askAll(deadlineMs);
+    const brokers = [...image.parts.brokersById.values()].sort((left, right) => left.nodeId - right.nodeId);
+    return brokers.map((broker) => {
+      const { nodeId, walId } = broker;
+      const status = statuses.get(nodeId);
+      const walPlace = image.getMember(nodeId)?.walPlace ?? "";
+      const condition = conditionOf(broker, status);
+      return { nodeId, condition, walId, walPlace, startedAtMs: status?.startedAtMs, slot: status?.slot, features: status?.features };
+    });
+  }
+
+  async listStances(deadlineMs: number): Promise<ReadonlyMap<number, string | undefined>> {
+    return new Map([...(await this.#askAll(deadlineMs))].map(([nodeId, { stance }]) => [nodeId, stance]));
+  }
+
+  removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
+    return this.#options.metadata.removeBroker(nodeId, deadlineMs);
+  }
+
+  #describeSelf(): Status {
+    const { metadata, moves } = this.#options;
+    const { isClosed: isLeaving } = moves;
+    return {
+      slot: metadata.image.slot,
+      features: SUPPORTED_FEATURES,
+      startedAtMs: this.#startedAtMs,
+      moves: moves.list(),
+      isLeaving,
+      hasClaimed: this.#hasClaimed,
+      stance: this.#options.stance,
+    };
+  }
+
+  #takeMoves(requests: readonly MoveRequest[]): Promise<readonly OwnerAnswer[]> {
+    const { moves, metadata, nodeId } = this.#options;
+    return Promise.all(
+      requests.map(async ({ topicId, partition, toNodeId }): Promise<OwnerAnswer> => {
+        if (toNodeId !== undefined) return (await moves.start({ topicId, partition, toNodeId })) ? "accepted" : "elsewhere";
+        if (await moves.cancel({ topicId, partition })) return "accepted";
+        return metadata.image.getPartition(topicId, partition)?.ownerNodeId === nodeId ? "idle" : "elsewhere";
+      }),
+    );
+  }
+
+  /** A partition that is being handed over has no answer before that has ended. undefined: it came too late. */
+  async #untilDeadline<Answer>(work: Promise<Answer>, deadlineMs: number): Promise<Answer | undefined> {
+    const deadline = Promise.withResolvers<undefined>();
+    const timer = this.#options.clock.schedule(deadlineMs, () => deadline.resolve(undefined));
+    try {
+      return await Promise.race([work, deadline.promise]);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  /** By node id: this broker and all others that answer. */
+  async #askAll(deadlineMs: number): Promise<ReadonlyMap<number, Status>> {
+    const { metadata, nodeId } = this.#options;
+    const statuses = new Map([[nodeId, this.#describeSelf()]]);
+    const work = listPeers(metadata.image, nodeId).map(async (peer) => {
+      const status = await this.#ask<Status>(peer.nodeId, "status", null, Math.min(deadlineMs, STATUS_WITHIN_MS));
+      if (status !== undefined) statuses.set(peer.nodeId, status);
+    });
+    await Promise.all(work);
+    return statuses;
+  }
+
+  /** undefined: no answer. */
+  async #ask<Answer>(toNodeId: number, kind: PeerRequestKind, body: unknown, deadlineMs: number): Promise<Answer | undefined> {
+    try {
+      return (await this.#options.peers.request(toNodeId, kind, body, deadlineMs)) as Answer;
+    } catch (error) {
+      if (error instanceof Trouble) return undefined;
+      throw error;
+    }
+  }
+}
+
+function conditionOf(broker: BrokerState, status: Status | undefined): BrokerCondition {
+  if (broker.isFenced) return "left";
+  if (hasSignedOff(broker)) return "stopped";
+  if (status === undefined) return "silent";
+  return status.isLeaving ? "draining" : "serving";
+}

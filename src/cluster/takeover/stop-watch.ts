@@ -1,0 +1,44 @@
+/**
+ * For how long the processes of other brokers have been stopped without a break. One look does not tell: a process under strace, a profiler or cpulimit is stopped
+ * most of the time, and still serves.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Neighbours } from "../../machine/neighbours.ts";
+import type { MemberInfo } from "../../metadata/record-parts.ts";
+
+interface Stop {
+  readonly processId: number;
+  readonly switchCount: number;
+  readonly sinceMs: number;
+}
+
+export class StopWatch {
+  readonly #neighbours: Neighbours;
+  readonly #clock: Clock;
+  /** By node id. */
+  readonly #stops = new Map<number, Stop>();
+
+  constructor(neighbours: Neighbours, clock: Clock) {
+    this.#neighbours = neighbours;
+    this.#clock = clock;
+  }
+
+  /** `member` undefined: the broker answers, or nothing is known of its process. */
+  look(nodeId: number, member: MemberInfo | undefined): void {
+    if (member === undefined || this.#neighbours.look(member) !== "stopped") {
+      this.#stops.delete(nodeId);
+      return;
+    }
+    const { processId } = member;
+    const switchCount = this.#neighbours.countSwitches(member);
+    const known = this.#stops.get(nodeId);
+    if (known?.processId === processId && known.switchCount === switchCount) return;
+    this.#stops.set(nodeId, { processId, switchCount, sinceMs: this.#clock.monotonicMs() });
+  }
+
+  /** 0 when the process was not stopped at the last look. */
+  getStoppedMs(nodeId: number): number {
+    const stop = this.#stops.get(nodeId);
+    return stop === undefined ? 0 : this.#clock.monotonicMs() - stop.sinceMs;
+  }
+}

@@ -1,0 +1,58 @@
+/** Which authorizer checks what clients do, and its settings. Weir has the rules of Kafka's StandardAuthorizer and no other. */
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { Config } from "../config.ts";
+
+export const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const CLASS_NAME = "authorizer.class.name";
+const SUPER_USERS = "super.users";
+const ALLOW_EVERYONE = "allow.everyone.if.no.acl.found";
+const LOG_ONLY = "authorizer.log.only";
+
+export interface AuthorizerSettings {
+  /** Principals that may do everything: "User:admin". */
+  readonly superUsers: ReadonlySet<string>;
+  /** What is answered for a resource without any ACL. */
+  readonly isAllowedWithoutAcl: boolean;
+  /** Refusals are logged, and nothing is refused. */
+  readonly isLogOnly: boolean;
+}
+
+/** Undefined: there is no authorizer. Throws Trouble "config-bad-value" for what cannot be obeyed. */
+export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean">): AuthorizerSettings | undefined {
+  const className = config.get(CLASS_NAME);
+  if (className === "") return undefined;
+  if (className !== STANDARD_AUTHORIZER) {
+    const remedy = `set ${CLASS_NAME}=${STANDARD_AUTHORIZER}, which checks ACLs with Kafka's rules, or leave it empty to give every client full access`;
+    throw refuse(`Weir cannot run the authorizer ${CLASS_NAME}=${hideSecrets(className)}`, remedy);
+  }
+  return {
+    superUsers: new Set(listSuperUsers(config.get(SUPER_USERS))),
+    isAllowedWithoutAcl: config.getBoolean(ALLOW_EVERYONE),
+    isLogOnly: config.getBoolean(LOG_ONLY),
+  };
+}
+
+/** Settings that are set and mean nothing, because there is no authorizer. */
+export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet">): readonly string[] {
+  return config.get(CLASS_NAME) === "" ? [SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY].filter((name) => config.isSet(name)) : [];
+}
+
+/** Separated by semicolons, because distinguished names have commas. */
+function listSuperUsers(text: string): readonly string[] {
+  const names = text
+    .split(";")
+    .map((name) => name.trim())
+    .filter((name) => name !== "");
+  const wrong = names.find((name) => !/^[^:]+:./.test(name));
+  if (wrong !== undefined)
+    throw refuse(
+      `${SUPER_USERS} names ${JSON.stringify(hideSecrets(wrong))}`,
+      "write each as TYPE:NAME, for example User:admin;User:operator",
+    );
+  return names;
+}
+
+function refuse(message: string, remedy: string): Trouble {
+  return new Trouble({ code: "config-bad-value", message, remedy, retryable: false, exitCode: 2 });
+}

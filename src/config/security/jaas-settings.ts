@@ -1,0 +1,164 @@
+/**
+ * The JAAS entries of listeners. As in Kafka, `listener.name.NAME.MECHANISM.sasl.jaas.config` comes first, then the section
+ * `NAME.KafkaServer` of the JAAS file, then `KafkaServer`. Weir takes the users of PLAIN and the trust store of OAUTHBEARER from them. An
+ * entry that would lose users or a restriction stops the start.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import { SETTINGS } from "../settings.ts";
+import type { SetValue } from "../values.ts";
+import { type JaasEntry, parseJaasEntry, renderJaasEntry } from "./jaas-syntax.ts";
+import { badJaas, JAAS_PROPERTY, type JaasFile } from "./java-options.ts";
+import { ignoredSecurity } from "./security-settings.ts";
+
+export const USER_OPTION = "user_";
+export const PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
+const OAUTH_MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+const JAAS_KEY = "sasl.jaas.config";
+const SERVER_SECTION = "KafkaServer";
+const KAFKA_MODULE = /^(org\.apache\.kafka\.[\w.]+\.)?(Plain|Scram|OAuthBearer)LoginModule$/;
+/** It serves GSSAPI, which no listener can have. */
+const KERBEROS_MODULE = /\.Krb5LoginModule$/;
+
+/** A listener with SASL. */
+export interface SaslListener {
+  /** In lower case, as in keys. */
+  readonly name: string;
+  /** In lower case, as in keys. */
+  readonly mechanisms: readonly string[];
+}
+
+export const jaasKeyOf = (listener: string, mechanism: string): string => `listener.name.${listener}.${mechanism}.${JAAS_KEY}`;
+
+const hasUsers = ({ options }: JaasEntry): boolean => [...options.keys()].some((name) => name.startsWith(USER_OPTION));
+
+export const IDLE_JAAS_WARNING =
+  "these JAAS entries are not used, or only in part: Weir reads user_NAME for PLAIN and ssl.truststore.* for OAUTHBEARER, " +
+  "and users of SCRAM come from --add-scram";
+
+const sectionsOf = (listener: string): readonly string[] => [`${listener}.${SERVER_SECTION}`, SERVER_SECTION];
+
+/**
+ * Adds to `given` what the file says about mechanisms without an entry of their own. Gives the parts of the file that are without effect.
+ * Throws Trouble "config-bad-jaas" or "config-security-ignored".
+ */
+export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): readonly string[] {
+  const known = listeners.flatMap(({ name }) => sectionsOf(name));
+  const idle = listeners.flatMap(({ name, mechanisms }) => {
+    const lacking = mechanisms.filter((mechanism) => (given.get(jaasKeyOf(name, mechanism))?.value.trim() ?? "") === "");
+    try {
+      return lacking.length === 0 ? [] : addSection(given, { name, mechanisms: lacking }, openFile(), known);
+    } catch (error) {
+      // SCRAM takes nothing from an entry, so its listeners do not depend on the file.
+      if (error instanceof Trouble && lacking.every((mechanism) => mechanism.startsWith("scram"))) return [error.message];
+      throw error;
+    }
+  });
+  return [...new Set(idle)];
+}
+
+/** `known`: the sections that any listener looks for. */
+function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslListener, file: JaasFile, known: readonly string[]): string[] {
+  const section = file.findSection(...sectionsOf(name));
+  const isMisnamed = (other: string, entry: JaasEntry): boolean =>
+    known.some((each) => each.toLowerCase() === other.toLowerCase()) ||
+    (section === undefined && entry.loginModule === "PlainLoginModule" && hasUsers(entry) && !/^(Kafka)?Client$|^Server$/.test(other));
+  if (file.hasElsewhere(known, isMisnamed)) throw file.lacks(...sectionsOf(name).slice(0, section === undefined ? 2 : 1));
+  if (section === undefined) return [`the file of ${JAAS_PROPERTY} (no section ${sectionsOf(name).join(" or ")})`];
+  for (const entry of section.entries) if (!KERBEROS_MODULE.test(entry.className)) refuseUnknownModule(entry, `the ${section.source}`);
+  for (const [mechanism, className] of Object.entries({ plain: PLAIN_MODULE, oauthbearer: OAUTH_MODULE })) {
+    const entries = section.entries.filter(({ loginModule }) => className.endsWith(`.${loginModule}`));
+    if (entries.length === 0 || !mechanisms.includes(mechanism)) continue;
+    // Of equal options in several entries, the first counts.
+    const options = new Map(entries.toReversed().flatMap((entry) => [...entry.options]));
+    given.set(jaasKeyOf(name, mechanism), { value: renderJaasEntry(className, options), source: section.source });
+  }
+  const isIdle = (entry: JaasEntry): boolean =>
+    hasUsers(entry) && (entry.loginModule !== "PlainLoginModule" || !mechanisms.includes("plain"));
+  return section.entries.some(isIdle) ? [`${section.source} for listener ${name}`] : [];
+}
+
+/**
+ * Gives the keys whose entries are partly or wholly without effect, and open nothing. Throws Trouble "config-bad-jaas" or
+ * "config-security-ignored".
+ */
+export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners: readonly SaslListener[]): readonly string[] {
+  const idle: string[] = [];
+  for (const [key, { value, source }] of given) {
+    const [isJaas, name, mechanism] = /^(?:listener\.name\.([^.]+)\.)?(?:([^.]+)\.)?sasl\.jaas\.config$/.exec(key) ?? [];
+    if (isJaas === undefined || value.trim() === "") continue;
+    const where = `${key} (${source})`;
+    const concerned = listeners.filter((listener) => name === undefined || listener.name === name);
+    const isInForce = name !== undefined && concerned.some(({ mechanisms }) => mechanisms.includes(mechanism ?? ""));
+    if (name === undefined || mechanism === undefined) refuseMisplacedEntry(where, value, concerned, given);
+    if (!isInForce || !checkEntry(where, value, mechanism ?? "")) idle.push(key);
+  }
+  return idle;
+}
+
+/** False: a part of the entry has no effect. */
+function checkEntry(where: string, text: string, mechanism: string): boolean {
+  const entry = parseJaasEntry(text);
+  const isScram = mechanism.startsWith("scram");
+  if ("mistake" in entry) {
+    if (isScram) return false;
+    throw badJaas(`${where} is not a JAAS entry: ${entry.mistake}`, JAAS_FORM);
+  }
+  refuseUnknownModule(entry, where);
+  if (isScram) return !hasUsers(entry);
+  if (mechanism === "oauthbearer") {
+    refuseTokenOptions(entry, where);
+    return true;
+  }
+  if (entry.loginModule !== "PlainLoginModule" && hasUsers(entry)) {
+    throw badJaas(`${where} lists users for ${entry.loginModule}, which has none`, `use the login module ${PLAIN_MODULE}`);
+  }
+  return [...entry.options.keys()].every((option) => /^(user_.+|username|password|serviceName)$/s.test(option));
+}
+
+export const JAAS_FORM =
+  'write CLASS required OPTION="VALUE" ...; and in a properties file end every line but the last with a backslash. ' +
+  'Write comments as /* ... */, because // hides all that follows, and write " and \\ in a value as \\" and \\\\';
+
+function refuseUnknownModule({ className }: JaasEntry, where: string): void {
+  if (KAFKA_MODULE.test(className)) return;
+  const shown = /^[\w.$]*Module$/.test(className) ? `the login module ${className}` : "a login module";
+  const remedy = "Weir cannot load Java classes: use Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule";
+  throw ignoredSecurity(`${where} has ${shown} that Weir cannot run`, remedy);
+}
+
+/** Kafka ignores an entry that is not for one mechanism of one listener. That is an error where a listener lacks what the entry has. */
+function refuseMisplacedEntry(where: string, text: string, listeners: readonly SaslListener[], given: ReadonlyMap<string, SetValue>): void {
+  const entry = parseJaasEntry(text);
+  const options = "mistake" in entry || entry.loginModule !== "OAuthBearerLoginModule" ? [] : [...entry.options.keys()];
+  const meant = /PlainLoginModule.*\buser_/s.test(text) ? "plain" : options.every(isHarmlessTokenOption) ? undefined : "oauthbearer";
+  if (meant === undefined) return;
+  const lacking = listeners.find(({ name, mechanisms }) => mechanisms.includes(meant) && !given.has(jaasKeyOf(name, meant)));
+  if (lacking === undefined) return;
+  throw ignoredSecurity(`${where} is not the entry of one mechanism of one listener`, `set it as ${jaasKeyOf(lacking.name, meant)}`);
+}
+
+/** How a broker would get a token of its own, in the words of Kafka and of Strimzi. */
+const LOGIN_OPTION =
+  /^(clientId|clientSecret|scope|debug|serviceName|extension_.+|unsecuredLogin.+|oauth\.(client\..+|token\.endpoint\.uri|scope|audience))$/;
+
+const isHarmlessTokenOption = (option: string): boolean => LOGIN_OPTION.test(option) || (option.startsWith("ssl.") && SETTINGS.has(option));
+
+/** What to set in place of an option that decides which tokens are accepted. */
+const TOKEN_SETTINGS: readonly (readonly [RegExp, string])[] = [
+  [/issuer/i, "set sasl.oauthbearer.expected.issuer"],
+  [/audience/i, "set sasl.oauthbearer.expected.audience"],
+  [/jwks|publicKey/i, "set sasl.oauthbearer.jwks.endpoint.url"],
+  [/principalClaim|username\.claim|sub\.claim/i, "set sasl.oauthbearer.sub.claim.name"],
+  [/skew/i, "set sasl.oauthbearer.clock.skew.seconds"],
+  [/truststore/i, "use the option ssl.truststore.location"],
+];
+
+function refuseTokenOptions({ options }: JaasEntry, where: string): void {
+  const option = [...options.keys()].find((name) => !isHarmlessTokenOption(name));
+  if (option === undefined) return;
+  const shown = /^[a-z][A-Za-z._]*$/.test(option) ? `the option ${option}` : "an option";
+  const instead =
+    TOKEN_SETTINGS.find(([pattern]) => pattern.test(option))?.[1] ??
+    "restrict tokens with sasl.oauthbearer.expected.audience, and their users with ACLs";
+  throw ignoredSecurity(`${where} has ${shown}, which Weir cannot obey`, `remove it and ${instead}`);
+}

@@ -1,0 +1,106 @@
+/**
+ * What Kafka's scripts would pass to Java from the environment: system properties (`-DNAME=VALUE`), and the JAAS file that one of them
+ * names.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import { type ConfigFiles, codeOf } from "../sources/config-files.ts";
+import type { Environment } from "../sources/environment.ts";
+import { decodeProperties } from "../sources/properties.ts";
+import type { SetValue } from "../values.ts";
+import { type JaasEntry, parseJaasFile } from "./jaas-syntax.ts";
+
+export const JAAS_PROPERTY = "java.security.auth.login.config";
+
+/** The strongest last. */
+const VARIABLES = [
+  "JAVA_TOOL_OPTIONS",
+  "JDK_JAVA_OPTIONS",
+  "KAFKA_HEAP_OPTS",
+  "KAFKA_JVM_PERFORMANCE_OPTS",
+  "KAFKA_JMX_OPTS",
+  "KAFKA_LOG4J_OPTS",
+  "KAFKA_OPTS",
+  "EXTRA_ARGS",
+  "_JAVA_OPTIONS",
+];
+
+export type SystemProperties = ReadonlyMap<string, SetValue>;
+
+export function readSystemProperties(environment: Environment): SystemProperties {
+  const properties = new Map<string, SetValue>();
+  if (environment.HOME !== undefined) properties.set("user.home", { value: environment.HOME, source: "environment variable HOME" });
+  for (const variable of VARIABLES) {
+    // Compose files and unit files often leave quotes around all options, or around one value.
+    for (const [, name = "", double, single, bare = ""] of (environment[variable] ?? "").matchAll(SYSTEM_PROPERTY)) {
+      properties.set(name, { value: double ?? single ?? bare, source: `environment variable ${variable}` });
+    }
+  }
+  return properties;
+}
+
+/** Java takes a second "=" to mean that no other JAAS file is read. */
+const SYSTEM_PROPERTY = /(?<![^\s"'])-D([^\s=]+)==?(?:"([^"]*)"|'([^']*)'|([^\s"']*))/g;
+
+export class JaasFile {
+  readonly #path: string;
+  readonly #source: string;
+  readonly #properties: SystemProperties;
+  readonly #sections: ReadonlyMap<string, readonly JaasEntry[]>;
+
+  /** `location`: a path or a `file:` URL, and what named it. Throws Trouble "config-bad-jaas". */
+  constructor(location: SetValue, properties: SystemProperties, files: ConfigFiles) {
+    this.#path = location.value.replace(/^file:(\/\/(?=\/))?/, "");
+    this.#source = location.source;
+    this.#properties = properties;
+    let text: string;
+    try {
+      text = decodeProperties(files.read(this.#path));
+    } catch (error) {
+      throw this.#fail(`cannot be read: ${codeOf(error)}`, `name a file that this user may read, or remove -D${JAAS_PROPERTY}`);
+    }
+    const parsed = parseJaasFile(text);
+    if ("mistake" in parsed) {
+      const form = 'write each section as NAME { CLASS required OPTION="VALUE"; }; and comments with // or /* */';
+      throw this.#fail(`has a mistake in line ${parsed.line}: ${parsed.mistake}`, form);
+    }
+    this.#sections = parsed;
+  }
+
+  /** The first of these sections that the file has, with `${NAME}` replaced by system properties. Throws Trouble "config-bad-jaas". */
+  findSection(...names: readonly string[]): { readonly entries: readonly JaasEntry[]; readonly source: string } | undefined {
+    const name = names.find((each) => this.#sections.has(each));
+    if (name === undefined) return undefined;
+    const entries = (this.#sections.get(name) ?? []).map((entry) => ({
+      ...entry,
+      options: new Map([...entry.options].map(([option, value]) => [option, this.#expand(value, name)])),
+    }));
+    return { entries, source: `section ${name} of ${this.#path}` };
+  }
+
+  /** Whether a section that is not among `names` has an entry for which `isMeant` holds. */
+  hasElsewhere(names: readonly string[], isMeant: (section: string, entry: JaasEntry) => boolean): boolean {
+    return [...this.#sections].some(([name, entries]) => !names.includes(name) && entries.some((entry) => isMeant(name, entry)));
+  }
+
+  /** The Trouble for a file that has none of these sections. */
+  lacks(...names: readonly string[]): Trouble {
+    return this.#fail(`has no section ${names.join(" or ")}`, "add it or correct its name, in which case matters");
+  }
+
+  #expand(value: string, section: string): string {
+    return value.replace(/\$\{(?!\{)([^}]*)\}/g, (_, name: string) => {
+      const found = name === "/" ? "/" : this.#properties.get(name)?.value;
+      if (found !== undefined) return found;
+      const remedy = "set it with -DNAME=VALUE in KAFKA_OPTS, or move the entry to sasl.jaas.config, where config.providers apply";
+      throw this.#fail(`has "\${...}" in section ${section}, and no system property has that name`, remedy);
+    });
+  }
+
+  #fail(problem: string, remedy: string): Trouble {
+    return badJaas(`the JAAS file ${this.#path} (${this.#source}) ${problem}`, remedy);
+  }
+}
+
+export function badJaas(message: string, remedy: string): Trouble {
+  return new Trouble({ code: "config-bad-jaas", message, remedy, retryable: false, exitCode: 2 });
+}

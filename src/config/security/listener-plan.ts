@@ -1,0 +1,95 @@
+/**
+ * Which listeners a broker will have. This is known before their security is read, because it decides which settings, variables and files
+ * apply.
+ */
+
+import { parseListeners } from "../listeners.ts";
+import { SETTINGS } from "../settings.ts";
+import { type SetValue, splitList } from "../values.ts";
+import type { SaslListener } from "./jaas-settings.ts";
+
+const PREFIX = "listener.name.";
+
+export interface PlannedListener {
+  /** In lower case, as in keys. */
+  readonly name: string;
+  readonly hasTls: boolean;
+  readonly hasSasl: boolean;
+}
+
+export class ListenerPlan {
+  /** With "http" if that listener has TLS. */
+  readonly opened: readonly PlannedListener[];
+  readonly hasTls: boolean;
+  readonly hasSasl: boolean;
+  readonly hasTlsController: boolean;
+  /** Listeners of Kafka's quorum. A broker's file has their settings although `listeners` does not name them. */
+  readonly #controllers: readonly string[];
+
+  /** Throws Trouble "config-bad-value". */
+  constructor(given: ReadonlyMap<string, SetValue>) {
+    const get = (key: string): string => given.get(key)?.value.trim() ?? SETTINGS.get(key)?.default ?? "";
+    const controllerNames = splitList(get("controller.listener.names"));
+    const protocolMap = get("listener.security.protocol.map");
+    const { listeners } = parseListeners({
+      listeners: splitList(get("listeners")).join(","),
+      advertised: get("advertised.listeners") || null,
+      protocolMap,
+      controllerNames,
+      hostName: "",
+      sourceOf: (key) => given.get(key)?.source ?? "default",
+    });
+    this.opened = [
+      ...listeners.map(({ name, securityProtocol: protocol }) => ({
+        name: name.toLowerCase(),
+        hasTls: protocol.endsWith("SSL"),
+        hasSasl: protocol.startsWith("SASL"),
+      })),
+      ...(/^https:/i.test(get("http.listener")) ? [{ name: "http", hasTls: true, hasSasl: false }] : []),
+    ];
+    this.hasTls = this.opened.some(({ hasTls }) => hasTls);
+    this.hasSasl = this.opened.some(({ hasSasl }) => hasSasl);
+    this.#controllers = [...controllerNames, "controller"]
+      .map((name) => name.toLowerCase())
+      .filter((name) => !this.opened.some((listener) => listener.name === name));
+    const protocols = splitList(protocolMap.toLowerCase()).map((entry) => entry.split(":").map((part) => part.trim()));
+    this.hasTlsController = protocols.some(([name = "", protocol = ""]) => this.#controllers.includes(name) && protocol.endsWith("ssl"));
+  }
+
+  /** The listener whose own setting this is. */
+  findOwner(key: string): PlannedListener | undefined {
+    return this.opened.find(({ name }) => key.startsWith(`${PREFIX}${name}.`));
+  }
+
+  isOfController(key: string): boolean {
+    return this.#controllers.some((name) => key.toLowerCase().startsWith(`${PREFIX}${name}.`));
+  }
+
+  /**
+   * The key that an environment variable means. Its underscores have become dots, also those within the name of a listener or a mechanism:
+   * KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG.
+   */
+  correctKey(key: string): string {
+    if (!key.startsWith(PREFIX)) return key;
+    const rest = key.slice(PREFIX.length);
+    const dotted = (text: string): string => text.replace(/[_-]/g, ".");
+    const [name] = [...this.opened.map((listener) => listener.name), ...this.#controllers]
+      .filter((each) => dotted(rest).startsWith(`${dotted(each)}.`))
+      .sort((a, b) => b.length - a.length);
+    if (name === undefined) return key;
+    const own = rest.slice(name.length + 1).replace(/^scram[._]sha[._](\d+)\./, "scram-sha-$1.");
+    // With listeners named SASL and SASL_SSL, for example, the key can be right as it is.
+    const present = this.findOwner(key);
+    return present !== undefined && SETTINGS.has(rest.slice(present.name.length + 1)) ? key : `${PREFIX}${name}.${own}`;
+  }
+
+  listSaslListeners(given: ReadonlyMap<string, SetValue>): readonly SaslListener[] {
+    const key = "sasl.enabled.mechanisms";
+    return this.opened
+      .filter(({ hasSasl }) => hasSasl)
+      .map(({ name }) => ({
+        name,
+        mechanisms: splitList((given.get(`${PREFIX}${name}.${key}`) ?? given.get(key))?.value.toLowerCase() ?? ""),
+      }));
+  }
+}

@@ -1,0 +1,108 @@
+/** How a listener knows its clients: Kafka's `ssl.*` and `sasl.*` settings, those of one listener (`listener.name.NAME.`) before the general ones. */
+import type { TlsVersion } from "../../base/transport.ts";
+import type { ListenerConfig } from "../config.ts";
+import { SETTINGS } from "../settings.ts";
+import { badValue, splitList } from "../values.ts";
+import { parseCipherSuites } from "./cipher-suites.ts";
+import { readSasl, type SaslConfig } from "./sasl-settings.ts";
+import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig } from "./store-settings.ts";
+
+export interface ListenerSecurity {
+  /** Undefined for SASL_PLAINTEXT. */
+  readonly tls?: TlsConfig | undefined;
+  /** Undefined for SSL. */
+  readonly sasl?: SaslConfig | undefined;
+  /** `ssl.principal.mapping.rules` */
+  readonly principalRules: string;
+}
+
+/** Where certificates and keys come from: a file, or PEM texts in the settings themselves. Holds secrets: never to be logged or stored. */
+export interface TlsConfig extends StoresConfig {
+  readonly clientAuth: "none" | "requested" | "required";
+  readonly minVersion: TlsVersion;
+  readonly maxVersion: TlsVersion;
+  /** In OpenSSL's names; undefined: the runtime's choice. */
+  readonly ciphers: string | undefined;
+}
+
+/** Settings in force for one listener. */
+export interface SettingReader {
+  /** Its name, for errors. */
+  readonly listener: string;
+  /** Null: not set, and without a default. */
+  find(key: string): string | null;
+  isSet(key: string): boolean;
+  /** Set for this listener alone. */
+  isOwn(key: string): boolean;
+  /** Read from a provider, and so not to be shown. */
+  isIndirect(key: string): boolean;
+  sourceOf(key: string): string;
+}
+
+/** Undefined for PLAINTEXT. Throws Trouble "config-bad-value". */
+export function readListenerSecurity(protocol: ListenerConfig["securityProtocol"], settings: SettingReader): ListenerSecurity | undefined {
+  if (protocol === "PLAINTEXT") return undefined;
+  return {
+    ...(protocol.endsWith("SSL") ? { tls: readTls(settings, protocol === "SSL") } : {}),
+    ...(protocol.startsWith("SASL") ? { sasl: readSasl(settings) } : {}),
+    principalRules: settings.find("ssl.principal.mapping.rules") ?? "DEFAULT",
+  };
+}
+
+/** `isLogin`: certificates are how clients log in. Elsewhere only the listener's own setting asks for them, as in Kafka (KIP-684). */
+export function readTls(settings: SettingReader, isLogin: boolean): TlsConfig {
+  // An empty value is none, as elsewhere.
+  const find = (key: string): string | undefined => settings.find(key) || undefined;
+  const suites = parseCipherSuites(find("ssl.cipher.suites") ?? "", settings.sourceOf("ssl.cipher.suites"));
+  const clientAuth = isLogin || settings.isOwn("ssl.client.auth") ? find("ssl.client.auth") : "none";
+  return {
+    keystore: readKeystore(findOfListener(settings, KEYSTORE_SOURCES)),
+    truststore: readTruststore(findOfListener(settings, TRUSTSTORE_SOURCES)),
+    clientAuth: clientAuth as TlsConfig["clientAuth"],
+    ...boundVersions(settings, suites.versions),
+    ciphers: suites.ciphers,
+  };
+}
+
+const KEYSTORE_SOURCES = ["ssl.keystore.location", "ssl.certificate.location", "ssl.keystore.certificate.chain"];
+const TRUSTSTORE_SOURCES = ["ssl.truststore.location", "ssl.ca.location", "ssl.truststore.certificates"];
+
+/**
+ * A listener's own setting wins over the general one under any of its names. Kafka's settings are inherited one by one, as in Kafka. The
+ * others are not inherited by a listener that has one of `sources` for itself, because a general key file does not fit its certificate.
+ */
+function findOfListener(settings: SettingReader, sources: readonly string[]): FindStoreSetting {
+  const hasOwnStore = sources.some((name) => settings.isOwn(name) && settings.find(name) !== "");
+  const isInherited = (name: string): boolean => SETTINGS.has(name) && (!hasOwnStore || SETTINGS.get(name)?.origin !== "weir");
+  return (names) => {
+    const own = names.filter((name) => settings.isOwn(name));
+    const [first, second] = (own.length > 0 ? own : names.filter(isInherited))
+      .map((name) => ({ name, value: settings.find(name) ?? "" }))
+      .filter(({ value }) => value !== "");
+    if (first === undefined || second === undefined || second.value === first.value) return first;
+    throw badValue(second.name, "[hidden]", `removed, because ${first.name} names another file`, settings.sourceOf(second.name));
+  };
+}
+
+const SERVED_VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
+/** Java's names of versions that Java itself no longer enables. */
+const OLD_VERSIONS: ReadonlySet<string> = new Set(["SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"]);
+
+/** `ssl.enabled.protocols`, bounded by `ssl.protocol` as in Kafka, and by what the cipher suites allow. */
+function boundVersions(settings: SettingReader, ofSuites: readonly TlsVersion[]): Pick<TlsConfig, "minVersion" | "maxVersion"> {
+  const key = "ssl.enabled.protocols";
+  const text = settings.find(key) ?? "";
+  const named = splitList(text);
+  const isServed = (version: TlsVersion): boolean => named.length === 0 || named.includes(version);
+  const known = named.every((name) => OLD_VERSIONS.has(name) || SERVED_VERSIONS.some((version) => version === name));
+  const enabled = SERVED_VERSIONS.filter(isServed);
+  if (!known || enabled.length === 0) throw badValue(key, text, `a list of ${SERVED_VERSIONS.join(", ")}`, settings.sourceOf(key));
+  const newest = settings.find("ssl.protocol") === "TLSv1.2" ? "TLSv1.2" : "TLSv1.3";
+  const left = enabled.filter((version) => version <= newest && ofSuites.includes(version));
+  const [minVersion, maxVersion] = [left[0], left.at(-1)];
+  if (minVersion === undefined || maxVersion === undefined) {
+    const rest = "a list with a version that ssl.protocol and ssl.cipher.suites allow";
+    throw badValue(key, enabled.join(","), rest, settings.sourceOf(key));
+  }
+  return { minVersion, maxVersion };
+}

@@ -1,0 +1,83 @@
+/** `sasl.oauthbearer.*`: whose tokens a listener with OAUTHBEARER accepts, and where the keys come from that have signed them. */
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { badValue, isLoopbackHost, splitList } from "../values.ts";
+import type { SettingReader } from "./listener-security.ts";
+
+export interface OAuthConfig {
+  /** `https:`, `file:`, or `http:` on this machine. */
+  readonly keysUrl: string;
+  /** For messages: without credentials, and without what a provider has given. */
+  readonly shownKeysUrl: string;
+  /** Undefined: any. */
+  readonly issuer: string | undefined;
+  /** Empty: any. */
+  readonly audiences: readonly string[];
+  /** The claim that names the user. */
+  readonly userClaim: string;
+  readonly clockSkewSeconds: number;
+  readonly refreshMs: number;
+  readonly retryMs: number;
+  readonly maxRetryMs: number;
+  /** A JAAS entry; its `ssl.truststore.*` say who may sign the certificate of `keysUrl`. "": none. Never to be logged or stored. */
+  readonly jaas: string;
+}
+
+const PREFIX = "sasl.oauthbearer.";
+const KEYS_URL = `${PREFIX}jwks.endpoint.url`;
+
+/** `settings`: the mechanism's own before those of the listener. Throws Trouble "config-bad-value". */
+export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
+  const find = (key: string): string => settings.find(PREFIX + key)?.trim() ?? "";
+  const keysUrl = find("jwks.endpoint.url");
+  if (keysUrl === "") {
+    throw missing(
+      settings,
+      KEYS_URL,
+      "set it to the address of your issuer's keys, such as https://HOST/realms/NAME/protocol/openid-connect/certs",
+    );
+  }
+  if (!isTrustworthy(keysUrl)) {
+    const expected =
+      "an https: or file: URL; http: is accepted for 127.0.0.1 and localhost only, because whoever changes the keys can log in as anybody";
+    throw badValue(KEYS_URL, keysUrl, expected, settings.sourceOf(KEYS_URL));
+  }
+  const issuer = find("expected.issuer");
+  if (issuer === "" && find("allow.unverified.issuer") !== "true") {
+    const remedy = `set it to the claim "iss" of your tokens, or set ${PREFIX}allow.unverified.issuer=true`;
+    throw missing(settings, `${PREFIX}expected.issuer`, remedy);
+  }
+  const audiences = splitList(find("expected.audience"));
+  if (audiences.length === 0 && find("allow.unverified.audience") !== "true") {
+    const remedy = `set it to the claim "aud" of tokens for this cluster, or set ${PREFIX}allow.unverified.audience=true, and tokens for other services are accepted too`;
+    throw missing(settings, `${PREFIX}expected.audience`, remedy);
+  }
+  const findNumber = (key: string): number => {
+    const number = Number(find(key));
+    if (number < 0) throw badValue(PREFIX + key, String(number), "at least 0", settings.sourceOf(PREFIX + key));
+    return number;
+  };
+  return {
+    keysUrl,
+    shownKeysUrl: settings.isIndirect(KEYS_URL) ? KEYS_URL : hideSecrets(keysUrl),
+    issuer: issuer === "" ? undefined : issuer,
+    audiences,
+    userClaim: find("sub.claim.name"),
+    clockSkewSeconds: findNumber("clock.skew.seconds"),
+    refreshMs: findNumber("jwks.endpoint.refresh.ms"),
+    retryMs: findNumber("jwks.endpoint.retry.backoff.ms"),
+    maxRetryMs: findNumber("jwks.endpoint.retry.backoff.max.ms"),
+    jaas,
+  };
+}
+
+/** Whether the keys arrive as the issuer has sent them. */
+function isTrustworthy(url: string): boolean {
+  const { protocol, hostname } = URL.canParse(url) ? new URL(url) : { protocol: "", hostname: "" };
+  return protocol === "https:" || protocol === "file:" || (protocol === "http:" && isLoopbackHost(hostname));
+}
+
+function missing({ listener }: SettingReader, key: string, remedy: string): Trouble {
+  const message = `listener ${listener} has the mechanism OAUTHBEARER, and ${key} is not set`;
+  return new Trouble({ code: "config-bad-value", message, remedy, retryable: false, exitCode: 2 });
+}

@@ -1,0 +1,62 @@
+/**
+ * What a listener with SASL asks of its clients: `sasl.enabled.mechanisms` and `connections.max.reauth.ms`, and the settings of single mechanisms. Kafka looks for those
+ * as `listener.name.NAME.MECHANISM.KEY` first.
+ */
+
+import { badValue, splitList } from "../values.ts";
+import type { SettingReader } from "./listener-security.ts";
+import { type OAuthConfig, readOAuth } from "./oauth-settings.ts";
+
+export const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
+
+export interface SaslConfig {
+  readonly mechanisms: readonly string[];
+  /** By mechanism. 0: a login lasts as long as the connection, or as the client's token. */
+  readonly maxSessionMs: Readonly<Record<string, number>>;
+  /** A JAAS entry with passwords; "": none. Never to be logged or stored. */
+  readonly plainJaas: string;
+  /** Set where OAUTHBEARER is among the mechanisms. */
+  readonly oauth?: OAuthConfig;
+}
+
+/** Throws Trouble "config-bad-value". */
+export function readSasl(settings: SettingReader): SaslConfig {
+  const key = "sasl.enabled.mechanisms";
+  // Kafka's default (GSSAPI) is not served.
+  const text = settings.isSet(key) ? (settings.find(key) ?? "") : "";
+  const mechanisms = splitList(text).map((mechanism) => mechanism.toUpperCase());
+  if (mechanisms.length === 0 || mechanisms.some((mechanism) => !SASL_MECHANISMS.some((served) => served === mechanism))) {
+    throw badValue(key, text, `set for a listener with SASL, to a list of ${SASL_MECHANISMS.join(", ")}`, settings.sourceOf(key));
+  }
+  const getMaxSessionMs = (mechanism: string): number => Number(ofMechanism(settings, mechanism).find("connections.max.reauth.ms") ?? 0);
+  return {
+    mechanisms,
+    maxSessionMs: Object.fromEntries(mechanisms.map((mechanism) => [mechanism, getMaxSessionMs(mechanism)])),
+    plainJaas: findJaas(settings, "PLAIN"),
+    ...(mechanisms.includes("OAUTHBEARER")
+      ? { oauth: readOAuth(ofMechanism(settings, "OAUTHBEARER"), findJaas(settings, "OAUTHBEARER")) }
+      : {}),
+  };
+}
+
+/** Kafka ignores an entry that is not for one mechanism of one listener. */
+function findJaas(settings: SettingReader, mechanism: string): string {
+  const key = `${mechanism.toLowerCase()}.sasl.jaas.config`;
+  return settings.isOwn(key) ? (settings.find(key) ?? "") : "";
+}
+
+/** The settings of a mechanism: its own before those of the listener. */
+function ofMechanism(settings: SettingReader, mechanism: string): SettingReader {
+  const pick = (key: string): string => {
+    const own = `${mechanism.toLowerCase()}.${key}`;
+    return settings.isOwn(own) ? own : key;
+  };
+  return {
+    listener: settings.listener,
+    isOwn: (key) => settings.isOwn(pick(key)),
+    isSet: (key) => settings.isSet(pick(key)),
+    find: (key) => settings.find(pick(key)),
+    isIndirect: (key) => settings.isIndirect(pick(key)),
+    sourceOf: (key) => settings.sourceOf(pick(key)),
+  };
+}

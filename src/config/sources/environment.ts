@@ -1,0 +1,79 @@
+/**
+ * Settings in the environment. `WEIR_X_Y` sets x.y. `KAFKA_X_Y` does so as Apache Kafka's container image maps names (`_` is a dot, `__` an
+ * underscore, `___` a dash), and `KAFKA_CFG_X_Y` as Bitnami's. WEIR_ wins over KAFKA_CFG_, which wins over KAFKA_.
+ *
+ * Other programs write variables with these prefixes too. Whether a name is a setting at all is decided in `sort-variables.ts`.
+ */
+import { NO_CHECK_VARIABLE } from "../security/tls-environment.ts";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface EnvironmentSetting {
+  readonly key: string;
+  readonly value: string;
+  readonly variable: string;
+}
+
+/** The strongest last. */
+const PREFIXES = ["KAFKA_", "KAFKA_CFG_", "WEIR_"] as const;
+
+/** What the container image itself consumes (JVM options, log4j, JMX) or merely says about itself; no configuration. */
+const NOT_CONFIGURATION: ReadonlySet<string> = new Set([
+  "KAFKA_VERSION",
+  "KAFKA_HOME",
+  "KAFKA_OPTS",
+  "KAFKA_HEAP_OPTS",
+  "KAFKA_JVM_PERFORMANCE_OPTS",
+  "KAFKA_GC_LOG_OPTS",
+  "KAFKA_DEBUG",
+  "KAFKA_MODE",
+]);
+const NOT_CONFIGURATION_PREFIXES = ["KAFKA_JMX_", "KAFKA_LOG4J_", "KAFKA_TOOLS_LOG4J_", "KAFKA_JAVA_"];
+
+/**
+ * Kubernetes gives every container these variables for each service of its namespace. Those of a service named kafka, kafka-ui or weir-console begin
+ * with our prefixes: KAFKA_UI_SERVICE_HOST, KAFKA_UI_PORT, KAFKA_UI_PORT_80_TCP_ADDR. No setting's name ends like that.
+ */
+const SERVICE_LINK = /^(KAFKA|WEIR)_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?)$/;
+
+/** What may be a setting, the strongest last. */
+export function readEnvironment(variables: Environment): readonly EnvironmentSetting[] {
+  const settings = Object.entries(variables)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([variable, value]) => {
+      const prefix = findPrefix(variable);
+      if (value === undefined || prefix === undefined || SERVICE_LINK.test(variable) || isNotConfiguration(variable)) return [];
+      return [{ prefix, key: keyOf(variable.replace(prefix, "")), value, variable }];
+    });
+  return PREFIXES.flatMap((prefix) => settings.filter((setting) => setting.prefix === prefix));
+}
+
+export const sourceOfVariable = (variable: string): string => `environment variable ${variable}`;
+
+/** Kafka's image reads CLUSTER_ID without a prefix. */
+function findPrefix(variable: string): (typeof PREFIXES)[number] | undefined {
+  return variable === "CLUSTER_ID" ? "KAFKA_" : PREFIXES.findLast((each) => variable.startsWith(each));
+}
+
+function isNotConfiguration(variable: string): boolean {
+  return NOT_CONFIGURATION.has(variable) || NOT_CONFIGURATION_PREFIXES.some((prefix) => variable.startsWith(prefix));
+}
+
+function keyOf(name: string): string {
+  return name.toLowerCase().replaceAll("_", ".").replaceAll("...", "-").replaceAll("..", "_");
+}
+
+/** What `hideNoCheckVariable` has taken out of the environment. */
+const hidden: Record<string, string | undefined> = {};
+
+/** The runtime and its libraries must not see the variable that turns certificate checks off. The configuration still warns of it. */
+export function hideNoCheckVariable(): void {
+  if (process.env[NO_CHECK_VARIABLE] === undefined) return;
+  hidden[NO_CHECK_VARIABLE] = process.env[NO_CHECK_VARIABLE];
+  delete process.env[NO_CHECK_VARIABLE];
+}
+
+/** The variables of this process. The only place that reads them. */
+export function readProcessEnvironment(): Environment {
+  return { ...process.env, ...hidden };
+}

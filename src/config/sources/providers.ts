@@ -1,0 +1,205 @@
+/**
+ * Kafka's configuration providers (KIP-297, KIP-421, KIP-887, KIP-993): `${ALIAS:PATH:KEY}` in a value stands for a secret that is kept
+ * elsewhere. Kafka leaves a placeholder that it cannot resolve in the value, so that its text becomes the password. Here it is an error.
+ *
+ * Only what a process is started with is resolved. Settings that clients change at run time never get here, so a client cannot read the
+ * broker's files or environment through them.
+ */
+import { join, sep } from "node:path";
+import { Trouble } from "../../base/trouble.ts";
+import { type SetValue, splitList } from "../values.ts";
+import { type ConfigFiles, codeOf, decodeSecret } from "./config-files.ts";
+import type { Environment } from "./environment.ts";
+import { decodeProperties, parseProperties } from "./properties.ts";
+
+const LIST_KEY = "config.providers";
+const KAFKA_PACKAGE = "org.apache.kafka.common.config.provider";
+
+type Kind = "file" | "dir" | "env";
+
+const KIND_OF_CLASS: ReadonlyMap<string, Kind> = new Map([
+  [`${KAFKA_PACKAGE}.FileConfigProvider`, "file"],
+  [`${KAFKA_PACKAGE}.DirectoryConfigProvider`, "dir"],
+  [`${KAFKA_PACKAGE}.EnvVarConfigProvider`, "env"],
+  ["io.strimzi.kafka.EnvVarConfigProvider", "env"],
+]);
+/** These aliases need no class. */
+const USUAL_ALIAS = /^(?:strimzi)?(file|dir|env)$|^(dir)ectory$/;
+const PARAMETER: Readonly<Record<Kind, string>> = { file: "allowed.paths", dir: "allowed.paths", env: "allowlist.pattern" };
+
+/** Alias, path and key, as Kafka's ConfigTransformer splits them. */
+const PLACEHOLDER = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
+/** Also what a shell or a template should have replaced. */
+const LIKE_PLACEHOLDER = /\$\{[^}]*\}/;
+
+export const LITERAL_WARNING = `these settings have "\${...}", which is taken literally: ${LIST_KEY} names no such provider`;
+
+export const isProviderKey = (key: string): boolean => key === LIST_KEY || key.startsWith(`${LIST_KEY}.`);
+
+export interface ProviderWorld {
+  readonly environment: Environment;
+  readonly files: ConfigFiles;
+}
+
+/** Why one placeholder has no value, and what to do. */
+type Fail = (reason: string, remedy: string) => Trouble;
+
+export class ConfigProviders {
+  readonly #aliases: ReadonlySet<string>;
+  /** Keys in lower case, because the names of environment variables have no case. */
+  readonly #declarations: ReadonlyMap<string, string>;
+  readonly #world: ProviderWorld;
+  /** By the key of the setting. */
+  readonly #resolved = new Map<string, readonly string[]>();
+  readonly #literalKeys = new Set<string>();
+
+  /** `settings`: those of all sources, the strongest last. */
+  constructor(settings: readonly { readonly key: string; readonly value: string }[], world: ProviderWorld) {
+    this.#declarations = new Map(
+      settings.filter(({ key }) => isProviderKey(key)).map(({ key, value }) => [key.toLowerCase(), value.trim()]),
+    );
+    this.#aliases = new Set(splitList(this.#declarations.get(LIST_KEY) ?? ""));
+    this.#world = world;
+  }
+
+  /** Keys of the settings in which `resolve` has left something like a placeholder. */
+  get literalKeys(): readonly string[] {
+    return [...this.#literalKeys].sort();
+  }
+
+  /** Keys of the settings for which a provider has given an empty text, as a failed deployment leaves it. */
+  get emptyKeys(): readonly string[] {
+    return [...this.#resolved].filter(([, secrets]) => secrets.includes("")).map(([key]) => key);
+  }
+
+  hasPlaceholder(value: string): boolean {
+    return [...value.matchAll(PLACEHOLDER)].some(([, alias = ""]) => this.#aliases.has(alias));
+  }
+
+  /** What a provider gives is not searched for placeholders again. Throws Trouble "config-provider-failed". */
+  resolve(key: string, set: SetValue): SetValue {
+    if (isProviderKey(key)) return set;
+    const secrets: string[] = [];
+    const value = set.value.replace(PLACEHOLDER, (whole, alias: string, path: string | undefined, name: string) => {
+      if (!this.#aliases.has(alias)) return whole;
+      const fail: Fail = (reason, remedy) => {
+        const message = `${key} (${set.source}) has a placeholder of the provider ${alias} that cannot be resolved: ${reason}`;
+        return new Trouble({ code: "config-provider-failed", message, remedy, retryable: false, exitCode: 2 });
+      };
+      const secret = this.#read(alias, path ?? "", name, fail);
+      secrets.push(secret);
+      return secret;
+    });
+    const rest = set.value.replace(PLACEHOLDER, (whole, alias: string) => (this.#aliases.has(alias) ? "" : whole));
+    if (LIKE_PLACEHOLDER.test(rest)) this.#literalKeys.add(key);
+    if (secrets.length === 0) return set;
+    this.#resolved.set(key, secrets);
+    return { value, source: set.source, isIndirect: true };
+  }
+
+  /** Runs `check`. If it throws a Trouble about a resolved setting, the resolved values are taken out of it. */
+  hidingValues<T>(check: () => T): T {
+    try {
+      return check();
+    } catch (error) {
+      if (!(error instanceof Trouble) || error.code === "config-provider-failed") throw error;
+      const secrets = [...this.#resolved].flatMap(([key, values]) => (isAbout(error, key) ? values : []));
+      if (secrets.length === 0) throw error;
+      // A message can name one element of a list. A remedy lists the right elements, which must stay.
+      const message = hide(error.message, [...secrets, ...secrets.flatMap((secret) => secret.split(/[,;]/))]);
+      const remedy = error.remedy === undefined ? {} : { remedy: hide(error.remedy, secrets) };
+      throw new Trouble({ code: error.code, message, ...remedy, retryable: error.retryable, exitCode: error.exitCode });
+    }
+  }
+
+  #read(alias: string, path: string, name: string, fail: Fail): string {
+    const prefix = `${LIST_KEY}.${alias.toLowerCase()}.`;
+    const kind = this.#findKind(alias, prefix, fail);
+    const limitKey = `${prefix}param.${PARAMETER[kind]}`;
+    const unknown = [...this.#declarations.keys()].find((key) => key.startsWith(prefix) && ![`${prefix}class`, limitKey].includes(key));
+    if (unknown !== undefined) throw fail(`${unknown} is not a setting of this provider`, `its only parameter is ${limitKey}`);
+    const limit = { key: limitKey, value: this.#declarations.get(limitKey) };
+    if (kind === "env") {
+      if (path !== "") throw fail("it has a path or a default value", `write \${${alias}:VARIABLE}`);
+      return this.#readVariable(name, limit, fail);
+    }
+    if (path === "") throw fail("it has no path", `write \${${alias}:${kind === "file" ? "FILE:KEY" : "DIRECTORY:FILE"}}`);
+    if (kind === "dir") {
+      if (name.includes(sep)) throw fail(`${name} is not the name of a file in ${path}`, `write \${${alias}:DIRECTORY:FILE}`);
+      return decodeSecret(this.#readFile(join(path, name), limit, fail));
+    }
+    const found = parseProperties(decodeProperties(this.#readFile(path, limit, fail)), path).findLast(({ key }) => key === name);
+    if (found === undefined) throw fail(`${path} has no key ${name}`, `add the line ${name}=VALUE to it`);
+    return found.value;
+  }
+
+  #findKind(alias: string, prefix: string, fail: Fail): Kind {
+    const className = this.#declarations.get(`${prefix}class`) ?? "";
+    const [, usual, directory] = USUAL_ALIAS.exec(alias) ?? [];
+    const kind = className === "" ? ((usual ?? directory) as Kind | undefined) : KIND_OF_CLASS.get(className);
+    if (kind !== undefined) return kind;
+    throw fail(
+      className === "" ? `${prefix}class is not set` : `Weir cannot load the Java class ${className}`,
+      `put the secret into a file or a variable, and set ${prefix}class to ${KAFKA_PACKAGE}.FileConfigProvider, ` +
+        "DirectoryConfigProvider or EnvVarConfigProvider",
+    );
+  }
+
+  #readVariable(name: string, allowed: Limit, fail: Fail): string {
+    let pattern: RegExp;
+    try {
+      // Java has flags within the pattern.
+      const [, ignoreCase, text = ""] = /^(\(\?i\))?(.*)$/s.exec(allowed.value ?? ".*") ?? [];
+      pattern = new RegExp(`^(?:${text})$`, ignoreCase === undefined ? "" : "i");
+    } catch {
+      throw fail(`${allowed.key} is not a regular expression`, "write one such as ^KAFKA_.*");
+    }
+    if (!pattern.test(name)) throw fail(`${allowed.key} does not allow the variable ${name}`, "change the pattern or the variable's name");
+    const { environment } = this.#world;
+    const value = Object.hasOwn(environment, name) ? environment[name] : undefined;
+    if (value === undefined) throw fail(`the environment variable ${name} is not set`, "set it for this process");
+    return value;
+  }
+
+  #readFile(path: string, allowed: Limit, fail: Fail): Uint8Array {
+    const { files } = this.#world;
+    const attempt = <T>(place: string, step: (path: string) => T): T => {
+      try {
+        return step(place);
+      } catch (error) {
+        throw fail(`cannot read ${place}: ${codeOf(error)}`, "check that it exists and that this user may read it");
+      }
+    };
+    const roots = splitList(allowed.value ?? "").map((root) => attempt(root, files.getRealPath));
+    if (roots.length > 0) {
+      const real = attempt(path, files.getRealPath);
+      if (!roots.some((root) => real === root || real.startsWith(join(root, sep)))) {
+        throw fail(`${path} is outside ${allowed.key}`, "move the file, or add its directory to that list");
+      }
+    }
+    return attempt(path, files.read);
+  }
+}
+
+/** The parameter that restricts a provider. */
+interface Limit {
+  readonly key: string;
+  readonly value: string | undefined;
+}
+
+/** Messages name a listener's own setting without its prefix. */
+function isAbout({ message }: Trouble, key: string): boolean {
+  return message.includes(key.replace(/^listener\.name\..*?\.(?=(?:ssl|sasl|connections)\.)/, ""));
+}
+
+/** A shorter text is hidden only after "=", because it may also be the number of a line. */
+const SHORTEST_WORD = 4;
+
+function hide(text: string, secrets: readonly string[]): string {
+  const patterns = secrets
+    .map((secret) => secret.trim())
+    .filter((secret) => secret !== "")
+    .sort((a, b) => b.length - a.length)
+    .map((secret) => `${secret.length < SHORTEST_WORD ? "(?<==)" : ""}${secret.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}`);
+  return patterns.length === 0 ? text : text.replace(new RegExp(patterns.join("|"), "gi"), "[hidden]");
+}

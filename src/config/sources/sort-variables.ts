@@ -1,0 +1,92 @@
+/** Tells the environment variables that are settings of a broker from those of other programs. */
+import { findListenerSetting } from "../accept-limits.ts";
+import type { Setting } from "../setting.ts";
+import { hasFreePart, SETTINGS } from "../settings.ts";
+import { normaliseValue } from "../values.ts";
+import { type EnvironmentSetting, sourceOfVariable } from "./environment.ts";
+import type { ConfigProviders } from "./providers.ts";
+import type { GivenValue } from "./sources.ts";
+
+export const findSetting = (key: string): Setting | undefined => SETTINGS.get(key) ?? findListenerSetting(key);
+
+export interface SortedVariables {
+  readonly settings: readonly GivenValue[];
+  /** Unknown names, and known ones whose values are wrong for a broker. */
+  readonly ignored: readonly EnvironmentSetting[];
+}
+
+/** `allKeys`: the keys of all sources. */
+export function sortVariables(
+  variables: readonly EnvironmentSetting[],
+  allKeys: readonly string[],
+  providers: ConfigProviders,
+): SortedVariables {
+  const ofClients = listStoreVariablesOfClients(variables, allKeys);
+  const settings: GivenValue[] = [];
+  const ignored: EnvironmentSetting[] = [];
+  for (const each of variables) {
+    const { key, value, variable } = each;
+    const setting = findSetting(key);
+    const isForeign = setting !== undefined && variable.startsWith("KAFKA_") && isOfAnotherProgram(setting, value, providers);
+    if (hasFreePart(key) || (setting !== undefined && !isForeign && !ofClients.includes(variable))) {
+      settings.push({ key, value, source: sourceOfVariable(variable), shownKey: key });
+    } else ignored.push(each);
+  }
+  return { settings, ignored };
+}
+
+/**
+ * Applications name their own files with librdkafka's names, often in an environment file that the broker shares. A broker takes these
+ * variables only for a store that it needs and does not get by one of Kafka's names.
+ */
+function listStoreVariablesOfClients(variables: readonly EnvironmentSetting[], allKeys: readonly string[]): readonly string[] {
+  const has = (pattern: RegExp): boolean => allKeys.some((key) => pattern.test(key));
+  const identity = ["KAFKA_SSL_CERTIFICATE_LOCATION", "KAFKA_SSL_KEY_LOCATION"];
+  const hasTwoIdentities =
+    variables.some(({ variable }) => variable === identity[0]) && has(/^ssl\.keystore\.(location|filename|certificate\.chain)$/);
+  const needsAuthority = has(/client\.auth(\.file)?$/) && !has(/^ssl\.truststore\.(location|filename|certificates)$/);
+  return [...(hasTwoIdentities ? identity : []), ...(needsAuthority ? [] : ["KAFKA_SSL_CA_LOCATION"])];
+}
+
+/** Settings that clients have under the same name, with other values: KAFKA_COMPRESSION_TYPE=none is an application's. */
+const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
+  "compression.type",
+  "connections.max.idle.ms",
+  "fetch.max.bytes",
+  "request.timeout.ms",
+]);
+
+/**
+ * A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must
+ * not be ignored.
+ */
+function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigProviders): boolean {
+  // KAFKA_BROKERS=host:9092 tells an application where Kafka is.
+  if (setting.name === "brokers") return true;
+  if (providers.hasPlaceholder(value)) return false;
+  if (setting.meaning === "used" && !SETTINGS_OF_CLIENTS_TOO.has(setting.name) && !setting.name.startsWith("ssl.")) return false;
+  try {
+    normaliseValue(setting, value, "");
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/**
+ * An address of this machine alone, perhaps the near end of a tunnel to the listener that is open by default: nothing is opened to the
+ * network for it.
+ */
+const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
+
+/**
+ * Kafka's container images open what is advertised, on all interfaces, when `listeners` is not set anywhere. Most compose files for
+ * Confluent's image rely on it. Only for variables that such files have.
+ */
+export function deriveListeners({ settings }: SortedVariables, providers: ConfigProviders): GivenValue | undefined {
+  const advertised = settings.findLast(({ key }) => key === "advertised.listeners");
+  if (advertised === undefined || !advertised.source.includes(" KAFKA_")) return undefined;
+  const { value, source } = providers.resolve(advertised.key, advertised);
+  if (value.trim() === "" || LOOPBACK_ADDRESS.test(value)) return undefined;
+  return { key: "listeners", shownKey: "listeners", source, value: value.replace(/:\/\/[^,]*:/g, "://0.0.0.0:") };
+}

@@ -1,0 +1,94 @@
+/**
+ * Settings from a properties file and from the command line, for brokers and for commands. A key is not always a name: a PEM block or a
+ * JAAS entry without backslashes falls apart into lines, and each is read as a key. So messages show only keys that look like names.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import type { SetValue } from "../values.ts";
+import { parseProperties } from "./properties.ts";
+
+export interface PropertiesFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+export interface GivenValue extends SetValue {
+  readonly key: string;
+  /** The key, or where it stands if it may be part of a secret. */
+  readonly shownKey: string;
+}
+
+const DOTTED_NAME = /^[a-z][\w-]*(\.[\w-]+)+$/;
+const PEM_BEGIN = "-----BEGIN";
+const PEM_END = "-----END";
+
+export const isFromFile = ({ source }: SetValue): boolean => / line \d+$/.test(source);
+
+/** Throws Trouble "config-bad-syntax". */
+export function readFileSettings(file: PropertiesFile | undefined): readonly GivenValue[] {
+  if (file === undefined) return [];
+  const lines = file.text.split(/\r\n|\n|\r/);
+  const properties = parseProperties(file.text, file.path);
+  return properties.map(({ key, value, line }, index) => {
+    const source = `${file.path} line ${line}`;
+    const hasSeparator = /^\s*[^\s=:]+\s*[=:]/.test(lines[line - 1] ?? "");
+    const given = { key, value, source, shownKey: hasSeparator && isName(key, value) ? key : source };
+    const previous = properties[index - 1];
+    if (key.includes(PEM_BEGIN))
+      throw brokenPem(previous?.value === "" && DOTTED_NAME.test(previous.key) ? previous.key : undefined, source);
+    if (key.includes(PEM_END) || value.split(PEM_BEGIN).length > value.split(PEM_END).length) {
+      throw brokenPem(given.shownKey === key ? key : undefined, source);
+    }
+    const swallowed = findSwallowedLine(lines, line);
+    if (swallowed !== undefined) {
+      const message = `the security setting in ${file.path} line ${swallowed} is read as a part of the value in line ${line}`;
+      throw badSyntax(message, `remove the backslash at the end of line ${swallowed - 1}, or double it`);
+    }
+    const isAfterComment = /^\s*[#!].*\\\s*$/.test(lines[line - 2] ?? "");
+    if (previous?.key.endsWith("sasl.jaas.config") === true && /^user_|LoginModule$/.test(key) && !isAfterComment) {
+      const remedy = 'end every line of the entry but the last with a backslash, with no blank after it, and only the last with ";"';
+      throw badSyntax(`${source} is a part of the JAAS entry in line ${previous.line}, and is not joined to it`, remedy);
+    }
+    return given;
+  });
+}
+
+/** `option`: "--override" or "--command-property". Throws Trouble with this `code`. */
+export function readArgumentSettings(option: string, texts: readonly string[], code: string): readonly GivenValue[] {
+  return texts.map((text, index) => {
+    const place = `${option} number ${index + 1}`;
+    const equals = text.indexOf("=");
+    if (equals <= 0) {
+      const remedy = `write ${option} KEY=VALUE, in quotes if the value has blanks`;
+      throw new Trouble({ code, message: `${place} is not KEY=VALUE`, remedy, retryable: false, exitCode: 2 });
+    }
+    const [key, value] = [text.slice(0, equals).trim(), text.slice(equals + 1)];
+    return { key, value, source: option, shownKey: isName(key, value) ? key : place };
+  });
+}
+
+const GUARD_LINE = /^\s*(authorizer\.class\.name|ssl\.client\.auth|listener\.name\.[\w.-]+|listener\.security\.protocol\.map)\s*=/;
+
+/** The number of a line that sets a security setting, and that a backslash has joined to the property in line `first`. */
+function findSwallowedLine(lines: readonly string[], first: number): number | undefined {
+  for (let line = first; /(?<!\\)(\\\\)*\\$/.test(lines[line - 1] ?? ""); line++) {
+    if (GUARD_LINE.test(lines[line] ?? "")) return line + 1;
+  }
+  return undefined;
+}
+
+/** The last line of base64 can look like a word with an empty value. */
+function isName(key: string, value: string): boolean {
+  return DOTTED_NAME.test(key) || (/^[a-z]+$/.test(key) && !/^=*$/.test(value));
+}
+
+function brokenPem(key: string | undefined, source: string): Trouble {
+  return badSyntax(
+    `the PEM block ${key === undefined ? `at ${source}` : `of ${key} (${source})`} is cut off, because a value ends with its line`,
+    "end every line of the block but the last with a blank and a backslash, or keep the block in a file and set ssl.keystore.location or " +
+      "ssl.truststore.location",
+  );
+}
+
+function badSyntax(message: string, remedy: string): Trouble {
+  return new Trouble({ code: "config-bad-syntax", message, remedy, retryable: false, exitCode: 2 });
+}

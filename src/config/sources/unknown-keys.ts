@@ -1,0 +1,79 @@
+/**
+ * Which keys that are no settings stop the start. Most do not: Kafka's files hold the keys of plug-ins and of older versions, and other
+ * programs write variables with our prefixes. A mistyped key in a file does, and so does a mistyped security setting from any source.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import type { ListenerPlan } from "../security/listener-plan.ts";
+import { isSecurityKey, SECURITY_SETTINGS } from "../security/security-settings.ts";
+import { SETTINGS } from "../settings.ts";
+import { findMistypedKey } from "./nearest-key.ts";
+
+/** Keys that can only be meant to keep clients out, and the setting that does so. */
+const MEANT_TO_GUARD: readonly (readonly [RegExp, string])[] = [
+  [/^(acl\.?)?authori[sz](er|ation)(\.?(class|name|type|enabled?)|$)/i, "authorizer.class.name"],
+  [/^super.?users?(.?list)?$/i, "super.users"],
+  [/^allow.?every/i, "allow.everyone.if.no.acl.found"],
+  [/^(ssl|tls)\.(.+\.)?client.?(cert(ificate)?\.)?auth/i, "ssl.client.auth"],
+  [/^(ssl\.)?principal\..*(rule|mapp|builder)/i, "ssl.principal.mapping.rules"],
+  [/^sasl\.(oauth(bearer)?\.)?(expected|valid|required)\.iss/i, "sasl.oauthbearer.expected.issuer"],
+  [/^sasl\.(oauth(bearer)?\.)?(expected|valid|required)\.aud/i, "sasl.oauthbearer.expected.audience"],
+];
+
+/** What people put before a key by mistake. */
+const WRONG_PREFIX = /^(?:(?:kafka|cfg|weir|broker|server)\.)+(.+)$/;
+const WRONG_LISTENER_PREFIX = /^listeners?[._].*?\.((?:ssl|sasl)\.(?!ssl\.|sasl\.).+)$/i;
+
+/** Keys of clients, and those that Confluent's image writes into its file or that tune its broker. */
+const HARMLESS_KEY = [
+  /^sasl\.(mechanisms?|username|password|(kerberos|login|server\.authn\.async)\..+)$/,
+  /^sasl\.oauthbearer\.(client\..+|method|config|extensions|header\..+)$/,
+  /^ssl\.(ca|certificate|key|endpoint)\./,
+  /^ssl\..*\.(filename|credentials)$/,
+];
+
+const SWITCHED_OFF = /^(|false|no|none|off|0)$/i;
+
+export interface UnknownKey {
+  readonly key: string;
+  readonly value: string;
+  /** What a message begins with: the key and its source, or the variable. */
+  readonly subject: string;
+  /** A variable that may be another program's. */
+  readonly isVariable: boolean;
+}
+
+/** Throws Trouble "config-unknown-key". */
+export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKey): void {
+  const near = findMistypedKey(key, SETTINGS.keys());
+  if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== "")))
+    throw unknownKey(subject, `did you mean ${near}?`);
+  if (SWITCHED_OFF.test(value.trim()) && !/^allow/i.test(key)) return;
+  // A line of an environment file, in a properties file.
+  const name = key === "export" ? (value.split("=")[0] ?? "") : key;
+  const meant = findMeantGuard(name) ?? findMeantGuard(name.toLowerCase().replaceAll("_", "."));
+  if (meant !== undefined) throw unknownKey(subject, `did you mean ${meant}?`);
+}
+
+/** For a broker that has TLS or SASL. Throws Trouble "config-unknown-key". */
+export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { hasTls, hasSasl }: ListenerPlan): void {
+  // These switches do not exist, but what they ask for is there.
+  if ((hasTls && /^ssl\.enabled?$/.test(key)) || (hasSasl && /^sasl\.enabled?$/.test(key))) return;
+  if (!/^(ssl|sasl)\./.test(key) || SWITCHED_OFF.test(value.trim()) || HARMLESS_KEY.some((pattern) => pattern.test(key))) return;
+  throw unknownKey(subject, "it would not protect any listener: remove it, or look up its name in docs/configuration.md");
+}
+
+const isGuard = (key: string): boolean => isSecurityKey(key) && SECURITY_SETTINGS[key] !== "harmless";
+
+/** Without the password of a store or a key, nothing is open. A variable with a similar name is often what a provider reads. */
+const isGuardVariable = (key: string): boolean => isGuard(key) && !key.endsWith(".password");
+
+function findMeantGuard(key: string): string | undefined {
+  const ofListener = WRONG_LISTENER_PREFIX.exec(key)?.[1]?.toLowerCase();
+  if (ofListener !== undefined && isGuard(ofListener)) return `listener.name.NAME.${ofListener}`;
+  const bare = WRONG_PREFIX.exec(key)?.[1] ?? key;
+  return MEANT_TO_GUARD.find(([pattern]) => pattern.test(bare))?.[1];
+}
+
+function unknownKey(subject: string, remedy: string): Trouble {
+  return new Trouble({ code: "config-unknown-key", message: `${subject} is not a known setting`, remedy, retryable: false, exitCode: 2 });
+}

@@ -1,0 +1,116 @@
+/**
+ * Deletes segment objects that nothing refers to. That an object is garbage is derived from the applied log (references fell to zero, or its writer wrote it
+ * off), and such an object can never gain a reference again, so the grace period protects only readers that resolved it a moment ago: no
+ * clock is needed for safety. The objects go first, then the log forgets them; a repeated delete is harmless. Objects whose data was copied into others stay longer, by
+ * the wall clock: they are a way back from a wrong copy.
+ *
+ * A *pass* takes all garbage that was there a grace period ago, whatever its number, in requests of up to 1,000 objects and at most one request a second.
+ * The store deletes some objects of a request and refuses others: the log forgets the former at once, the next pass asks for the latter. One log line tells
+ * of a pass.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { CowMap } from "../../metadata/cow-map.ts";
+import type { ObjectState } from "../../metadata/entities.ts";
+import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { BrokerChannel } from "../broker-channel.ts";
+import { OrphanSweep } from "./orphan-sweep.ts";
+import { deletePaced, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
+import { UncleanedExpiry } from "./uncleaned-expiry.ts";
+
+export interface GarbageCollectorDependencies {
+  readonly log: MetadataLog;
+  readonly store: ObjectStore;
+  readonly channel: BrokerChannel;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** Only the controller collects; another broker's run would be harmless but double. */
+  readonly isReigning: () => boolean;
+  readonly graceMs: number;
+  /** How long objects stay whose data was copied into others. */
+  readonly replacedRetentionMs: number;
+}
+
+export class GarbageCollector {
+  readonly #deps: GarbageCollectorDependencies;
+  readonly #closing = new AbortController();
+  readonly #orphans: OrphanSweep;
+  readonly #uncleaned: UncleanedExpiry;
+  #timer: TimerHandle | undefined;
+
+  constructor(dependencies: GarbageCollectorDependencies) {
+    this.#deps = dependencies;
+    const { log, metrics } = dependencies;
+    metrics.observedGauge(
+      "weir_unreferenced_objects",
+      "Segment objects that nothing refers to any more and that are not deleted yet.",
+      () => [...log.image.parts.garbage.values()].filter((state) => !this.#isKept(state)).length,
+    );
+    metrics.observedGauge(
+      "weir_replaced_objects",
+      "Segment objects whose data was copied into others, and that are kept for replaced.object.retention.ms.",
+      () => [...log.image.parts.garbage.values()].filter((state) => this.#isKept(state)).length,
+    );
+    log.onImage(() => this.#arm());
+    this.#arm();
+    this.#orphans = new OrphanSweep(dependencies);
+    this.#uncleaned = new UncleanedExpiry(dependencies);
+  }
+
+  close(): void {
+    this.#orphans.close();
+    this.#uncleaned.close();
+    this.#closing.abort();
+    this.#timer?.cancel();
+  }
+
+  /** One timer per pass: what is garbage when it starts is old enough when it rings. The image's map does not change, so nothing is copied. */
+  #arm(): void {
+    const { log, clock, graceMs } = this.#deps;
+    const { garbage } = log.image.parts;
+    if (this.#closing.signal.aborted || this.#timer !== undefined || garbage.size === 0) return;
+    this.#timer = clock.schedule(graceMs, () => {
+      void this.#collect(garbage).finally(() => {
+        this.#timer = undefined;
+        this.#arm();
+      });
+    });
+  }
+
+  /** A way back from a wrong copy. */
+  #isKept({ replacedAtMs }: ObjectState): boolean {
+    const { clock, replacedRetentionMs } = this.#deps;
+    return replacedAtMs !== undefined && clock.wallMs() - replacedAtMs < replacedRetentionMs;
+  }
+
+  async #collect(seen: CowMap<ObjectState>): Promise<void> {
+    const { log, store, channel, logger, clock, isReigning } = this.#deps;
+    const { signal } = this.#closing;
+    // Most are kept, and those cost no lookup.
+    const isGarbage = (state: ObjectState): boolean => !this.#isKept(state) && log.image.parts.garbage.get(state.object.key) !== undefined;
+    const onDeleted = async (objectKeys: readonly string[]): Promise<void> => {
+      await channel.submit({ kind: "remove-objects", objectKeys });
+    };
+    const result = await deletePaced(pagesOf(seen.values(), isGarbage), { store, clock, mayGoOn: isReigning, signal, onDeleted });
+    if (result.trouble !== undefined) {
+      if (!signal.aborted) logDeletionTrouble(logger, result, "unreferenced objects");
+    } else if (result.deletedCount > 0) {
+      logger.debug("objects.deleted", "unreferenced segment objects were deleted", { count: result.deletedCount });
+    }
+  }
+}
+
+/** Made when they are asked for, so that a page holds what is still garbage then. */
+function* pagesOf(seen: Iterable<ObjectState>, isGarbage: (state: ObjectState) => boolean): Generator<readonly string[]> {
+  let page: string[] = [];
+  for (const state of seen) {
+    if (!isGarbage(state)) continue;
+    page.push(state.object.key);
+    if (page.length < MAX_KEYS_PER_REQUEST) continue;
+    yield page;
+    page = [];
+  }
+  if (page.length > 0) yield page;
+}

@@ -1,0 +1,139 @@
+/**
+ * Deletes segment objects that were uploaded and never committed because their writer ended first. The metadata log notes each broker epoch that ends
+ * (`metadata/ended-epochs.ts`). Keys begin with the epoch, so only the objects of such epochs are listed.
+ *
+ * An unreferenced object of an ended epoch can never be committed: the image shows the end, so it shows every commit made under the epoch. No clock is asked. A process that
+ * does not know yet that it was replaced may still upload, so each epoch is swept a second time, an hour later. Then its note is removed.
+ *
+ * A controller that ends before that leaves the notes to the next one.
+ */
+import type { TimerHandle } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { type EndedEpoch, forgetEndedEpochs, getEndedEpochsToken, hasEnded, readEndedEpochs } from "../../metadata/ended-epochs.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { DATA_PREFIX, writerEpochOf, writerPrefix } from "../../metadata/log/keys.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { GarbageCollectorDependencies } from "./garbage-collector.ts";
+import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+
+interface PlannedSweep {
+  readonly dueMs: number;
+  readonly isLast: boolean;
+}
+
+const SECOND_SWEEP_AFTER_MS = 3_600_000;
+
+export class OrphanSweep {
+  readonly #deps: GarbageCollectorDependencies;
+  readonly #closing = new AbortController();
+  readonly #planned = new Map<EndedEpoch, PlannedSweep>();
+  #token: object | undefined;
+  #timer: TimerHandle | undefined;
+  #isSweeping = false;
+
+  constructor(dependencies: GarbageCollectorDependencies) {
+    this.#deps = dependencies;
+    dependencies.log.onImage(() => this.#plan());
+    this.#plan();
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#timer?.cancel();
+  }
+
+  #plan(): void {
+    const { log, clock, graceMs } = this.#deps;
+    const token = getEndedEpochsToken(log.image);
+    if (token === this.#token) return;
+    this.#token = token;
+    const noted = new Set(readEndedEpochs(log.image));
+    for (const epoch of this.#planned.keys()) if (!noted.has(epoch)) this.#planned.delete(epoch);
+    for (const epoch of noted) {
+      // Later ends have notes of their own, so that everything is listed once.
+      if (!this.#planned.has(epoch)) this.#planned.set(epoch, { dueMs: clock.monotonicMs() + graceMs, isLast: epoch === undefined });
+    }
+    this.#arm();
+  }
+
+  #arm(): void {
+    this.#timer?.cancel();
+    if (this.#closing.signal.aborted || this.#isSweeping || this.#planned.size === 0) return;
+    const { clock } = this.#deps;
+    const dueMs = Math.min(...[...this.#planned.values()].map((sweep) => sweep.dueMs));
+    this.#timer = clock.schedule(Math.max(0, dueMs - clock.monotonicMs()), () => {
+      this.#isSweeping = true;
+      void this.#sweep().finally(() => {
+        this.#isSweeping = false;
+        this.#arm();
+      });
+    });
+  }
+
+  async #sweep(): Promise<void> {
+    const { clock, graceMs } = this.#deps;
+    const due = [...this.#planned].filter(([, { dueMs }]) => dueMs <= clock.monotonicMs());
+    const epochs = due.map(([epoch]) => epoch);
+    const isDone =
+      (await this.#deleteOrphans(epochs)) && (await this.#forget(due.filter(([, { isLast }]) => isLast).map(([epoch]) => epoch)));
+    for (const [epoch, { isLast }] of due) {
+      if (!this.#planned.has(epoch)) continue;
+      const afterMs = isDone ? SECOND_SWEEP_AFTER_MS : graceMs;
+      this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
+    }
+  }
+
+  /** False when some may be left. */
+  async #deleteOrphans(epochs: readonly EndedEpoch[]): Promise<boolean> {
+    const { log, store, clock, logger, isReigning } = this.#deps;
+    const { signal } = this.#closing;
+    const reign = log.image.controllerEpoch;
+    const mayGoOn = (): boolean => isReigning() && log.image.controllerEpoch === reign && !signal.aborted;
+    if (!mayGoOn()) return false;
+    const result = await deletePaced(
+      listOrphans(store, () => log.image, epochs),
+      { store, clock, mayGoOn, signal },
+    );
+    if (result.deletedCount > 0) {
+      logger.info("objects.orphans-deleted", "uncommitted segment objects of stopped brokers were deleted", { count: result.deletedCount });
+    }
+    if (!signal.aborted) logDeletionTrouble(logger, result, "uncommitted objects of stopped brokers");
+    return result.trouble === undefined && mayGoOn();
+  }
+
+  /** False when the notes may still be there. */
+  async #forget(epochs: readonly EndedEpoch[]): Promise<boolean> {
+    if (epochs.length === 0) return true;
+    try {
+      const outcome = await this.#deps.channel.submit({ kind: "alter-configs", change: forgetEndedEpochs(epochs) });
+      return outcome.kind === "config" && outcome.outcome === "done";
+    } catch (error) {
+      if (error instanceof Trouble) return false;
+      throw error;
+    }
+  }
+}
+
+/** Keys of orphans, those of one page of a listing at a time. Rejects with the store's Trouble. */
+async function* listOrphans(
+  store: ObjectStore,
+  getImage: () => ClusterImage,
+  epochs: readonly EndedEpoch[],
+): AsyncGenerator<readonly string[]> {
+  for (const epoch of epochs) {
+    const prefix = epoch === undefined ? DATA_PREFIX : writerPrefix(epoch);
+    for (let after: string | undefined; ; ) {
+      const page = await store.list(prefix, after);
+      const image = getImage();
+      const orphans = page.objects.map((object) => object.key).filter((key) => isOrphan(key, image));
+      if (orphans.length > 0) yield orphans;
+      after = page.next;
+      if (after === undefined) break;
+    }
+  }
+}
+
+export function isOrphan(key: string, image: ClusterImage): boolean {
+  const epoch = writerEpochOf(key);
+  return epoch !== undefined && image.parts.objects.get(key) === undefined && hasEnded(epoch, image);
+}

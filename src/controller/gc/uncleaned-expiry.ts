@@ -1,0 +1,112 @@
+/**
+ * Releases the ranges that log compaction has replaced (`metadata/uncleaned.ts`), the oldest first, after `replaced.object.retention.ms`. Their objects become
+ * garbage then. The clock decides only how far back a topic can be restored.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
+import type { UncleanedStep } from "../../metadata/entities.ts";
+import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import type { BrokerChannel } from "../broker-channel.ts";
+import type { UncleanedRelease } from "../changes.ts";
+
+export interface UncleanedExpiryDependencies {
+  readonly log: MetadataLog;
+  readonly channel: BrokerChannel;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly isReigning: () => boolean;
+  /** Between two passes. */
+  readonly graceMs: number;
+  readonly replacedRetentionMs: number;
+}
+
+/**
+ * A partition that is compacted before it is merged would keep a range for each upload: 8.6 million a day for 1,000 partitions, in every broker's memory. Ranges with
+ * older records do not count. They were in the image before, and the first run over an old topic replaces all of them at once.
+ */
+const MAX_SMALL_RANGES = 1_000;
+const SMALL_RANGE_BYTES = 1024 * 1024;
+const RELEASES_PER_CHANGE = 100;
+
+/** The newest of the steps that are released. What was replaced after `sinceMs` stays, within the limit. */
+export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
+  const countSmall = ({ ranges }: UncleanedStep): number =>
+    ranges.filter(({ sizeBytes, maxTimestampMs }) => sizeBytes < SMALL_RANGE_BYTES && maxTimestampMs > sinceMs).length;
+  let smallCount = steps.reduce((sum, step) => sum + countSmall(step), 0);
+  let last: UncleanedStep | undefined;
+  for (const step of steps) {
+    smallCount -= countSmall(step);
+    if (step.replacedAtMs > sinceMs && smallCount < MAX_SMALL_RANGES) break;
+    last = step;
+  }
+  return last;
+}
+
+export class UncleanedExpiry {
+  readonly #deps: UncleanedExpiryDependencies;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+  #keptBytes = 0;
+
+  constructor(dependencies: UncleanedExpiryDependencies) {
+    this.#deps = dependencies;
+    dependencies.metrics.observedGauge(
+      "weir_compaction_uncleaned_bytes",
+      "Batches of the whole cluster that log compaction has replaced and that are kept for weir topic restore-uncleaned, before Weir's compression.",
+      () => this.#keptBytes,
+    );
+    dependencies.log.onImage(() => this.#arm());
+    this.#arm();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #arm(): void {
+    const { log, clock, graceMs } = this.#deps;
+    if (this.#isClosed || this.#timer !== undefined) return;
+    this.#timer = clock.schedule(graceMs, () => {
+      const { image } = log;
+      void this.#pass().then(() => {
+        this.#timer = undefined;
+        if (this.#keptBytes > 0 || log.image !== image) this.#arm();
+      });
+    });
+  }
+
+  async #pass(): Promise<void> {
+    const { channel, isReigning } = this.#deps;
+    const releases = await this.#listExpired();
+    try {
+      while (releases.length > 0 && isReigning() && !this.#isClosed) {
+        await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
+      }
+    } catch (error) {
+      // The channel is full or has ended. The next pass finds the same steps, here or on another broker.
+      if (!(error instanceof Trouble)) throw error;
+    }
+  }
+
+  async #listExpired(): Promise<UncleanedRelease[]> {
+    const { log, clock, replacedRetentionMs } = this.#deps;
+    const sinceMs = clock.wallMs() - replacedRetentionMs;
+    const turns = new Turns(clock);
+    const releases: UncleanedRelease[] = [];
+    let keptBytes = 0;
+    for (const { topicId, partitions } of log.image.parts.topicsById.values()) {
+      for (const [partition, { uncleaned }] of partitions.entries()) {
+        if (uncleaned === undefined) continue;
+        for (const { ranges } of uncleaned) for (const { sizeBytes } of ranges) keptBytes += sizeBytes;
+        const last = findLastExpired(uncleaned, sinceMs);
+        if (last !== undefined) releases.push({ topicId, partition, lastSlot: last.slot });
+        if (turns.isOver) await turns.next();
+      }
+    }
+    this.#keptBytes = keptBytes;
+    return releases;
+  }
+}

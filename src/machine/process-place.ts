@@ -1,0 +1,78 @@
+/** How other processes of this machine find a process and its WAL. What the system does not tell stays empty. */
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { getPriority, setPriority } from "node:os";
+import { resolve } from "node:path";
+import type { ProcessPlace } from "../broker/world.ts";
+import type { WalConfig } from "../config/config.ts";
+
+/** Another one after each boot; containers of one machine share it. */
+const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
+
+const URGENT_NICE = -10;
+
+/** Containers have process ids of their own: the same id means another process there. */
+export const PROCESS_SPACE = readSpace();
+
+export function describeThisProcess(wal: WalConfig): ProcessPlace {
+  return {
+    machineId: readText(BOOT_ID_PATH)?.trim() ?? "",
+    walPlace: wal.kind === "memory" ? "memory:" : `${wal.kind}:${resolve(wal.path)}`,
+    processId: process.pid,
+    processStart: readProcess(process.pid)?.start ?? "",
+  };
+}
+
+/** What starts this program again: the words before its arguments. */
+export function listOwnProgram(): readonly string[] {
+  // Within the executable, the script is a part of it.
+  const script = process.argv[1] ?? "";
+  return script.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, script];
+}
+
+export interface ProcessState {
+  /** As `MemberInfo.processStart`. */
+  readonly start: string;
+  /** One letter, as `ps` shows it: T is stopped. */
+  readonly state: string;
+}
+
+/** undefined: there is no such process. */
+export function readProcess(processId: number): ProcessState | undefined {
+  const text = readText(`/proc/${processId}/stat`);
+  if (text === undefined) return undefined;
+  // The second field is the program's name, which may hold blanks and brackets.
+  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  const [state, startTime] = [fields[0], fields[19]];
+  return state === undefined || startTime === undefined ? undefined : { state, start: `${startTime} ${PROCESS_SPACE}` };
+}
+
+/** How often the main thread has given up the processor, which it does at each stop. 0: the system does not tell. */
+export function readSwitchCount(processId: number): number {
+  return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(readText(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
+}
+
+/** Lets all threads of a process go first on a busy machine, where the system allows that (root, or `LimitNICE` of systemd). */
+export function tryRaisePriority(processId: number): void {
+  try {
+    if (getPriority(processId) <= URGENT_NICE) return;
+    for (const thread of readdirSync(`/proc/${processId}/task`)) setPriority(Number(thread), URGENT_NICE);
+  } catch {
+    // Not allowed, or it has ended: it only takes longer.
+  }
+}
+
+function readSpace(): string {
+  try {
+    return readlinkSync("/proc/self/ns/pid");
+  } catch {
+    return "";
+  }
+}
+
+function readText(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}

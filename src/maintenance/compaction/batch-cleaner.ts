@@ -1,0 +1,156 @@
+/**
+ * What log compaction leaves of one batch: the records whose key has no newer one. They keep their offsets, bytes and order, and the batch keeps the offsets that it covers, its producer and its sequence
+ * (Kafka's Cleaner and MemoryRecords.filterTo).
+ *
+ * A tombstone (a record without a value) must outlive the records that it deletes: for `delete.retention.ms` from the first run that has met it, so that readers who have seen an older value
+ * see the tombstone too. That run writes the end of this time, the delete horizon, where the batch's base timestamp was (KIP-534).
+ */
+import { assert } from "../../base/assert.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import type { KeyTables } from "../../native/addon.ts";
+import { CODEC_NONE, readStoredBatch, type StoredBatch, viewOf, writeInt64 } from "../../partition/batch/batch-layout.ts";
+import { makeEmptyBatch, NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
+import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../../partition/batch/record-content.ts";
+import { nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
+import {
+  ATTRIBUTES_AT,
+  BASE_TIMESTAMP_AT,
+  BATCH_HEADER_BYTES,
+  BATCH_LOG_OVERHEAD,
+  COMPRESSION_MASK,
+  CONTROL_BIT,
+  CRC_AT,
+  DELETE_HORIZON_BIT,
+  LENGTH_AT,
+  LOG_APPEND_TIME_BIT,
+  MAX_TIMESTAMP_AT,
+  RECORD_COUNT_AT,
+} from "../../protocol/record-batch.ts";
+import type { KeyMap } from "./key-map.ts";
+
+export interface BatchCleanerOptions {
+  readonly compress: Compress;
+  readonly decompress: Decompress;
+  readonly crc32c: Crc32c;
+  readonly keyTables: KeyTables;
+  /** The newest offset of each key that has new records. */
+  readonly map: KeyMap;
+  /** The transaction that the batch belongs to was aborted. */
+  readonly isAborted: (batch: StoredBatch) => boolean;
+  readonly nowMs: number;
+  readonly deleteRetentionMs: number;
+  /** The keys of all records below it were noted, in this run or an earlier one. A tombstone above it may still have older values to delete. */
+  readonly endOffset: number;
+  /** See `CleaningPlan`. */
+  readonly keptOffset: number;
+  /** Called for each batch that keeps tombstones until a delete horizon. */
+  readonly onHorizon: (horizonMs: number) => void;
+}
+
+/** A longer `delete.retention.ms` means for ever, and no horizon is written. Go clients overflow at timestamp deltas of 292 years. */
+const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
+/** A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
+const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
+
+/** Records of a batch, decompressed. Throws the Trouble "batch-unreadable". */
+export function openRecords(bytes: Uint8Array, attributes: number, decompress: Decompress): Uint8Array {
+  const codec = attributes & COMPRESSION_MASK;
+  if (codec === CODEC_NONE) return bytes.subarray(BATCH_HEADER_BYTES);
+  try {
+    return decompress(codec, bytes, BATCH_HEADER_BYTES, bytes.length, MAX_RECORDS_BYTES);
+  } catch (error) {
+    const message = `the batch at offset ${readStoredBatch(viewOf(bytes), 0).baseOffset} cannot be decompressed: ${messageOf(error)}`;
+    throw new Trouble({ code: "batch-unreadable", message, retryable: true });
+  }
+}
+
+/** The delete horizon of a batch below `keptOffset` that has tombstones. Infinity for all others. */
+export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: Decompress): number {
+  const batch = readStoredBatch(viewOf(bytes), 0);
+  if ((batch.attributes & DELETE_HORIZON_BIT) === 0 || batch.lastOffset >= keptOffset) return Number.POSITIVE_INFINITY;
+  const records = openRecords(bytes, batch.attributes, decompress);
+  startWalk(0);
+  for (let index = 0; index < batch.recordCount; index++) {
+    if (nextRecord(records, records.length)?.valueLength === -1) return batch.baseTimestampMs;
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Answers `bytes` itself when all records stay, and undefined when none does. Markers stay as they are. Records without a key
+ * go, as in Kafka; a topic has some when it was not compacted before.
+ */
+export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uint8Array | undefined {
+  const batch = readStoredBatch(viewOf(bytes), 0);
+  if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;
+  if (batch.recordCount === 0 || options.isAborted(batch)) return undefined;
+  const all = openRecords(bytes, batch.attributes, options.decompress);
+  const hasHorizon = (batch.attributes & DELETE_HORIZON_BIT) !== 0;
+  const isNoted = batch.lastOffset < options.endOffset;
+  const mayExpire = isNoted && batch.lastOffset < options.keptOffset;
+  const isPastHorizon = mayExpire && hasHorizon && options.nowMs > batch.baseTimestampMs;
+  const { kept, tombstones, maxTimestampDelta, records } = options.map.sift(all, batch.recordCount, batch.baseOffset, isPastHorizon);
+  if (kept === 0) return undefined;
+  const horizonMs = isNoted && tombstones > 0 && !hasHorizon ? chooseHorizon(batch, options) : undefined;
+  const expiresMs = hasHorizon ? batch.baseTimestampMs : horizonMs;
+  if (mayExpire && tombstones > 0 && expiresMs !== undefined) options.onHorizon(expiresMs);
+  if (kept === batch.recordCount && horizonMs === undefined) return bytes;
+  const rest = { records: records ?? all, count: kept, maxTimestampMs: batch.baseTimestampMs + maxTimestampDelta };
+  return writeBatch(bytes, batch, rest, horizonMs, options);
+}
+
+/** Undefined: the batch's timestamps cannot be written relative to it. */
+function chooseHorizon({ baseTimestampMs }: StoredBatch, { nowMs, deleteRetentionMs }: BatchCleanerOptions): number | undefined {
+  const horizonMs = nowMs + deleteRetentionMs;
+  return deleteRetentionMs <= MAX_DELETE_RETENTION_MS && Math.abs(baseTimestampMs - horizonMs) <= Number.MAX_SAFE_INTEGER
+    ? horizonMs
+    : undefined;
+}
+
+interface Rest {
+  readonly records: Uint8Array;
+  readonly count: number;
+  readonly maxTimestampMs: number;
+}
+
+function writeBatch(
+  old: Uint8Array,
+  { attributes, baseTimestampMs }: StoredBatch,
+  { records, count, maxTimestampMs }: Rest,
+  horizonMs: number | undefined,
+  { compress, crc32c, keyTables }: BatchCleanerOptions,
+): Uint8Array {
+  const content = horizonMs === undefined ? records : keyTables.shiftTimestamps(records, count, baseTimestampMs - horizonMs);
+  assert(content !== null, "records are read again");
+  const codec = attributes & COMPRESSION_MASK;
+  const packed = codec === CODEC_NONE ? content : compress(codec, content, undefined);
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
+  bytes.set(old.subarray(0, BATCH_HEADER_BYTES));
+  bytes.set(packed, BATCH_HEADER_BYTES);
+  const view = viewOf(bytes);
+  view.setInt32(LENGTH_AT, bytes.length - BATCH_LOG_OVERHEAD);
+  view.setInt32(RECORD_COUNT_AT, count);
+  if ((attributes & LOG_APPEND_TIME_BIT) === 0) writeInt64(view, MAX_TIMESTAMP_AT, Math.max(maxTimestampMs, NO_TIMESTAMP));
+  if (horizonMs !== undefined) {
+    view.setInt16(ATTRIBUTES_AT, attributes | DELETE_HORIZON_BIT);
+    writeInt64(view, BASE_TIMESTAMP_AT, horizonMs);
+  }
+  view.setUint32(CRC_AT, crc32c(bytes, ATTRIBUTES_AT, bytes.length));
+  return bytes;
+}
+
+/** What stands for a batch of which no record is left, where its offsets or its header are needed. A marker becomes an ordinary batch. */
+export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
+  const { attributes, baseOffset, leaderEpoch: term } = readStoredBatch(viewOf(bytes), 0);
+  if ((attributes & CONTROL_BIT) !== 0) return makeEmptyBatch({ baseOffset, offsets: 1, term }, crc32c);
+  const empty = bytes.slice(0, BATCH_HEADER_BYTES);
+  const view = viewOf(empty);
+  view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
+  view.setInt32(RECORD_COUNT_AT, 0);
+  view.setInt16(ATTRIBUTES_AT, view.getInt16(ATTRIBUTES_AT) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT));
+  writeInt64(view, BASE_TIMESTAMP_AT, NO_TIMESTAMP);
+  writeInt64(view, MAX_TIMESTAMP_AT, NO_TIMESTAMP);
+  view.setUint32(CRC_AT, crc32c(empty, ATTRIBUTES_AT, empty.length));
+  return empty;
+}

@@ -1,0 +1,90 @@
+/**
+ * What the owner remembers of a compacted partition between two looks at it. None of it is stored. A new owner begins without notes, and reads
+ * the compacted part once to learn when its tombstones expire.
+ */
+import type { CompactionRules } from "../../partition/topic-rules.ts";
+
+/** Tombstones of a busy partition are removed by its next ordinary run. They get a run of their own when none has come within this time. */
+const EXPIRY_DELAY_MS = 6 * 3_600_000;
+/** An ordinary run finds the delete horizons too. */
+const SCAN_DELAY_MS = 3_600_000;
+/** A partition that keeps failing is left out for twice as many intervals each time, up to this number. */
+const MAX_PAUSE_INTERVALS = 63;
+
+export class CleaningNotes {
+  #cleanedEnd = -1;
+  /** When the cleaned end was first seen. */
+  #seenMs = 0;
+  #dirtySinceMs: number | undefined;
+  /** The earliest delete horizon below the cleaned end. Undefined: not known. */
+  #horizonMs: number | undefined;
+  #minLagMs = 0;
+  #agedEnd = 0;
+  /** An end of the log that was seen at `sinceMs`, and becomes the aged end next. */
+  #aging: { readonly endOffset: number; readonly sinceMs: number } | undefined;
+  #keepsLastBatch = false;
+  #failures = 0;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** When a record was first seen that no run has seen. Ranges cannot tell: they have producers' timestamps, and only the newest one. */
+  get dirtySinceMs(): number | undefined {
+    return this.#dirtySinceMs;
+  }
+
+  /** Records below it have been in the log for `min.compaction.lag.ms`, even if their timestamps lie in the future. */
+  get agedEnd(): number {
+    return this.#agedEnd;
+  }
+
+  age(endOffset: number, minLagMs: number, nowMs: number): void {
+    if (minLagMs !== this.#minLagMs) {
+      this.#minLagMs = minLagMs;
+      this.#agedEnd = 0;
+    }
+    if (this.#aging !== undefined && nowMs - this.#aging.sinceMs < minLagMs) return;
+    this.#agedEnd = this.#aging?.endOffset ?? 0;
+    this.#aging = { endOffset, sinceMs: nowMs };
+  }
+
+  look(cleanedEnd: number, isDirty: boolean, nowMs: number): void {
+    if (cleanedEnd !== this.#cleanedEnd) {
+      this.#cleanedEnd = cleanedEnd;
+      this.#seenMs = nowMs;
+      this.#dirtySinceMs = undefined;
+      this.#horizonMs = undefined;
+    }
+    this.#dirtySinceMs = isDirty ? (this.#dirtySinceMs ?? nowMs) : undefined;
+  }
+
+  /** A run or a scan has seen everything below `cleanedEnd`. */
+  noteHorizon(cleanedEnd: number, horizonMs: number): void {
+    if (cleanedEnd !== this.#cleanedEnd) this.#dirtySinceMs = undefined;
+    this.#cleanedEnd = cleanedEnd;
+    this.#horizonMs = horizonMs;
+    this.#failures = 0;
+  }
+
+  /** While the last batch keeps its tombstones, their horizon is not noted. */
+  noteRule(keepsLastBatch: boolean): void {
+    if (this.#keepsLastBatch && !keepsLastBatch) this.#horizonMs = undefined;
+    this.#keepsLastBatch = keepsLastBatch;
+  }
+
+  /** What the tombstones below the cleaned end need now. */
+  findTombstoneWork({ deleteRetentionMs, maxLagMs, segmentMs }: CompactionRules, nowMs: number): "scan" | "expire" | undefined {
+    const delayMs = Math.min(deleteRetentionMs, maxLagMs, segmentMs, EXPIRY_DELAY_MS);
+    if (this.#horizonMs !== undefined) return nowMs > this.#horizonMs + delayMs ? "expire" : undefined;
+    return nowMs >= this.#seenMs + Math.min(delayMs, SCAN_DELAY_MS) ? "scan" : undefined;
+  }
+
+  /** Each attempt may read the whole partition before it fails, and others wait meanwhile. `nowMs` is monotonic. */
+  noteFailure(nowMs: number, intervalMs: number): void {
+    this.#pausedUntilMs = nowMs + intervalMs * Math.min(2 ** this.#failures - 1, MAX_PAUSE_INTERVALS);
+    this.#failures += 1;
+  }
+
+  /** `nowMs` is monotonic. */
+  isPaused(nowMs: number): boolean {
+    return nowMs < this.#pausedUntilMs;
+  }
+}

@@ -1,0 +1,367 @@
+/**
+ * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A partition is due when the part that no run has seen is at least
+ * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
+ *
+ * Tombstones that have expired get a run of their own if no other one comes (`cleaning-notes.ts`).
+ *
+ * The coordinators write their topics anew by themselves (decision 0008): these are left alone.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { Ownership } from "../../partition/ownership.ts";
+import { PartitionLog } from "../../partition/partition-log.ts";
+import type { PartitionRegistry } from "../../partition/partition-registry.ts";
+import type { TopicRules, TopicRulesCache } from "../../partition/topic-rules.ts";
+import type { RewriteResult } from "../../storage/clean/rewriter.ts";
+import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from "../../storage/ports.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
+import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
+import { findRangeLimits } from "../merging.ts";
+import { CleaningNotes } from "./cleaning-notes.ts";
+import { type CleaningPlan, cleanPartition, type PartitionCleanerOptions, scanHorizons } from "./partition-cleaner.ts";
+
+export interface CleaningOptions extends PartitionCleanerOptions {
+  readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;
+  readonly ownership: Ownership;
+  readonly partitions: PartitionRegistry;
+  readonly ranges: CommittedRangesPort;
+  readonly topicRules: TopicRulesCache;
+  /** The object is small, and merging is about to join it with others. */
+  readonly isMergedSoon: (objectKey: string) => boolean;
+  /** Readers no longer get what lies below in memory or in the WAL. */
+  readonly noteCleaned: (stream: StreamId, endOffset: number) => void;
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+interface Candidate {
+  readonly topic: TopicView;
+  readonly stream: StreamId;
+  readonly notes: CleaningNotes;
+  /** Undefined: the new records can wait. */
+  readonly dirtyRatio: number | undefined;
+  readonly tombstones: "scan" | "expire" | undefined;
+}
+
+const WORTHWHILE_BYTES = 16 * 1024 * 1024;
+/** A run costs two write requests at least. With 1,000 partitions at 1 MB/s, one an hour for each would cost as much as all uploads and merges. */
+const WORTHWHILE_MS = 6 * 3_600_000;
+/** A range costs two or three requests each time that it is read, whatever its size. */
+const SMALL_RANGE_BYTES = 1024 * 1024;
+const FEW_RANGES = 16;
+/** Looking at all partitions may take longer than a run over one. */
+const LIST_AGAIN_MS = 5_000;
+
+/** Leading ranges that may be cleaned: below `limit`, and old enough by their timestamps or below `agedEnd`. A least age of 0 allows all. */
+export function findCleanable(
+  ranges: readonly CommittedRange[],
+  limit: number,
+  minLagMs: number,
+  nowMs: number,
+  agedEnd = 0,
+): readonly CommittedRange[] {
+  const isYoung = (range: CommittedRange): boolean => minLagMs > 0 && range.endOffset > agedEnd && nowMs - range.maxTimestampMs < minLagMs;
+  const first = ranges.findIndex((range) => range.endOffset > limit || isYoung(range));
+  return first < 0 ? ranges : ranges.slice(0, first);
+}
+
+/**
+ * Leaves out what merging is about to join, if it is much. An hour of uploads has 360 small ranges for each of 1,000 partitions: to read all of them costs a hundred times as much as to
+ * merge them first.
+ */
+export function leaveToMerging(
+  ranges: readonly CommittedRange[],
+  cleanedEnd: number,
+  isMergedSoon: (objectKey: string) => boolean,
+): readonly CommittedRange[] {
+  let first = 0;
+  let count = 0;
+  for (const [at, { endOffset, sizeBytes, objectKey }] of ranges.entries()) {
+    if (endOffset <= cleanedEnd || sizeBytes >= SMALL_RANGE_BYTES || !isMergedSoon(objectKey)) continue;
+    if (count === 0) first = at;
+    count += 1;
+    if (count > FEW_RANGES) return ranges.slice(0, first);
+  }
+  return ranges;
+}
+
+/** Those of a log's ranges that no run has seen. */
+function findDirty(ranges: readonly CommittedRange[], cleanedEnd: number): readonly CommittedRange[] {
+  const first = ranges.findIndex((range) => range.endOffset > cleanedEnd);
+  return first < 0 ? [] : ranges.slice(first);
+}
+
+/** The ranges that begin below `cleanedEnd`. The last one may reach above it. */
+function findClean(ranges: readonly CommittedRange[], cleanedEnd: number): readonly CommittedRange[] {
+  return ranges.filter((range) => range.baseOffset < cleanedEnd);
+}
+
+/**
+ * The last offset of the log. Kafka never compacts its last batch, and many programs load a table until they get the record at that offset.
+ * So its tombstones stay, unless `max.compaction.lag.ms` asks for removal within a time.
+ */
+function findKeptOffset(ranges: readonly CommittedRange[], { maxLagMs }: TopicRules["compaction"]): number {
+  return maxLagMs < Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : (ranges.at(-1)?.endOffset ?? 0) - 1;
+}
+
+function sizeOf(ranges: readonly CommittedRange[]): number {
+  return ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
+}
+
+/** Of the oldest record, which is known to have been there at `sinceMs`. The first range does not tell: its records may lie in the future. */
+function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
+  return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
+}
+
+/** The share of the log that no run has seen; undefined: it can wait. */
+export function judge(
+  ranges: readonly CommittedRange[],
+  cleanedEnd: number,
+  rules: TopicRules["compaction"],
+  nowMs: number,
+  dirtySinceMs?: number,
+): number | undefined {
+  const dirty = findDirty(ranges, cleanedEnd);
+  if (dirty.length === 0) return undefined;
+  const dirtyBytes = sizeOf(dirty);
+  const ratio = dirtyBytes / Math.max(sizeOf(ranges), 1);
+  const ageMs = findAge(dirty, nowMs, dirtySinceMs);
+  if (ageMs > rules.maxLagMs) return ratio;
+  const isWorthwhile = dirtyBytes >= WORTHWHILE_BYTES || ageMs > Math.min(WORTHWHILE_MS, rules.segmentMs);
+  return isWorthwhile && ratio >= rules.minDirtyRatio ? ratio : undefined;
+}
+
+export class Cleaning {
+  readonly #options: CleaningOptions;
+  readonly #closing = new AbortController();
+  readonly #runs: Counter;
+  readonly #readBytes: Counter;
+  readonly #writtenBytes: Counter;
+  #timer: TimerHandle | undefined;
+  #notes = new Map<StreamKey, CleaningNotes>();
+  #dirtyBytes = 0;
+
+  constructor(options: CleaningOptions) {
+    this.#options = options;
+    const { metrics } = options;
+    this.#runs = metrics.counter("weir_compaction_runs_total", "Runs of log compaction over a partition.");
+    this.#readBytes = metrics.counter("weir_compaction_read_bytes_total", "Stored bytes that log compaction has read to write them anew.");
+    this.#writtenBytes = metrics.counter(
+      "weir_compaction_written_bytes_total",
+      "Bytes of segment objects that log compaction has written.",
+    );
+    metrics.observedGauge(
+      "weir_compaction_dirty_bytes",
+      "Stored batches of compacted partitions that no run of log compaction has seen yet. If it keeps growing, compaction does not keep up.",
+      () => this.#dirtyBytes,
+    );
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    const { clock, config } = this.#options;
+    if (this.#closing.signal.aborted || !config.getBoolean("log.cleaner.enable")) return;
+    this.#timer = clock.schedule(this.#intervalMs, () => void this.run().finally(() => this.#schedule()));
+  }
+
+  /**
+   * Until nothing is due. A partition has one run, or one in each round for as long as its keys fill the map. Records that arrive meanwhile wait
+   * for `log.cleaner.backoff.ms`: with a small `max.compaction.lag.ms`, each upload would cause a rewrite.
+   */
+  async run(): Promise<void> {
+    const finishedMs = new Map<StreamKey, number>();
+    for (let hasMore = true; hasMore; ) hasMore = await this.#runRound(finishedMs);
+  }
+
+  /** Each partition that is due has one turn. True: some need another one. `finishedMs` has the time of the last turn of the others. */
+  async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
+    const { metadata, clock } = this.#options;
+    const sinceMs = clock.monotonicMs() - this.#intervalMs;
+    const done = new Set([...finishedMs].flatMap(([key, atMs]) => (atMs > sinceMs ? [key] : [])));
+    let hasMore = false;
+    while (metadata.canReplace && !this.#closing.signal.aborted) {
+      const due = (await this.#listDue()).filter(({ stream }) => !done.has(streamKey(stream)));
+      if (due.length === 0) return hasMore;
+      const listedMs = clock.monotonicMs();
+      const left = due.values();
+      const work = async (): Promise<void> => {
+        for (const next of left) {
+          const key = streamKey(next.stream);
+          done.add(key);
+          if (await this.#takeTurn(next)) hasMore = true;
+          else finishedMs.set(key, clock.monotonicMs());
+          const isOld = clock.monotonicMs() - listedMs >= LIST_AGAIN_MS;
+          if (isOld || !metadata.canReplace || this.#closing.signal.aborted) return;
+        }
+      };
+      await Promise.all(Array.from({ length: this.#runsAtOnce }, work));
+    }
+    return false;
+  }
+
+  get #intervalMs(): number {
+    return Math.max(this.#options.config.getNumber("log.cleaner.backoff.ms"), 10);
+  }
+
+  get #runsAtOnce(): number {
+    return Math.max(this.#options.config.getNumber("log.cleaner.threads"), 1);
+  }
+
+  /** The dirtiest first. */
+  async #listDue(): Promise<readonly Candidate[]> {
+    const { metadata, ownership, topicRules, clock } = this.#options;
+    const nowMs = clock.wallMs();
+    const turns = new Turns(clock);
+    const due: Candidate[] = [];
+    const allNotes = new Map<StreamKey, CleaningNotes>();
+    let dirtyBytes = 0;
+    for (const stream of ownership.list()) {
+      if (turns.isOver) await turns.next();
+      const topic = metadata.image.getTopicById(stream.topicId);
+      if (topic === undefined || topic.isInternal) continue;
+      const rules = topicRules.get(topic);
+      if (!rules.isCompacted) continue;
+      const all = this.#getRanges(stream);
+      const cleanedEnd = metadata.getCleanedEnd(stream);
+      const dirty = findDirty(all, cleanedEnd);
+      dirtyBytes += sizeOf(dirty);
+      const notes = this.#notes.get(streamKey(stream)) ?? new CleaningNotes();
+      allNotes.set(streamKey(stream), notes);
+      notes.look(cleanedEnd, dirty.length > 0, nowMs);
+      notes.noteRule(Number.isFinite(findKeptOffset(all, rules.compaction)));
+      notes.age(all.at(-1)?.endOffset ?? 0, rules.compaction.minLagMs, nowMs);
+      if (notes.isPaused(clock.monotonicMs())) continue;
+      const cleanable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
+      const dirtyRatio = judge(cleanable, cleanedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
+      const tombstones = findClean(all, cleanedEnd).length > 0 ? notes.findTombstoneWork(rules.compaction, nowMs) : undefined;
+      if (dirtyRatio !== undefined || tombstones !== undefined) due.push({ topic, stream, notes, dirtyRatio, tombstones });
+    }
+    this.#notes = allNotes;
+    this.#dirtyBytes = dirtyBytes;
+    return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
+  }
+
+  /** A fork that was made at its source's log start may have a range below it, whose batches merging has removed from the object. */
+  #getRanges(stream: StreamId): readonly CommittedRange[] {
+    const { metadata, ranges } = this.#options;
+    const all = ranges.getRanges(stream);
+    if (all[0]?.storedAs === undefined) return all;
+    const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
+    return all.filter(({ storedAs, endOffset }) => storedAs === undefined || endOffset > logStartOffset);
+  }
+
+  /** What a run of now would clean. */
+  #selectRanges(
+    { stream, notes }: Pick<Candidate, "stream" | "notes">,
+    all: readonly CommittedRange[],
+    limit: number,
+    { compaction }: TopicRules,
+    nowMs: number,
+  ): readonly CommittedRange[] {
+    const { metadata, isMergedSoon } = this.#options;
+    const cleanable = findCleanable(all, limit, compaction.minLagMs, nowMs, notes.agedEnd);
+    const cleanedEnd = metadata.getCleanedEnd(stream);
+    const ageMs = findAge(findDirty(cleanable, cleanedEnd), nowMs, notes.dirtySinceMs);
+    return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs) ? cleanable : leaveToMerging(cleanable, cleanedEnd, isMergedSoon);
+  }
+
+  /** True: the key map was full, so that another run can go on at once. */
+  async #takeTurn(candidate: Candidate): Promise<boolean> {
+    const { logger, clock, metadata, topicRules } = this.#options;
+    const { topic, stream, notes } = candidate;
+    const { signal } = this.#closing;
+    try {
+      const plan = await this.#plan(candidate);
+      if (plan !== undefined) return await this.#clean(candidate, plan);
+      if (candidate.tombstones !== "scan") return false;
+      const cleanedEnd = metadata.getCleanedEnd(stream);
+      const all = this.#getRanges(stream);
+      const scan = { stream, ranges: findClean(all, cleanedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
+      notes.noteHorizon(cleanedEnd, await scanHorizons(scan, this.#options, signal));
+      return false;
+    } catch (error) {
+      if (signal.aborted) return false;
+      if (!(error instanceof Trouble)) throw error;
+      if (metadata.image.getTopicById(stream.topicId) === undefined) return false;
+      notes.noteFailure(clock.monotonicMs(), this.#intervalMs);
+      const fields = { topic: topic.name, partition: stream.partition, code: error.code };
+      logger.warn("compaction.failed", `a partition could not be compacted, which is tried again: ${error.message}`, fields);
+      return false;
+    }
+  }
+
+  async #clean({ topic, stream, notes }: Candidate, plan: CleaningPlan): Promise<boolean> {
+    const { logger, clock } = this.#options;
+    const fields = { topic: topic.name, partition: stream.partition };
+    const startMs = clock.monotonicMs();
+    const { horizonMs, ...result } = await cleanPartition(plan, this.#options, this.#closing.signal);
+    this.#count(result);
+    if (result.isComplete) notes.noteHorizon(result.endOffset, horizonMs);
+    if (result.keylessCount > 0) {
+      const message = "log compaction removed records without a key; if cleanup.policy is wrong, see weir topic restore-uncleaned";
+      logger.warn("compaction.keyless-removed", message, { ...fields, count: result.keylessCount });
+    }
+    const tookMs = Math.round(clock.monotonicMs() - startMs);
+    logger.info("compaction.done", "a partition was compacted", { ...fields, ...result, tookMs });
+    return result.isComplete && result.endOffset < plan.endOffset;
+  }
+
+  /** Undefined: nothing is to be rewritten. Somebody else may own the partition by now, or what is new lies above an open transaction. */
+  async #plan(candidate: Candidate): Promise<CleaningPlan | undefined> {
+    const { partitions, metadata, ranges, topicRules, clock, config, noteCleaned } = this.#options;
+    const { stream, dirtyRatio, tombstones } = candidate;
+    const { topicId, configs } = candidate.topic;
+    if (dirtyRatio === undefined && tombstones !== "expire") return undefined;
+    const log = await partitions.open(topicId, stream.partition);
+    const topic = metadata.image.getTopicById(topicId);
+    if (!(log instanceof PartitionLog) || topic === undefined) return undefined;
+    const rules = topicRules.get(topic);
+    const nowMs = clock.wallMs();
+    const limit = log.uploadedStableOffset;
+    const all = this.#getRanges(stream);
+    const cleanedEnd = metadata.getCleanedEnd(stream);
+    const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);
+    const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, cleanedEnd);
+    const cleanable = findClean(all, endOffset);
+    if (cleanable.length === 0 || (endOffset === cleanedEnd && tombstones !== "expire")) return undefined;
+    return {
+      stream,
+      ranges: cleanable,
+      cleanedEnd,
+      endOffset,
+      keptOffset: findKeptOffset(all, rules.compaction),
+      stateEnd: ranges.getStateEnd(stream),
+      decidedEnd: log.highWatermark,
+      aborted: log.listAborted(0, limit),
+      purgedEnd: log.purgedEndOffset,
+      deleteRetentionMs: rules.compaction.deleteRetentionMs,
+      nowMs,
+      mapBytes: Math.min(config.getNumber("log.cleaner.dedupe.buffer.size"), config.catchUpMemoryBytes) / this.#runsAtOnce,
+      policy: configs.get("cleanup.policy"),
+      limits: findRangeLimits(rules),
+      // Whoever has read an old record must meet the tombstone behind it, wherever the rest is read: also when this run fails half way.
+      onReplacing: (endOffset) => noteCleaned(stream, endOffset),
+      // The topic's own setting is compared by the metadata log; the default of all topics may change as well.
+      isWanted: () => {
+        const now = metadata.image.getTopicById(topicId);
+        return now !== undefined && topicRules.get(now).isCompacted;
+      },
+    };
+  }
+
+  #count({ readBytes, writtenBytes }: RewriteResult): void {
+    this.#runs.add(1);
+    this.#readBytes.add(readBytes);
+    this.#writtenBytes.add(writtenBytes);
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does three things:
+ *
+ * 1. It merges the small objects of its uploads. That happens earlier when many have gathered.
+ * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
+ * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
+ *
+ * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds its
+ * ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
+ */
+import type { TimerHandle } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import { Turns } from "../base/turns.ts";
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
+import type { Ownership } from "../partition/ownership.ts";
+import type { TopicRules } from "../partition/topic-rules.ts";
+import type { RangeLimits } from "../storage/merge/merge-plan.ts";
+import type { MergeStream } from "../storage/merge/merger.ts";
+import { planTiers, SPARE_RANGES, sizeOf } from "../storage/merge/tier-plan.ts";
+import type { CommittedRange, ObjectReplacementPort } from "../storage/ports.ts";
+import type { StreamId } from "../storage/types.ts";
+import { Reclaimer, type ReclaimerOptions } from "./reclaiming/reclaimer.ts";
+
+export interface MergingOptions extends ReclaimerOptions {
+  readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;
+  readonly ownership: Ownership;
+}
+
+/** So many uploads come in an hour. */
+const MANY_INPUTS = 360;
+/** Looked at so often within an interval. */
+const CHECKS_PER_INTERVAL = 60;
+const RETENTION_SHARE = 1 / 8;
+/** Merging again and reclaiming each pause after about this time, so that new uploads are merged in between. */
+const STEP_SECONDS = 120;
+
+/** What one range of a topic may span. */
+export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: TopicRules): RangeLimits {
+  const shareOf = (limit: number): number => (isDeleted && limit >= 0 ? limit * RETENTION_SHARE : Number.POSITIVE_INFINITY);
+  return { maxSpanMs: shareOf(retentionMs), maxBytes: shareOf(retentionBytes) };
+}
+
+/** As `findRangeLimits`, for ranges that are merged again. Like a segment of Kafka, such a range spans `segment.ms` at most. */
+function findTierLimits(rules: TopicRules): RangeLimits {
+  const { maxSpanMs, maxBytes } = findRangeLimits(rules);
+  const { segmentMs, maxLagMs } = rules.compaction;
+  return { maxBytes, maxSpanMs: Math.min(maxSpanMs, segmentMs, rules.isCompacted ? maxLagMs * RETENTION_SHARE : segmentMs) };
+}
+
+export class Merging {
+  readonly #options: MergingOptions;
+  readonly #closing = new AbortController();
+  readonly #reclaimer: Reclaimer;
+  /** Ranges of partitions that were looked at for merging them again. */
+  readonly #tiered = new WeakSet<object>();
+  /** The last pass has left work for the next check. */
+  #isBehind = false;
+  #timer: TimerHandle | undefined;
+  #checks = 0;
+  #hasToldFormat = false;
+
+  constructor(options: MergingOptions) {
+    this.#options = options;
+    this.#reclaimer = new Reclaimer(options);
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#timer?.cancel();
+  }
+
+  /** The next passes take the object. */
+  isMergedSoon(objectKey: string): boolean {
+    const { config, merger } = this.#options;
+    return config.getNumber("merge.interval.ms") >= 0 && merger.isSmall(objectKey);
+  }
+
+  #schedule(): void {
+    const { clock, config, metadata } = this.#options;
+    const intervalMs = config.getNumber("merge.interval.ms");
+    if (this.#closing.signal.aborted || intervalMs < 0) return;
+    this.#timer = clock.schedule(Math.max(intervalMs / CHECKS_PER_INTERVAL, 1), () => {
+      this.#checks = (this.#checks + 1) % CHECKS_PER_INTERVAL;
+      const work = metadata.canReplace ? this.#run(this.#checks === 0) : this.#tellFormat();
+      void work.finally(() => this.#schedule());
+    });
+  }
+
+  async #tellFormat(): Promise<void> {
+    if (this.#hasToldFormat) return;
+    this.#hasToldFormat = true;
+    const command = `weir features upgrade ${FORMAT_FEATURE}=${NEWEST_FORMAT}`;
+    const message = `segment objects are not merged and compacted topics keep all records until the cluster's format is raised: ${command}; earlier releases cannot open the cluster afterwards`;
+    this.#options.logger.warn("merge.format-old", message);
+  }
+
+  /** `isDue`: an interval has passed. The checks between do only what cannot wait. A step that fails is tried again later. */
+  async #run(isDue: boolean): Promise<void> {
+    const { signal } = this.#closing;
+    const isThorough = isDue || this.#isBehind;
+    const stepBytes = (this.#options.config.getNumber("merge.bytes.per.second") * STEP_SECONDS) / 2;
+    const listStreams = (): readonly MergeStream[] => this.#listStreams(findTierLimits);
+    await this.#attempt(() => this.#mergeUploads(isDue ? 2 : MANY_INPUTS));
+    const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
+    const hasMoreDead = isThorough && (await this.#attempt(() => this.#reclaimer.run(listStreams, stepBytes, signal)));
+    this.#isBehind = hasMoreTiers === true || hasMoreDead === true;
+  }
+
+  async #attempt<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
+    const { signal } = this.#closing;
+    try {
+      return signal.aborted ? undefined : await step();
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      if (!(error instanceof Trouble)) throw error;
+      const message = `segment objects could not be merged, which is tried again: ${error.message}`;
+      this.#options.logger.warn("merge.failed", message, { code: error.code });
+      return undefined;
+    }
+  }
+
+  /** Merges when there are so many small objects. */
+  async #mergeUploads(minInputs: number): Promise<void> {
+    const { merger, logger } = this.#options;
+    for (;;) {
+      const streams = this.#listStreams(findRangeLimits);
+      const inputs = await merger.findInputs(streams);
+      if (inputs.size < minInputs) return;
+      const result = await merger.merge(streams, inputs, this.#closing.signal);
+      logger.info("merge.done", "small segment objects were merged into larger ones", { ...result });
+      if (result.inputCount === inputs.size || result.outputCount === 0) return;
+    }
+  }
+
+  /** Copies about `maxBytes` at most. Answers true when it has left work undone. */
+  async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
+    const { merger, metadata, clock, logger } = this.#options;
+    const { image } = metadata;
+    // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
+    const isWorthALook = ({ topicId, partition }: StreamId): boolean => {
+      const { ranges } = image.getPartitionState(topicId, partition)!;
+      if (!isThorough && (ranges.count <= SPARE_RANGES || this.#tiered.has(ranges))) return false;
+      this.#tiered.add(ranges);
+      return true;
+    };
+    const turns = new Turns(clock);
+    const chosen: MergeStream[] = [];
+    const inputs = new Set<string>();
+    let bytes = 0;
+    for (const each of this.#listStreams(findTierLimits, isWorthALook)) {
+      if (bytes >= maxBytes) break;
+      if (turns.isOver) await turns.next();
+      const runs: (readonly CommittedRange[])[] = [];
+      for (const run of this.#planTiers(each)) {
+        if (bytes >= maxBytes) break;
+        runs.push(run);
+        bytes += sizeOf(run);
+        for (const { objectKey } of run) inputs.add(objectKey);
+      }
+      if (runs.length > 0) chosen.push({ ...each, runs });
+    }
+    if (chosen.length === 0) return false;
+    const result = await merger.merge(chosen, inputs, this.#closing.signal);
+    if (result.outputCount === 0) return false;
+    logger.info("merge.tiered", "ranges of segment objects were merged again", { ...result, partitions: chosen.length });
+    return bytes >= maxBytes || result.inputCount < inputs.size;
+  }
+
+  #planTiers({ stream, keepFrom = 0, ...limits }: MergeStream): readonly (readonly CommittedRange[])[] {
+    const { merger, ranges } = this.#options;
+    return planTiers(ranges.getRanges(stream), {
+      limits,
+      objectBytes: merger.objectBytes,
+      isPending: ({ objectKey }) => merger.isSmall(objectKey),
+      canCopy: ({ objectKey, endOffset }) => endOffset > keepFrom && merger.canCopy(stream, objectKey),
+    });
+  }
+
+  #listStreams(findLimits: (rules: TopicRules) => RangeLimits, isWanted = (_: StreamId) => true): readonly MergeStream[] {
+    const { ownership, metadata, topicRules, ranges } = this.#options;
+    const { image } = metadata;
+    return [...ownership.list()].filter(isWanted).map((stream) => {
+      const limits = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
+      // Deleted batches above the checkpoint hold producer state that lies nowhere else.
+      const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
+      return { stream, ...limits, keepFrom, border: metadata.getCleanedEnd(stream) };
+    });
+  }
+}

@@ -1,0 +1,227 @@
+/**
+ * Finds out how much of each segment object is dead, for the objects in which this broker's partitions have something. The metadata log does not
+ * know what an object held when it was written, so the object's index is read. It is read once, and again only when the references have changed.
+ * A cluster in which nothing is deleted therefore causes no requests.
+ *
+ * Nothing here is stored. A new process, or the new owner of a partition, surveys again.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { Turns } from "../../base/turns.ts";
+import type { TopicState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { forEachUse, type ObjectUse } from "../../metadata/object-uses.ts";
+import type { SegmentObject } from "../../metadata/range-run.ts";
+import type { Ownership } from "../../partition/ownership.ts";
+import type { TopicRulesCache } from "../../partition/topic-rules.ts";
+import type { Merger } from "../../storage/merge/merger.ts";
+import { type Liveness, measureObject } from "../../storage/segment/live-bytes.ts";
+import type { SegmentIndex } from "../../storage/segment/segment-index.ts";
+import { streamKey } from "../../storage/types.ts";
+
+export interface ObjectSurveyOptions {
+  readonly ownership: Pick<Ownership, "termOf">;
+  readonly topicRules: TopicRulesCache;
+  readonly merger: Pick<Merger, "readIndex" | "canCopy">;
+  readonly clock: Clock;
+}
+
+/** Since when an object holds deleted records, in boot time. */
+export interface DeletionTime {
+  readonly sinceMs: number;
+  /** False: the records were deleted before this broker surveyed the object, at any time. */
+  readonly isKnown: boolean;
+}
+
+export interface SurveyedObject {
+  readonly key: string;
+  readonly sizeBytes: number;
+  readonly liveBytes: number;
+  /** What a rewrite writes. Each fork gets a copy of its own, so it can exceed the live bytes. */
+  readonly copyBytes: number;
+  /** Undefined: the object holds no deleted record. */
+  readonly deletion: DeletionTime | undefined;
+  /** Wall time at which retention has deleted all records in the object. */
+  readonly expiryMs: number;
+  /** The object stays for `weir topic restore-uncleaned`, even if everything else is moved. */
+  readonly isPinned: boolean;
+  /** This broker has something in the object that it can move. */
+  readonly isMovable: boolean;
+  /** Of the brokers that share the object, this one counts it in its metrics. */
+  readonly isCounted: boolean;
+}
+
+/** What the image alone says of an object. */
+interface Tally {
+  readonly isCounted: boolean;
+  /** Changes when the used parts change. */
+  signature: number;
+  count: number;
+  expiryMs: number;
+  isOwn: boolean;
+  isPinned: boolean;
+  isMovable: boolean;
+  /** Names the ranges in which a log start lies. Log compaction and merging keep such a name when they copy the range. */
+  cutRanges: string[] | undefined;
+}
+
+interface Measured extends Liveness {
+  /** Undefined: the index could not be read, and is asked for again. */
+  readonly signature: number | undefined;
+  readonly copyBytes: number;
+}
+
+const INDEXES_AT_ONCE = 4;
+/** References that are in memory at once. */
+const USES_AT_ONCE = 100_000;
+
+export class ObjectSurvey {
+  readonly #options: ObjectSurveyOptions;
+  /** By object key. */
+  readonly #measured = new Map<string, Measured>();
+  /** By object key, and by the names in `Tally.cutRanges`. */
+  #deletions = new Map<string, DeletionTime>();
+  #last: { readonly atMs: number; readonly nextObjectNumber: number; readonly keys: ReadonlySet<string> } | undefined;
+
+  constructor(options: ObjectSurveyOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with a Trouble of the store. The indexes that were read until then are not read again. */
+  async run(image: ClusterImage, signal: AbortSignal): Promise<readonly SurveyedObject[]> {
+    const atMs = this.#options.clock.monotonicMs();
+    const tallies = await this.#tally(image);
+    const keys = new Set([...tallies.keys()].map(({ key }) => key));
+    for (const key of this.#measured.keys()) if (!keys.has(key)) this.#measured.delete(key);
+    await this.#measureChanged(image, tallies, signal);
+
+    const deletions = new Map<string, DeletionTime>();
+    const objects: SurveyedObject[] = [];
+    for (const [object, { expiryMs, isPinned, isMovable, isCounted, cutRanges = [] }] of tallies) {
+      const { key, sizeBytes } = object;
+      const measured = this.#measured.get(key)!;
+      const names = [key, ...cutRanges];
+      const deletion = holdsDeleted(measured, image) ? this.#findDeletionTime(object, names, atMs) : undefined;
+      if (deletion !== undefined) for (const name of names) deletions.set(name, deletion);
+      const { liveBytes, copyBytes } = measured;
+      objects.push({ key, sizeBytes, liveBytes, copyBytes, deletion, expiryMs, isPinned, isMovable, isCounted });
+    }
+    this.#deletions = deletions;
+    this.#last = { atMs, nextObjectNumber: image.parts.counters.nextObjectNumber, keys };
+    return objects;
+  }
+
+  /** The objects were rewritten without their deleted records. Later deletions in the same ranges have their own time. */
+  noteRewritten(objects: readonly SurveyedObject[]): void {
+    const ended = new Set(objects.map(({ deletion }) => deletion));
+    const keys = new Set(objects.map(({ key }) => key));
+    for (const [name, deletion] of this.#deletions) if (ended.has(deletion) && !keys.has(name)) this.#deletions.delete(name);
+  }
+
+  #findDeletionTime({ key, number }: SegmentObject, names: readonly string[], nowMs: number): DeletionTime {
+    for (const name of names) {
+      const known = this.#deletions.get(name);
+      if (known !== undefined) return { ...known };
+    }
+    const last = this.#last;
+    const isKnown = last !== undefined && (last.keys.has(key) || number >= last.nextObjectNumber);
+    return { sinceMs: isKnown ? last.atMs : nowMs, isKnown };
+  }
+
+  async #tally(image: ClusterImage): Promise<ReadonlyMap<SegmentObject, Tally>> {
+    const { ownership, topicRules, merger } = this.#options;
+    const tallies = new Map<SegmentObject, Tally>();
+    await this.#forEachPartition(image, (topic, partition) => {
+      const isOwn = ownership.termOf(topic.topicId, partition) !== undefined;
+      const { isDeleted, retentionMs } = topicRules.get(topic);
+      const keptMs = isDeleted && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY;
+      forEachUse(topic, partition, (use) => {
+        let tally = tallies.get(use.object);
+        if (tally === undefined) {
+          const flags = { isCounted: isOwn, isOwn, isPinned: false, isMovable: false };
+          tally = { ...flags, signature: 0, count: 0, expiryMs: 0, cutRanges: undefined };
+          tallies.set(use.object, tally);
+        }
+        tally.signature = (tally.signature + hashUse(use)) | 0;
+        tally.count += 1;
+        tally.isOwn ||= isOwn;
+        tally.isPinned ||= use.isUncleaned;
+        tally.isMovable ||= isOwn && !use.isUncleaned && merger.canCopy(use.stream, use.object.key);
+        // A checkpoint never expires.
+        tally.expiryMs = Math.max(tally.expiryMs, use.isCheckpoint ? Number.POSITIVE_INFINITY : use.maxTimestampMs + keptMs);
+        if (use.fromOffset <= use.baseOffset || use.isUncleaned) return;
+        tally.cutRanges ??= [];
+        tally.cutRanges.push(`${streamKey(use.stream)}@${use.baseOffset}`);
+      });
+    });
+    for (const [object, { isOwn }] of tallies) if (!isOwn) tallies.delete(object);
+    return tallies;
+  }
+
+  async #measureChanged(image: ClusterImage, tallies: ReadonlyMap<SegmentObject, Tally>, signal: AbortSignal): Promise<void> {
+    const changed = [...tallies].filter(([{ key }, { signature }]) => this.#measured.get(key)?.signature !== signature);
+    while (changed.length > 0) {
+      const uses = new Map<SegmentObject, ObjectUse[]>();
+      for (let count = 0; count < USES_AT_ONCE && changed.length > 0; ) {
+        const [object, tally] = changed.pop()!;
+        uses.set(object, []);
+        count += tally.count;
+      }
+      await this.#forEachPartition(image, (topic, partition) => forEachUse(topic, partition, (use) => uses.get(use.object)?.push(use)));
+      const waiting = [...uses];
+      const measure = async ([object, own]: [SegmentObject, ObjectUse[]]): Promise<void> => {
+        const index = await this.#options.merger.readIndex(object.key, signal);
+        const signature = index && tallies.get(object)!.signature;
+        this.#measured.set(object.key, { ...measureUses(object, index, own), signature });
+      };
+      while (waiting.length > 0) await Promise.all(waiting.splice(-INDEXES_AT_ONCE).map(measure));
+    }
+  }
+
+  async #forEachPartition(image: ClusterImage, visit: (topic: TopicState, partition: number) => void): Promise<void> {
+    const turns = new Turns(this.#options.clock);
+    for (const topic of image.parts.topicsById.values()) {
+      for (let partition = 0; partition < topic.partitionCount; partition += 1) {
+        visit(topic, partition);
+        if (turns.isOver) await turns.next();
+      }
+    }
+  }
+}
+
+/** An object without a readable index counts as alive. Nothing can be copied from it. */
+function measureUses(
+  { sizeBytes }: SegmentObject,
+  index: SegmentIndex | undefined,
+  uses: readonly ObjectUse[],
+): Omit<Measured, "signature"> {
+  if (index === undefined) return { liveBytes: sizeBytes, copyBytes: sizeBytes, hasCutBlock: false, unused: [] };
+  const needed = uses.map((use) => ({ ...use, fromOffset: use.neededFrom }));
+  // The first use of each stored part goes into the first copy, its second use into the second, and so on.
+  const copies: ObjectUse[][] = [];
+  for (const ofStream of Map.groupBy(needed, ({ storedAs }) => streamKey(storedAs)).values()) {
+    for (const [at, ofTopic] of [...Map.groupBy(ofStream, ({ stream }) => stream.topicId).values()].entries()) {
+      copies[at] ??= [];
+      copies[at].push(...ofTopic);
+    }
+  }
+  const copyBytes = copies.reduce((sum, copy) => sum + measureObject(index, copy).liveBytes, 0);
+  return { ...measureObject(index, uses), copyBytes };
+}
+
+/** Unused records may also be old copies of records that were merged into another object. Those only take room, until the records are deleted. */
+function holdsDeleted({ hasCutBlock, unused }: Liveness, image: ClusterImage): boolean {
+  if (hasCutBlock) return true;
+  return unused.some(({ stream, offset }) => {
+    const partition = image.getPartitionState(stream.topicId, stream.partition);
+    return partition === undefined || offset < Math.max(partition.logStartOffset, partition.cleanedEndOffset ?? 0);
+  });
+}
+
+function hashUse({ stream, fromOffset, neededFrom, endOffset, isCheckpoint }: ObjectUse): number {
+  let hash = isCheckpoint ? 1 : 2;
+  for (const value of [stream.partition, Math.min(fromOffset, endOffset), Math.min(neededFrom, endOffset), endOffset]) {
+    hash = Math.imul(hash ^ value, 0x9e3779b1) + Math.floor(value / 2 ** 32);
+    hash ^= hash >>> 15;
+  }
+  return hash;
+}

@@ -1,0 +1,196 @@
+/**
+ * Retention (`cleanup.policy` with `delete`): every `log.retention.check.interval.ms` the owner of a partition lets its log begin later, where committed
+ * ranges have outlived `retention.ms` or the log is larger than `retention.bytes` without them. A committed range stands where Kafka has a segment: it is
+ * kept or dropped whole, and what is not yet in an object is never dropped. The new start is in the metadata log before anybody sees it; whether an
+ * object may then be deleted follows from its references.
+ *
+ * Rules as in UnifiedLog: oldest first, stopping at the first range that stays; a range has expired when its newest record is older than `retention.ms`; for
+ * `retention.bytes` a range goes while the rest is still at least that large.
+ *
+ * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have expired anyway.
+ */
+import type { Clock, TimerHandle } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { Config } from "../config/config.ts";
+import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { isGapRange } from "../partition/offset-gap.ts";
+import type { Ownership } from "../partition/ownership.ts";
+import type { TopicRulesCache } from "../partition/topic-rules.ts";
+import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
+import type { Logger } from "../telemetry/telemetry.ts";
+
+export interface RetentionOptions {
+  readonly metadata: ClusterMetadata;
+  readonly ownership: Ownership;
+  readonly ranges: CommittedRangesPort;
+  readonly topicRules: TopicRulesCache;
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** In Java's longs: -1 is "no limit". */
+export interface RetentionRules {
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
+
+/** What a pass finds in one topic, for the log. */
+interface TopicTrim {
+  readonly topic: string;
+  readonly hasTimeLimit: boolean;
+  /** Partitions whose log begins later. */
+  partitions: number;
+  /** Greatest timestamp of their deleted records; undefined when there are none. */
+  newestMs: number | undefined;
+  /** Greatest timestamp of records that are next to be deleted, when it lies far in the future. */
+  blockedUntilMs: number | undefined;
+}
+
+/** No server of this protocol is older: earlier timestamps are mostly seconds, taken for milliseconds. */
+const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
+const DAY_MS = 86_400_000;
+
+/** Changes sent to the metadata log at once. */
+const STARTS_PER_CHANGE = 1_000;
+const CHANGE_DEADLINE_MS = 60_000;
+
+/** Where a log should begin: at least `logStartOffset`. `ranges` in offset order. */
+export function findRetainedStart(
+  ranges: readonly CommittedRange[],
+  logStartOffset: number,
+  { retentionMs, retentionBytes }: RetentionRules,
+  nowMs: number,
+): number {
+  let sizeBytes = 0;
+  for (const range of ranges) if (range.endOffset > logStartOffset) sizeBytes += range.sizeBytes;
+  let start = logStartOffset;
+  for (const range of ranges) {
+    if (range.endOffset <= logStartOffset) continue;
+    const hasExpired = retentionMs >= 0 && nowMs - range.maxTimestampMs > retentionMs;
+    const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
+    if (!hasExpired && !isSurplus) break;
+    sizeBytes -= range.sizeBytes;
+    // A gap has no age, and goes with the records behind it. Until then, consumers whose position lies in it are not reset.
+    if (!isGapRange(range)) start = range.endOffset;
+  }
+  return start;
+}
+
+/** End of the leading ranges, below `limit`, whose newest record is older than `ageMs`. */
+function findExpiredEnd(ranges: readonly CommittedRange[], limit: number, ageMs: number, nowMs: number): number {
+  let end = 0;
+  for (const range of ranges) {
+    if (range.endOffset > limit || nowMs - range.maxTimestampMs <= ageMs) break;
+    end = range.endOffset;
+  }
+  return end;
+}
+
+function noteTimes(trim: TopicTrim, ranges: readonly CommittedRange[], from: number, to: number, nowMs: number): void {
+  if (to > from) trim.partitions += 1;
+  for (const { endOffset, maxTimestampMs } of ranges) {
+    if (endOffset <= from) continue;
+    if (endOffset > to) {
+      if (trim.hasTimeLimit && maxTimestampMs - nowMs > DAY_MS) trim.blockedUntilMs = Math.max(trim.blockedUntilMs ?? 0, maxTimestampMs);
+      return;
+    }
+    trim.newestMs = Math.max(trim.newestMs ?? maxTimestampMs, maxTimestampMs);
+  }
+}
+
+/** Clients may send times that a Date cannot hold. */
+function showTime(timeMs: number): string {
+  const date = new Date(timeMs);
+  return Number.isNaN(date.getTime()) ? String(timeMs) : date.toISOString();
+}
+
+export class Retention {
+  readonly #options: RetentionOptions;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(options: RetentionOptions) {
+    this.#options = options;
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    const { clock, config } = this.#options;
+    if (this.#isClosed) return;
+    this.#timer = clock.schedule(config.getNumber("log.retention.check.interval.ms"), () => {
+      void this.run().finally(() => this.#schedule());
+    });
+  }
+
+  /** One pass over the partitions that this broker owns. What fails is tried again by the next pass. */
+  async run(): Promise<void> {
+    const { metadata, logger } = this.#options;
+    const starts: LogStart[] = [];
+    const trims: TopicTrim[] = [];
+    for (const topic of metadata.image.topics()) {
+      if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, starts));
+    }
+    try {
+      for (let at = 0; at < starts.length && !this.#isClosed; at += STARTS_PER_CHANGE) {
+        await metadata.advanceLogStarts(starts.slice(at, at + STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
+      }
+      this.#log(trims);
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      logger.warn("retention.failed", error.message, { code: error.code, partitions: starts.length });
+    }
+  }
+
+  /** The oldest first: the logger names so many topics and no more, and records that are too old are the greatest surprise. */
+  #log(trims: readonly TopicTrim[]): void {
+    const { logger } = this.#options;
+    const applied = trims.filter(({ partitions }) => partitions > 0).sort((a, b) => (a.newestMs ?? 0) - (b.newestMs ?? 0));
+    for (const { topic, hasTimeLimit, partitions, newestMs = 0 } of applied) {
+      const fields = { topic, partitions, newestTimestamp: showTime(newestMs) };
+      logger.info("retention.applied", "the oldest records of a topic were past retention and are deleted", fields);
+      if (hasTimeLimit && newestMs < FIRST_PLAUSIBLE_MS) {
+        const message =
+          "retention deleted records because of their very old timestamps; the producer may send seconds instead of milliseconds";
+        logger.warn("retention.odd-timestamps", message, fields);
+      }
+    }
+    for (const { topic, blockedUntilMs } of trims) {
+      if (blockedUntilMs === undefined) continue;
+      const message = "retention.ms cannot delete records whose timestamps lie in the future; the producer may send microseconds";
+      logger.warn("retention.odd-timestamps", message, { topic, newestTimestamp: showTime(blockedUntilMs) });
+    }
+  }
+
+  #collect(topic: TopicView, starts: LogStart[]): TopicTrim {
+    const { metadata, ownership } = this.#options;
+    const hasTimeLimit = this.#options.topicRules.get(topic).retentionMs >= 0;
+    const trim: TopicTrim = { topic: topic.name, hasTimeLimit, partitions: 0, newestMs: undefined, blockedUntilMs: undefined };
+    for (let partition = 0; partition < topic.partitionCount; partition++) {
+      const view = metadata.image.getPartition(topic.topicId, partition);
+      if (view === undefined || ownership.termOf(topic.topicId, partition) === undefined) continue;
+      const start = this.#plan(topic, partition, view, trim);
+      if (start !== undefined) starts.push(start);
+    }
+    return trim;
+  }
+
+  #plan(topic: TopicView, partition: number, view: PartitionView, trim: TopicTrim): LogStart | undefined {
+    const { ranges: port, topicRules, clock, config } = this.#options;
+    const { topicId } = topic;
+    const ranges = port.getRanges({ topicId, partition });
+    const first = ranges[0];
+    if (first === undefined) return undefined;
+    const nowMs = clock.wallMs();
+    const offset = findRetainedStart(ranges, view.logStartOffset, topicRules.get(topic), nowMs);
+    noteTimes(trim, ranges, view.logStartOffset, offset, nowMs);
+    const releaseBelow = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);
+    if (offset === view.logStartOffset && releaseBelow < first.endOffset) return undefined;
+    return { topicId, partition, term: view.term, offset, releaseBelow };
+  }
+}

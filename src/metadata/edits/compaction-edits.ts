@@ -1,0 +1,73 @@
+/** What log compaction notes of a partition in the next image: how far it has been, where forks may end, and the steps back. Keeps their part of the hash, and their references. */
+import { assert } from "../../base/assert.ts";
+import { cleanedBody, ENTITY, type EntityBody, type PartitionState, uncleanedBody } from "../entities.ts";
+import type { ImageHash } from "../image-hash.ts";
+import type { RecordBodies } from "../records.ts";
+import { withSteps } from "../uncleaned.ts";
+import type { ObjectEdits } from "./object-edits.ts";
+
+export class CompactionEdits {
+  readonly #hash: ImageHash;
+  readonly #objects: ObjectEdits;
+
+  constructor(hash: ImageHash, objects: ObjectEdits) {
+    this.#hash = hash;
+    this.#objects = objects;
+  }
+
+  noteCleaned(before: PartitionState, { topicId, partition: index, endOffset }: RecordBodies["partition-cleaned"]): PartitionState {
+    assert(endOffset <= before.committedEndOffset, `${topicId}-${index} is cleaned up to ${endOffset}, above its committed end`);
+    const after = { ...before, cleanedEndOffset: endOffset };
+    this.#rehash(topicId, index, before, after);
+    return after;
+  }
+
+  /** The limit may lie above the committed end. */
+  limitForks(before: PartitionState, { topicId, partition: index, offset }: RecordBodies["fork-limit"]): PartitionState {
+    const { forkLimitOffset = 0 } = before;
+    assert(offset > forkLimitOffset, `forks of ${topicId}-${index} end above ${forkLimitOffset}, and now above ${offset}`);
+    const after = { ...before, forkLimitOffset: offset };
+    this.#rehash(topicId, index, before, after);
+    return after;
+  }
+
+  keepRanges(before: PartitionState, record: RecordBodies["uncleaned-kept"], slot: number): PartitionState {
+    const { topicId, partition: index, baseOffset, endOffset, replacedAtMs } = record;
+    const { cleanedEndOffset = 0, forkLimitOffset = 0, uncleaned = [] } = before;
+    const ranges = before.ranges.findExactly(baseOffset, endOffset);
+    assert(ranges !== undefined, `no ranges of ${topicId}-${index} make up [${baseOffset}, ${endOffset})`);
+    const step = { slot, replacedAtMs, cleanedEndOffset, forkLimitOffset, ranges };
+    this.#hash.replace(ENTITY.uncleaned, undefined, uncleanedBody(topicId, index, step));
+    for (const { object } of ranges) this.#objects.refer(object, 1);
+    return withSteps(before, [...uncleaned, step]);
+  }
+
+  releaseSteps(before: PartitionState, { topicId, partition: index, lastSlot }: RecordBodies["uncleaned-released"]): PartitionState {
+    const { uncleaned = [] } = before;
+    const released = uncleaned.filter(({ slot }) => slot <= lastSlot);
+    for (const step of released) {
+      this.#hash.replace(ENTITY.uncleaned, uncleanedBody(topicId, index, step), undefined);
+      for (const { object } of step.ranges) this.#objects.refer(object, -1);
+    }
+    return withSteps(before, uncleaned.slice(released.length));
+  }
+
+  /** A fork begins with the notes of its source, and without steps. */
+  addForked(topicId: string, index: number, partition: PartitionState): void {
+    assert(partition.uncleaned === undefined, `${topicId}-${index} begins with steps`);
+    this.#rehash(topicId, index, undefined, partition);
+  }
+
+  /** The topic is deleted. */
+  remove(topicId: string, index: number, partition: PartitionState): void {
+    this.releaseSteps(partition, { topicId, partition: index, lastSlot: Number.POSITIVE_INFINITY });
+    this.#rehash(topicId, index, partition, undefined);
+  }
+
+  #rehash(topicId: string, index: number, before: PartitionState | undefined, after: PartitionState | undefined): void {
+    const bodyOf = (offset: number | undefined): EntityBody | undefined =>
+      offset === undefined ? undefined : cleanedBody(topicId, index, offset);
+    this.#hash.replace(ENTITY.cleaned, bodyOf(before?.cleanedEndOffset), bodyOf(after?.cleanedEndOffset));
+    this.#hash.replace(ENTITY.forkLimit, bodyOf(before?.forkLimitOffset), bodyOf(after?.forkLimitOffset));
+  }
+}

@@ -1,0 +1,78 @@
+/** The segment objects of the next image while it is made, with what refers to them. Keeps their part of the hash. */
+import { assert } from "../../base/assert.ts";
+import type { CowMapEdit } from "../cow-map.ts";
+import { ENTITY, type ObjectState, objectBody, type PartitionState, replacedBody } from "../entities.ts";
+import type { ImageParts } from "../image.ts";
+import type { ImageHash } from "../image-hash.ts";
+import type { SegmentObject } from "../range-run.ts";
+
+export class ObjectEdits {
+  readonly #hash: ImageHash;
+  readonly #objects: CowMapEdit<ObjectState>;
+  readonly #garbage: CowMapEdit<ObjectState>;
+
+  constructor({ objects, garbage }: Pick<ImageParts, "objects" | "garbage">, hash: ImageHash) {
+    this.#hash = hash;
+    this.#objects = objects.edit();
+    this.#garbage = garbage.edit();
+  }
+
+  done(): Pick<ImageParts, "objects" | "garbage"> {
+    return { objects: this.#objects.done(), garbage: this.#garbage.done() };
+  }
+
+  get(key: string): ObjectState | undefined {
+    return this.#objects.get(key);
+  }
+
+  /** Nothing refers to it yet. */
+  add(object: SegmentObject): void {
+    this.#set({ object, references: 0 }, undefined);
+  }
+
+  remove(key: string): void {
+    const state = this.#objects.get(key);
+    assert(state !== undefined && state.references === 0, `object ${key} is removed with ${state?.references} references`);
+    this.#hash.replace(ENTITY.object, objectBody(state), undefined);
+    if (state.replacedAtMs !== undefined)
+      this.#hash.replace(ENTITY.replaced, replacedBody(state.object.number, state.replacedAtMs), undefined);
+    this.#objects.delete(key);
+    this.#garbage.delete(key);
+  }
+
+  /** So many references more, or fewer. */
+  refer(object: SegmentObject, change: number): void {
+    if (change === 0) return;
+    const before = this.#objects.get(object.key);
+    assert(before !== undefined && before.references + change >= 0, `references to ${object.key} fall by ${-change}`);
+    this.#set({ object, references: before.references + change }, before);
+  }
+
+  /** All that these partitions refer to gets, or loses, a reference for each. An object holds ranges of many partitions: its entry is written once. */
+  referAll(partitions: readonly PartitionState[], sign: 1 | -1): void {
+    const references = new Map<SegmentObject, number>();
+    const count = (object: SegmentObject): void => void references.set(object, (references.get(object) ?? 0) + 1);
+    for (const { ranges, checkpoint } of partitions) {
+      for (const { object } of ranges) count(object);
+      if (checkpoint !== undefined) count(checkpoint.object);
+    }
+    for (const [object, all] of references) this.refer(object, sign * all);
+  }
+
+  /** Another object has taken its place for `count` of those that referred to it. */
+  release(object: SegmentObject, count: number, replacedAtMs: number): void {
+    this.refer(object, -count);
+    const state = this.#objects.get(object.key)!;
+    if (state.references > 0) return;
+    this.#hash.replace(ENTITY.replaced, undefined, replacedBody(object.number, replacedAtMs));
+    this.#objects.set(object.key, { ...state, replacedAtMs });
+    this.#garbage.set(object.key, { ...state, replacedAtMs });
+  }
+
+  #set(state: ObjectState, before: ObjectState | undefined): void {
+    this.#hash.replace(ENTITY.object, before === undefined ? undefined : objectBody(before), objectBody(state));
+    this.#objects.set(state.object.key, state);
+    if (state.references === 0) this.#garbage.set(state.object.key, state);
+    else this.#garbage.delete(state.object.key);
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * S3's and the network's errors, translated once into troubles.
+ *
+ * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was refused before it was executed (4xx,
+ * 503 SlowDown, connection refused, name not found) or never sent. Everything else (500, a broken connection, a timeout) is unknown.
+ *
+ * A 4xx is a mistake that waiting does not correct, with exceptions that are known by name: a body that came too slowly, a clock, credentials that ended.
+ */
+import { isUntrustedCertificate } from "../../base/tls-options.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { describeError, type StoreTroubleCode, storeTrouble } from "../troubles.ts";
+import { UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
+
+export interface S3Failure {
+  readonly store: string;
+  readonly operation: string;
+  readonly key: string;
+  readonly error: unknown;
+  /** As configured; undefined when the default chain decides. */
+  readonly region?: string | undefined;
+  /** A request with these credentials has succeeded before: refused now, they were rotated or have expired. */
+  readonly credentialsWorked?: boolean;
+  /** False when the call ended before its request went out. */
+  readonly sent: boolean;
+  readonly timedOut: boolean;
+  readonly aborted: boolean;
+}
+
+const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, StoreTroubleCode>([
+  ["NoSuchBucket", "store-no-bucket"],
+  ["InvalidBucketName", "store-no-bucket"],
+  ["RequestTimeTooSkewed", "store-clock-skew"],
+  ["RequestInTheFuture", "store-clock-skew"],
+  ["RequestExpired", "store-clock-skew"],
+  ["ExpiredToken", "store-credentials-expired"],
+  ["ExpiredTokenException", "store-credentials-expired"],
+  ["TokenRefreshRequired", "store-credentials-expired"],
+  ["AccessDenied", "store-access-denied"],
+  ["InvalidAccessKeyId", "store-access-denied"],
+  ["InvalidToken", "store-access-denied"],
+  ["SignatureDoesNotMatch", "store-access-denied"],
+  // versitygw's word for an unknown access key, with status 404.
+  ["XAdminUserNotFound", "store-access-denied"],
+  ["CredentialsProviderError", "store-no-credentials"],
+  ["BadDigest", "store-checksum-mismatch"],
+  ["XAmzContentChecksumMismatch", "store-checksum-mismatch"],
+  ["ConditionalRequestConflict", "store-conflict"],
+  ["OperationAborted", "store-conflict"],
+  ["SlowDown", "store-unavailable"],
+  // minio's.
+  ["SlowDownRead", "store-unavailable"],
+  ["SlowDownWrite", "store-unavailable"],
+  ["ServiceUnavailable", "store-unavailable"],
+  ["Throttling", "store-unavailable"],
+  ["ThrottlingException", "store-unavailable"],
+  ["TooManyRequests", "store-unavailable"],
+  ["RequestLimitExceeded", "store-unavailable"],
+  ["BandwidthLimitExceeded", "store-unavailable"],
+  // Status 400: the body did not arrive in time, so the request was not executed.
+  ["RequestTimeout", "store-unavailable"],
+]);
+
+/** What S3 answers to a request in another region than the bucket's. */
+const ELSEWHERE: ReadonlySet<string> = new Set([
+  "PermanentRedirect",
+  "TemporaryRedirect",
+  "AuthorizationHeaderMalformed",
+  "IllegalLocationConstraintException",
+]);
+const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307, 308]);
+
+/** Refusals of the credentials themselves, not of what they may do. */
+const CREDENTIALS_REFUSED: ReadonlySet<string> = new Set([
+  "ExpiredToken",
+  "ExpiredTokenException",
+  "TokenRefreshRequired",
+  "InvalidToken",
+  "InvalidAccessKeyId",
+  "SignatureDoesNotMatch",
+  "XAdminUserNotFound",
+]);
+
+/** Failures before any byte of the request was sent: of the name, the connection, and the TLS handshake. */
+const NEVER_SENT =
+  /ConnectionRefused|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|FailedToOpenSocket|DNS|Unable to connect|certificate|CERT_|_CERT|TLS handshake failed/i;
+
+export function classifyS3Error(failure: S3Failure): unknown {
+  const { error } = failure;
+  if (error instanceof Trouble) return error;
+  const isCreate = failure.operation === "createOnce";
+  if (failure.timedOut || failure.aborted) {
+    if (isCreate && failure.sent) return make("store-outcome-unknown", failure);
+    return failure.timedOut ? make("store-timeout", failure) : error;
+  }
+  const name = error instanceof Error ? error.name : "";
+  // Only an answer that was read whole says anything; one that broke off in its body is a broken connection, whatever its status.
+  const status = isServiceAnswer(error) ? statusOf(error) : undefined;
+  if (name === "Error" && /Region is missing/.test(describeError(error))) return make("store-wrong-region", failure);
+  // When a container's endpoint fails, the SDK drops the reason and tries again with a client that has no TLS.
+  if (/Protocol "https:" not supported/.test(describeError(error))) {
+    const said = "the endpoint in AWS_CONTAINER_CREDENTIALS_FULL_URI gave no credentials";
+    const remedy = "Check that it is up. If a private certificate authority has signed its certificate, set NODE_EXTRA_CA_CERTS.";
+    return make("store-unavailable", failure, { said, remedy });
+  }
+  const known = CODE_BY_S3_NAME.get(name);
+  if (failure.credentialsWorked === true && areCredentialsRefused(error)) return make("store-credentials-expired", failure);
+  if (known !== undefined) return make(known, failure);
+  if (ELSEWHERE.has(name) || REDIRECTS.has(status)) return classifyElsewhere(failure, name);
+  // By name, because the SDK gives it the status 503 when it came with 200.
+  if (name === "InternalError") return make(isCreate ? "store-outcome-unknown" : "store-unavailable", failure);
+  if (status === undefined) {
+    if (NEVER_SENT.test(`${networkCode(error)} ${describeError(error)}`)) return make("store-unreachable", failure);
+    return make(isCreate ? "store-outcome-unknown" : "store-unavailable", failure);
+  }
+  return make(codeOfStatus(status, isCreate), failure);
+}
+
+/** What a store says of one key in the answer to DeleteObjects. */
+export function classifyKeyError(code: string): StoreTroubleCode {
+  return CODE_BY_S3_NAME.get(code) ?? (code === "InternalError" ? "store-unavailable" : "store-refused");
+}
+
+function classifyElsewhere(failure: S3Failure, name: string): Trouble {
+  const { error } = failure;
+  const region = regionIn(error);
+  if (region !== undefined) {
+    // The names of a new bucket may take hours to point to its region.
+    if (region === failure.region && name === "TemporaryRedirect") return make("store-unavailable", failure);
+    const remedy = `Set region=${region} in object.store, and correct an endpoint that names another region.`;
+    return make("store-wrong-region", failure, { said: `the bucket is in ${region}`, remedy });
+  }
+  // It also complains of access keys that are none.
+  if (name === "AuthorizationHeaderMalformed" && !/region/i.test(describeError(error))) return make("store-access-denied", failure);
+  if (ELSEWHERE.has(name)) return make("store-wrong-region", failure);
+  return make("store-redirected", failure, { said: `to ${responseHeaders(error).location ?? "nowhere"}` });
+}
+
+/** The region that an answer names for the bucket: by header, in the error document, or in the endpoint to use instead. */
+function regionIn(error: unknown): string | undefined {
+  const { Region, Endpoint = "" } = error as { Region?: string; Endpoint?: string };
+  return responseHeaders(error)["x-amz-bucket-region"] ?? Region ?? /\bs3[.-](?:dualstack\.)?([a-z0-9-]+)\.amazonaws\./.exec(Endpoint)?.[1];
+}
+
+function responseHeaders(error: unknown): Readonly<Record<string, string | undefined>> {
+  return (error as { $response?: { headers?: Record<string, string> } }).$response?.headers ?? {};
+}
+
+/** The server knows the credentials not, or no longer: others may be at hand. */
+export function areCredentialsRefused(error: unknown): boolean {
+  return error instanceof Error && CREDENTIALS_REFUSED.has(error.name);
+}
+
+/** A definite "no such object": the bucket exists and the server says the key does not. */
+export function isMissingObject(error: unknown): boolean {
+  return error instanceof Error && error.name === "NoSuchKey";
+}
+
+/** The key exists already (412 to If-None-Match: *). */
+export function isPreconditionFailed(error: unknown): boolean {
+  return error instanceof Error && error.name === "PreconditionFailed";
+}
+
+export function isRangeUnsatisfiable(error: unknown): boolean {
+  return error instanceof Error && error.name === "InvalidRange";
+}
+
+function codeOfStatus(status: number, isCreate: boolean): StoreTroubleCode {
+  if (status === 401 || status === 403) return "store-access-denied";
+  if (status === 409) return "store-conflict";
+  if (status === 416) return "store-object-short";
+  if (status === 429 || status === 503) return "store-unavailable";
+  if (status === 507) return "store-full";
+  if (status === 408 || (status >= 500 && status !== 501)) return isCreate ? "store-outcome-unknown" : "store-unavailable";
+  return "store-refused";
+}
+
+function make(code: StoreTroubleCode, failure: S3Failure, more: { readonly said?: string; readonly remedy?: string } = {}): Trouble {
+  const { store, operation, key, error } = failure;
+  const { said, remedy = isUntrustedCertificate(error) ? UNTRUSTED_STORE_REMEDY : undefined } = more;
+  const status = statusOf(error);
+  const answer = status === undefined ? describeError(error) : `HTTP ${status} ${describeAnswer(error)}`;
+  const detail = said === undefined ? answer : `${said} (${answer})`;
+  return storeTrouble(code, { store, operation, key, detail, cause: error, ...(remedy === undefined ? {} : { remedy }) });
+}
+
+/** A proxy's answer has no error document of S3's, and the SDK calls it "Unknown". */
+function describeAnswer(error: unknown): string {
+  const reason = (error as { $response?: { reason?: string } }).$response?.reason;
+  return error instanceof Error && error.name === "Unknown" && reason ? reason : describeError(error);
+}
+
+function statusOf(error: unknown): number | undefined {
+  const metadata = (error as { $metadata?: { httpStatusCode?: number } } | null)?.$metadata;
+  return metadata?.httpStatusCode;
+}
+
+/** An error that the SDK made from the server's own error document. */
+function isServiceAnswer(error: unknown): boolean {
+  return typeof error === "object" && error !== null && "$fault" in error;
+}
+
+function networkCode(error: unknown): string {
+  const { code } = (error ?? {}) as { code?: unknown };
+  return typeof code === "string" ? code : "";
+}

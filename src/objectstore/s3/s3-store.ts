@@ -1,0 +1,405 @@
+/**
+ * Objects in an S3 bucket, through the AWS SDK and the runtime's fetch.
+ *
+ * - Payloads are sent unsigned (hashing them costs more than sending them) but always with a CRC32C, which the server verifies; on a whole
+ *   GET the server's CRC32C is verified here.
+ * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
+ * - Credentials of the default chain are renewed without a restart (`s3-credentials.ts`).
+ * - Errors become troubles in `s3-errors.ts`, nowhere else.
+ * - The runtime caps concurrent fetches at 256 per process; calls beyond `maxConcurrentRequests` wait here, first come first served.
+ */
+import {
+  DeleteObjectCommand,
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  type GetObjectCommandOutput,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+  type _Error as S3KeyError,
+} from "@aws-sdk/client-s3";
+import { assert } from "../../base/assert.ts";
+import { CallTimeout } from "../../base/call-timeout.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { assertKey, assertListPrefix, checkPrefix, compareKeys, MAX_LIST_PAGE } from "../keys.ts";
+import type { GetOptions, KeptObject, ListPage, ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../object-store.ts";
+import { Slots } from "../slots.ts";
+import { storeTrouble } from "../troubles.ts";
+import { askChain, makeS3Client, type S3Place } from "./s3-client.ts";
+import { RenewedCredentials } from "./s3-credentials.ts";
+import {
+  areCredentialsRefused,
+  classifyKeyError,
+  classifyS3Error,
+  isMissingObject,
+  isPreconditionFailed,
+  isRangeUnsatisfiable,
+  type S3Failure,
+} from "./s3-errors.ts";
+
+export interface S3StoreOptions extends S3Place {
+  readonly bucket: string;
+  readonly prefix: string;
+  /** undefined: the AWS default chain. */
+  readonly credentials?: { readonly accessKeyId: string; readonly secretAccessKey: string };
+  readonly clock: Clock;
+  readonly crc32c: Crc32c;
+  readonly maxConcurrentRequests?: number;
+  /** A call without a deadline of its own ends after this. */
+  readonly defaultDeadlineMs?: number;
+}
+
+const DEFAULT_MAX_CONCURRENT_REQUESTS = 192;
+const DEFAULT_DEADLINE_MS = 30_000;
+/** Where a store has no DeleteObjects. */
+const SINGLE_DELETES_AT_ONCE = 16;
+
+export class S3Store implements ObjectStore {
+  readonly description: string;
+  /** On the ground that `s3-http.ts` gives. */
+  readonly keepsNoBytes: boolean = true;
+  readonly #client: S3Client;
+  readonly #credentials: RenewedCredentials;
+  readonly #bucket: string;
+  readonly #region: string | undefined;
+  /** "" or ends with "/". */
+  readonly #keyPrefix: string;
+  readonly #clock: Clock;
+  readonly #crc32c: Crc32c;
+  readonly #slots: Slots;
+  readonly #defaultDeadlineMs: number;
+  #clockSkewMs: number | undefined;
+  #deletesSingly = false;
+
+  constructor(options: S3StoreOptions) {
+    const prefix = checkPrefix(options.prefix);
+    this.#bucket = options.bucket;
+    this.#region = options.region;
+    this.#keyPrefix = prefix === "" ? "" : `${prefix}/`;
+    this.#clock = options.clock;
+    this.#crc32c = options.crc32c;
+    this.#slots = new Slots(options.maxConcurrentRequests ?? DEFAULT_MAX_CONCURRENT_REQUESTS);
+    this.#defaultDeadlineMs = options.defaultDeadlineMs ?? DEFAULT_DEADLINE_MS;
+    this.description = `s3://${options.bucket}/${prefix} (${options.endpoint ?? "AWS"}, region ${options.region ?? "by default"})`;
+    this.#credentials = new RenewedCredentials(askChain(options.credentials), options.clock);
+    this.#client = makeS3Client(options, this.#credentials.provide, (date) => {
+      this.#clockSkewMs = date - this.#clock.wallMs();
+    });
+  }
+
+  get clockSkewMs(): number | undefined {
+    return this.#clockSkewMs;
+  }
+
+  get deletesSingly(): boolean {
+    return this.#deletesSingly;
+  }
+
+  async createOnce(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult> {
+    assertKey(key);
+    return this.#call("createOnce", key, options, async (abortSignal) => {
+      try {
+        await this.#client.send(new PutObjectCommand({ ...this.#putInput(key, bytes), IfNoneMatch: "*" }), { abortSignal });
+        return { outcome: "created" };
+      } catch (error) {
+        if (isPreconditionFailed(error)) return { outcome: "exists" };
+        throw error;
+      }
+    });
+  }
+
+  async put(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<void> {
+    assertKey(key);
+    await this.#call("put", key, options, (abortSignal) =>
+      this.#client.send(new PutObjectCommand(this.#putInput(key, bytes)), { abortSignal }),
+    );
+  }
+
+  async get(key: string, range?: { start: number; end: number }, options?: GetOptions): Promise<Uint8Array | undefined> {
+    assertKey(key);
+    assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
+    return this.#call("get", key, options, async (abortSignal) => {
+      const wanted = range === undefined ? undefined : `bytes=${range.start}-${range.end - 1}`;
+      const answer = await this.#getObject(key, wanted, abortSignal, options?.into);
+      if (answer === undefined) return undefined;
+      if (range === undefined) {
+        this.#verifyChecksum(key, answer.bytes, answer.output.ChecksumCRC32C);
+        return answer.bytes;
+      }
+      this.#verifyLength(key, range.end - range.start, answer.bytes.length);
+      return answer.bytes;
+    });
+  }
+
+  async getTail(
+    key: string,
+    lengthBytes: number,
+    options?: StoreCallOptions,
+  ): Promise<{ bytes: Uint8Array; sizeBytes: number } | undefined> {
+    assertKey(key);
+    assert(lengthBytes > 0, `empty tail of ${key}`);
+    return this.#call("getTail", key, options, async (abortSignal) => {
+      const answer = await this.#getObjectOrEmpty(key, `bytes=-${lengthBytes}`, abortSignal);
+      if (answer === undefined) return undefined;
+      const sizeBytes = totalSize(answer.output, answer.bytes.length);
+      this.#verifyLength(key, Math.min(lengthBytes, sizeBytes), answer.bytes.length);
+      return { bytes: answer.bytes, sizeBytes };
+    });
+  }
+
+  /** One byte is fetched instead of a HEAD: the answer to a HEAD has no body, so it could not tell a missing object from a missing bucket. */
+  async head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined> {
+    assertKey(key);
+    return this.#call("head", key, options, async (abortSignal) => {
+      const answer = await this.#getObjectOrEmpty(key, "bytes=0-0", abortSignal);
+      if (answer === undefined) return undefined;
+      return { key, sizeBytes: totalSize(answer.output, answer.bytes.length), lastModifiedMs: answer.output.LastModified?.getTime() ?? 0 };
+    });
+  }
+
+  async list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage> {
+    assertListPrefix(prefix);
+    return this.#call("list", prefix, options, async (abortSignal) => {
+      const command = new ListObjectsV2Command({
+        Bucket: this.#bucket,
+        Prefix: this.#keyPrefix + prefix,
+        MaxKeys: MAX_LIST_PAGE,
+        ...(after === undefined ? {} : { StartAfter: this.#keyPrefix + after }),
+      });
+      const answer = await this.#client.send(command, { abortSignal });
+      const objects = (answer.Contents ?? []).map(
+        ({ Key = "", Size = 0, LastModified }): ObjectInfo => ({
+          key: Key.slice(this.#keyPrefix.length),
+          sizeBytes: Size,
+          lastModifiedMs: LastModified?.getTime() ?? 0,
+        }),
+      );
+      const next = answer.IsTruncated === true ? objects.at(-1)?.key : undefined;
+      const misplaced = objects.findIndex(({ key }, index) => key <= (objects[index - 1]?.key ?? after ?? ""));
+      if (misplaced < 0) return { objects, next };
+      if (after === undefined && next === undefined) {
+        return { objects: objects.sort((left, right) => compareKeys(left.key, right.key)), next, wasUnordered: true };
+      }
+      const detail = `${objects[misplaced]?.key} came after ${objects[misplaced - 1]?.key ?? after}`;
+      throw storeTrouble("store-unordered-listing", this.#context("list", prefix, detail));
+    });
+  }
+
+  async delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]> {
+    for (const key of keys) assertKey(key);
+    const kept: KeptObject[] = [];
+    for (let start = 0; start < keys.length; start += MAX_LIST_PAGE) {
+      kept.push(...(await this.#deletePage(keys.slice(start, start + MAX_LIST_PAGE), options)));
+    }
+    return kept;
+  }
+
+  async close(): Promise<void> {
+    this.#client.destroy();
+  }
+
+  async #deletePage(keys: readonly string[], options: StoreCallOptions | undefined): Promise<readonly KeptObject[]> {
+    if (keys.length === 1) {
+      await this.#deleteOne(keys[0]!, options);
+      return [];
+    }
+    const objects = keys.map((key) => ({ Key: this.#keyPrefix + key }));
+    const command = new DeleteObjectsCommand({ Bucket: this.#bucket, Delete: { Objects: objects, Quiet: true } });
+    try {
+      const answer = await this.#call("delete", keys[0]!, options, (abortSignal) => this.#client.send(command, { abortSignal }));
+      const kept = this.#keptOf(new Set(keys), answer.Errors ?? []);
+      this.#deletesSingly = false;
+      return kept;
+    } catch (error) {
+      // Stores without DeleteObjects, or with a lower limit of keys, say so in many ways.
+      if (!(error instanceof Trouble) || error.code !== "store-refused") throw error;
+      this.#deletesSingly = true;
+      return this.#deleteEach(keys, options);
+    }
+  }
+
+  async #deleteOne(key: string, options: StoreCallOptions | undefined): Promise<void> {
+    const command = new DeleteObjectCommand({ Bucket: this.#bucket, Key: this.#keyPrefix + key });
+    await this.#call("delete", key, options, (abortSignal) => this.#client.send(command, { abortSignal }));
+  }
+
+  /** Throws when an error does not name one of the keys: then nobody knows which of them are gone. */
+  #keptOf(asked: ReadonlySet<string>, errors: readonly S3KeyError[]): readonly KeptObject[] {
+    const kept: KeptObject[] = [];
+    for (const { Key = "", Code = "", Message = "" } of errors) {
+      const key = Key.slice(this.#keyPrefix.length);
+      const context = this.#context("delete", key, `${Code}: ${Message}`);
+      if (!asked.has(key)) throw storeTrouble("store-refused", context);
+      if (Code !== "NoSuchKey") kept.push({ key, trouble: storeTrouble(classifyKeyError(Code), context) });
+    }
+    return kept;
+  }
+
+  /** A request for each key, some at a time. A failure concerns its key alone, so that what was deleted before it counts. */
+  async #deleteEach(keys: readonly string[], options: StoreCallOptions | undefined): Promise<readonly KeptObject[]> {
+    const endMs = this.#clock.monotonicMs() + (options?.deadlineMs ?? this.#defaultDeadlineMs);
+    const kept: KeptObject[] = [];
+    const rest = keys.values();
+    const work = async (): Promise<void> => {
+      for (const key of rest) {
+        try {
+          await this.#deleteOne(key, { ...options, deadlineMs: Math.max(1, endMs - this.#clock.monotonicMs()) });
+        } catch (error) {
+          if (!(error instanceof Trouble)) throw error;
+          kept.push({ key, trouble: error });
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(keys.length, SINGLE_DELETES_AT_ONCE) }, work));
+    return kept;
+  }
+
+  #putInput(
+    key: string,
+    bytes: Uint8Array,
+  ): { Bucket: string; Key: string; Body: Uint8Array; ContentLength: number; ChecksumCRC32C: string } {
+    const checksum = encodeChecksum(this.#crc32c(bytes, 0, bytes.length));
+    return { Bucket: this.#bucket, Key: this.#keyPrefix + key, Body: bytes, ContentLength: bytes.length, ChecksumCRC32C: checksum };
+  }
+
+  async #getObject(
+    key: string,
+    range: string | undefined,
+    abortSignal: AbortSignal,
+    into?: Uint8Array,
+  ): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
+    try {
+      const input = { Bucket: this.#bucket, Key: this.#keyPrefix + key, ...(range === undefined ? {} : { Range: range }) };
+      const output = await this.#client.send(new GetObjectCommand(input), { abortSignal });
+      return { output, bytes: await this.#readBody(key, output.Body, into, abortSignal) };
+    } catch (error) {
+      if (isMissingObject(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * The body's bytes; with `into`, as much of it as they fill. After the abort nothing is written there any more: its owner uses it for something else
+   * (`endingWith` does not wait for this).
+   */
+  async #readBody(
+    key: string,
+    body: GetObjectCommandOutput["Body"],
+    into: Uint8Array | undefined,
+    abortSignal: AbortSignal,
+  ): Promise<Uint8Array> {
+    if (body === undefined) return new Uint8Array(0);
+    if (into === undefined) return body.transformToByteArray();
+    const reader = body.transformToWebStream().getReader();
+    try {
+      for (let filled = 0; ; ) {
+        const { done, value } = await reader.read();
+        abortSignal.throwIfAborted();
+        if (done) return into.subarray(0, filled);
+        const chunk: Uint8Array = value;
+        if (filled + chunk.length > into.length) this.#verifyLength(key, into.length, filled + chunk.length);
+        into.set(chunk, filled);
+        filled += chunk.length;
+      }
+    } finally {
+      reader.cancel().catch(() => undefined);
+    }
+  }
+
+  /** For ranges that only an empty object cannot satisfy. */
+  async #getObjectOrEmpty(
+    key: string,
+    range: string,
+    abortSignal: AbortSignal,
+  ): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
+    try {
+      return await this.#getObject(key, range, abortSignal);
+    } catch (error) {
+      if (!isRangeUnsatisfiable(error)) throw error;
+      return this.#getObject(key, undefined, abortSignal);
+    }
+  }
+
+  #verifyChecksum(key: string, bytes: Uint8Array, expected: string | undefined): void {
+    // "-N" marks a checksum over the checksums of N parts.
+    if (expected === undefined || expected.includes("-")) return;
+    const actual = encodeChecksum(this.#crc32c(bytes, 0, bytes.length));
+    if (actual === expected) return;
+    throw storeTrouble("store-checksum-mismatch", this.#context("get", key, `CRC32C is ${actual}, the store says ${expected}`));
+  }
+
+  #verifyLength(key: string, expected: number, actual: number): void {
+    if (actual === expected) return;
+    throw storeTrouble("store-object-short", this.#context("get", key, `asked for ${expected} bytes, got ${actual}`));
+  }
+
+  /** One request: a place among the concurrent ones, a deadline, and the error's translation. */
+  async #call<T>(
+    operation: string,
+    key: string,
+    options: StoreCallOptions | undefined,
+    send: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    options?.signal?.throwIfAborted();
+    const timeout = new CallTimeout(this.#clock, options?.deadlineMs ?? this.#defaultDeadlineMs, options?.signal);
+    let sent = false;
+    let generation = this.#credentials.generation;
+    try {
+      await this.#slots.take(timeout.signal);
+      try {
+        sent = true;
+        generation = this.#credentials.generation;
+        const answer = await endingWith(timeout.signal, send(timeout.signal));
+        this.#credentials.noteAccepted();
+        return answer;
+      } finally {
+        this.#slots.give();
+      }
+    } catch (error) {
+      if (areCredentialsRefused(error)) this.#credentials.noteRefused(generation);
+      const failure: S3Failure = {
+        ...this.#context(operation, key, ""),
+        error,
+        region: this.#region,
+        credentialsWorked: this.#credentials.hasWorked,
+        sent,
+        timedOut: timeout.expired,
+        aborted: timeout.aborted,
+      };
+      throw classifyS3Error(failure);
+    } finally {
+      timeout.dispose();
+    }
+  }
+
+  #context(operation: string, key: string, detail: string): { store: string; operation: string; key: string; detail: string } {
+    return { store: this.description, operation, key: key === "" ? "" : this.#keyPrefix + key, detail };
+  }
+}
+
+/** `call`, or the signal's reason when that comes first: the SDK looks for credentials without minding the signal. */
+async function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
+  const ended = Promise.withResolvers<never>();
+  const onAbort = (): void => ended.reject(signal.reason);
+  signal.addEventListener("abort", onAbort, { once: true });
+  if (signal.aborted) onAbort();
+  try {
+    return await Promise.race([call, ended.promise]);
+  } finally {
+    signal.removeEventListener("abort", onAbort);
+  }
+}
+
+function encodeChecksum(crc: number): string {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32BE(crc);
+  return bytes.toString("base64");
+}
+
+/** The object's size from "bytes 0-9/100"; an answer without Content-Range is the whole object. */
+function totalSize(output: GetObjectCommandOutput, receivedBytes: number): number {
+  const size = Number(/\/(\d+)$/.exec(output.ContentRange ?? "")?.[1]);
+  return Number.isSafeInteger(size) ? size : receivedBytes;
+}

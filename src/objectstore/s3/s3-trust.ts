@@ -1,0 +1,36 @@
+/** A private certificate authority for S3, STS and SSO: `AWS_CA_BUNDLE`, as in AWS's other tools. Their SDK for JavaScript ignores it. */
+import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { getCACertificates } from "node:tls";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { readProcessEnvironment } from "../../config/sources/environment.ts";
+import { decodeProperties } from "../../config/sources/properties.ts";
+
+export const UNTRUSTED_STORE_REMEDY =
+  "If a private certificate authority has signed the server's certificate, set AWS_CA_BUNDLE or NODE_EXTRA_CA_CERTS to its PEM file. " +
+  "The check cannot be turned off.";
+
+/**
+ * The authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws Trouble
+ * "tls-bad-certificate".
+ */
+export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE): string | undefined {
+  if (path === undefined || path === "") return undefined;
+  let certificates: readonly string[];
+  try {
+    const blocks = decodeProperties(readFileSync(path)).match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+    if (blocks.length === 0) throw new Error("it holds no PEM certificate");
+    certificates = blocks.map((block) => new X509Certificate(block).toString().trim());
+  } catch (error) {
+    throw new Trouble({
+      code: "tls-bad-certificate",
+      message: `AWS_CA_BUNDLE=${path} cannot be used: ${messageOf(error)}`,
+      remedy: "name a PEM file with the certificates of the authorities that this user may read, or remove the variable",
+      retryable: false,
+      exitCode: 2,
+      cause: error,
+    });
+  }
+  const known = [...getCACertificates("default"), ...getCACertificates("system")].map((each) => each.trim());
+  return [...new Set([...certificates, ...known])].join("\n");
+}

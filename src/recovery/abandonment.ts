@@ -1,0 +1,226 @@
+/**
+ * Opens the partitions of a WAL that is lost for good again: `weir wal abandon`. What was acknowledged and not uploaded is lost with it. Consumers may have read
+ * some of that, so each partition continues behind a gap (`partition/offset-gap.ts`). A transaction that is open there gets its marker behind the gap
+ * if its commit is proven now, because the coordinator's log may be rewritten before a broker asks. The partitions' next owners end all others.
+ *
+ * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object store, nothing depends on
+ * that WAL any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they
+ * depend on its WAL instead of the lost one. The repeated command abandons that one too.
+ */
+import { Trouble } from "../base/trouble.ts";
+import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
+import { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import { listServing } from "../cluster/membership.ts";
+import { BATCH_PARTITIONS } from "../cluster/moves/departure.ts";
+import type { Config } from "../config/config.ts";
+import { deriveMemoryWalBytes } from "../config/limits.ts";
+import { LiveConfig } from "../config/live-config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
+import type { WalState } from "../metadata/entities.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { findWalPlace } from "../metadata/wal-places.ts";
+import { patchOffsetAndEpoch, viewOf } from "../partition/batch/batch-layout.ts";
+import { makeMarker } from "../partition/batch/control-batch.ts";
+import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/batch/empty-batch.ts";
+import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
+import type { LocalStorage } from "../storage/local-storage.ts";
+import { type StreamId, streamKey } from "../storage/types.ts";
+import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
+import { formatWal } from "../storage/wal/open-wal.ts";
+import { findCluster, getPatience, refused, watchFence } from "./existing-cluster.ts";
+import { Liveness } from "./liveness.ts";
+import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
+
+export { SKIPPED_OFFSETS };
+
+export interface LostPartition extends StreamId {
+  readonly topic: string;
+  /** Records from here on are lost, if there were any. */
+  readonly committedEndOffset: number;
+}
+
+export interface Loss {
+  readonly nodeId: number;
+  readonly partitions: readonly LostPartition[];
+  readonly transactions: readonly TransactionAtGap[];
+}
+
+export interface AbandonRequest {
+  readonly walId: string;
+  /** Asked before anything is changed; false: nothing is. */
+  readonly accept: (loss: Loss) => boolean;
+  /** As in `LivenessOptions`. Default false. */
+  readonly isForced?: boolean;
+}
+
+/** Rejects with a Trouble. */
+export async function abandonWal(config: Config, world: World, { walId, accept, isForced = false }: AbandonRequest): Promise<void> {
+  const undo = new Undo();
+  try {
+    const cluster = await (await findCluster(world, undo))(config.nodeId);
+    const { image } = cluster;
+    const { nodeId } = findWal(image, walId);
+    const broker = image.getBroker(nodeId);
+    const liveness = new Liveness({ config, world, cluster, isForced, remedy: "stop it first, and start it again afterwards" });
+    if (broker !== undefined) await liveness.refuseRunning(broker);
+    if (broker?.walId === walId || image.hasPartitionsOf(walId)) await liveness.refusePresent(walId, nodeId);
+    const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
+    const partitions = walIds.flatMap((id) => listPartitions(image, id));
+    const transactions = await listOpenTransactions({ config, world, cluster, walIds });
+    if (!accept({ nodeId, partitions, transactions }) || (partitions.length === 0 && !awaitsHandOver(image, nodeId))) return;
+    await liveness.refuseWriting();
+    const expectedEpoch = broker?.brokerEpoch;
+    const step = { config, world, walIds, transactions, expectedEpoch, isClusterLost: false };
+    const current = await getPatience(world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
+    await continueWithout({ ...step, cluster: current });
+  } finally {
+    await undo.run();
+  }
+}
+
+/** The WALs of earlier attempts that were interrupted. They were in memory, so they ended with their process. */
+function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
+  const broker = image.getBroker(nodeId);
+  const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
+  const walIds = [...image.parts.wals.values()].filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
+  return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && findWalPlace(image, walId) === "memory:");
+}
+
+/** An earlier attempt has made the gaps, and has reached no broker that takes the partitions. */
+function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
+  const broker = image.getBroker(nodeId);
+  if (broker === undefined || !isEmptyWalNoted(image, broker) || findWalPlace(image, broker.walId) !== "memory:") return false;
+  return image.hasPartitionsOf(broker.walId) && listServing(image).length > 0;
+}
+
+export interface ContinueStep {
+  readonly config: Config;
+  readonly world: World;
+  /** Opened as the broker whose WALs are lost. */
+  readonly cluster: OpenedCluster;
+  readonly walIds: readonly string[];
+  readonly transactions: readonly TransactionAtGap[];
+  /** Of the registration that was checked. A broker that has started since is not fenced. */
+  readonly expectedEpoch: number | undefined;
+  /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
+  readonly isClusterLost: boolean;
+}
+
+/** Makes the change, without any check. Rejects with a Trouble. */
+export async function continueWithout(step: ContinueStep): Promise<void> {
+  const { world, cluster, walIds, expectedEpoch, isClusterLost } = step;
+  const { nodeId, clusterStore } = cluster;
+  const config = new LiveConfig(step.config);
+  const listLost = (): readonly StreamId[] => walIds.flatMap((walId) => listPartitions(cluster.image, walId));
+  const lostBefore = listLost();
+  const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
+  const header = await formatWal(device, world.crc32c, world.random);
+  limitSizes(config, world, header);
+  const member = { ...world.describeProcess(config), walPlace: "memory:", peerHost: "", peerPort: 0, fingerprint: "" };
+  const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch });
+  const undo = new Undo();
+  try {
+    const fenced = watchFence(metadata);
+    let isWalEmpty = false;
+    undo.push(() => metadata.close({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty }));
+    // Until the registration, running brokers may have placed new partitions on the lost WAL.
+    const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
+    const commits = Map.groupBy(
+      step.transactions.filter(({ outcome }) => outcome === "commit"),
+      (transaction) => streamKey(transaction),
+    );
+    const owned = { config, world, nodeId, metadata, wasKnown: false };
+    const opened = await openOwnWal({ ...owned, device });
+    // `skipOffsets` opens the partitions.
+    const { storage, partitions, ownership, handOver } = ownPartitions({ ...owned, clusterStore, opened, hasClients: false });
+    undo.push(() => storage.close());
+    undo.push(async () => partitions.close());
+
+    const work = async (): Promise<void> => {
+      for (const walId of walIds) await metadata.abandonWal(walId);
+      for (const [key, id] of lost) await skipOffsets(id, commits.get(key) ?? [], { metadata, storage, world });
+      await storage.flushToObjects();
+      const ids = [...ownership.list()];
+      if (!isClusterLost && listServing(metadata.image).length > 0) {
+        for (let first = 0; first < ids.length; first += BATCH_PARTITIONS)
+          await handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS));
+        if (!ownsPartitions(metadata.image, nodeId)) await metadata.leave("evacuated");
+      }
+      isWalEmpty = storage.isAllCommitted(ids);
+    };
+    await Promise.race([work(), fenced]);
+  } finally {
+    await undo.run();
+  }
+  if (!isClusterLost && awaitsHandOver(metadata.image, nodeId)) {
+    const message = "no other broker has answered; the partitions are offline until a broker starts, or until this command is repeated";
+    world.logger.warn("recovery.unassigned", message, { nodeId });
+  }
+  if (!listUnfinished(metadata.image, nodeId).includes(header.walId)) return;
+  throw new Trouble({
+    code: "abandon-incomplete",
+    message: `the last step could not be recorded in the object store, so partitions of broker ${nodeId} are still offline`,
+    remedy: "repeat the command",
+    retryable: true,
+  });
+}
+
+function findWal(image: ClusterImage, walId: string): WalState {
+  const wal = image.getWal(walId);
+  if (wal !== undefined) return wal;
+  throw refused("wal-unknown", `cluster ${image.clusterId} has no WAL ${walId}`, "`wal.missing` in the log of its broker names the WAL");
+}
+
+export function listPartitions(image: ClusterImage, walId: string): readonly LostPartition[] {
+  return [...image.parts.topicsById.values()].flatMap(({ topicId, name: topic, partitions }) =>
+    partitions.flatMap(({ ownerWalId, committedEndOffset }, partition) =>
+      ownerWalId === walId ? [{ topicId, topic, partition, committedEndOffset }] : [],
+    ),
+  );
+}
+
+/** Also such as depend on another WAL of the broker. */
+function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
+  return [...image.parts.topicsById.values()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
+}
+
+interface SkipStep {
+  readonly metadata: BrokerMetadata;
+  readonly storage: LocalStorage;
+  readonly world: World;
+}
+
+/** Appends the gap, and the markers of `commits`. Nobody else may have appended: the partition has a term of its own here. */
+async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
+  const { metadata, storage, world } = step;
+  const view = metadata.image.getPartition(topicId, partition);
+  // Deleted meanwhile.
+  if (view === undefined) return;
+  const { term, committedEndOffset } = view;
+  // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
+  const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
+  // The next owner reads these batches like all others.
+  const checkpointSource = { takeCheckpoint: () => undefined };
+  const stream = storage.openStream({ topicId, partition }, { term, committedEndOffset, logStartOffset, checkpointSource });
+  const append = async (source: Uint8Array, offsets: number, maxTimestampMs: number): Promise<void> => {
+    const reservation = await storage.reserve(source.length, 1);
+    const baseOffset = stream.nextOffset;
+    patchOffsetAndEpoch(viewOf(source), 0, baseOffset, term);
+    const place = { baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs, term };
+    stream.append({ ...place, source, start: 0, end: source.length }, reservation);
+    reservation.release();
+  };
+  while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS) {
+    const batch = makeEmptyBatch({ baseOffset: stream.nextOffset, offsets: MAX_EMPTY_OFFSETS, term }, world.crc32c);
+    await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
+  }
+  for (const commit of commits) {
+    // A last upload has arrived since the transactions were listed. Another one may be open now.
+    if (commit.committedEndOffset !== committedEndOffset) continue;
+    const nowMs = world.clock.wallMs();
+    await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);
+  }
+}

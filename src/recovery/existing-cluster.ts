@@ -1,0 +1,46 @@
+/** The cluster in the object store, for processes that act in the name of a broker that does not run (`evacuation.ts`, `abandonment.ts`). */
+import { Trouble } from "../base/trouble.ts";
+import { StorePatience } from "../broker/store-patience.ts";
+import type { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
+import { findClusterId } from "../metadata/log/cluster-id.ts";
+import { checkFromOutside } from "./outside-presence.ts";
+
+/** One for each process, because a store that has answered once is no mistake in the configuration when it is opened again. */
+const patiences = new WeakMap<World, StorePatience>();
+
+/** How this process waits out an outage of the object store. `isStoreKnown`, at the first call: a running broker has the same settings. */
+export function getPatience(world: World, isStoreKnown = false): StorePatience {
+  const events = { failing: "recovery.waiting", working: "recovery.resumed" };
+  const patience = patiences.get(world) ?? new StorePatience({ ...world, isWalClaimed: isStoreKnown, events });
+  patiences.set(world, patience);
+  return patience;
+}
+
+/** Opens it as the broker that is asked for. Never makes a cluster: rejects with Trouble "cluster-missing". `undo` closes the store. */
+export async function findCluster(world: World, undo: Undo): Promise<(nodeId: number) => Promise<OpenedCluster>> {
+  const store = await world.openObjectStore();
+  undo.push(() => store.close());
+  const patience = getPatience(world);
+  const found = await patience.run("reading the cluster's id", () => findClusterId({ ...world, store }));
+  if (!found.exists) throw refused("cluster-missing", `${store.description} holds no cluster`, "check object.store");
+  // This process may not have the brokers' replaced.object.retention.ms, so it leaves all replaced objects to them.
+  const replacedRetentionMs = Number.POSITIVE_INFINITY;
+  const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };
+  return (nodeId) => patience.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));
+}
+
+/** Rejects when the broker itself has started meanwhile, which may be before anybody waits for it. */
+export function watchFence(metadata: Pick<BrokerMetadata, "onFenced">): Promise<never> {
+  const { promise, reject } = Promise.withResolvers<never>();
+  promise.catch(() => undefined);
+  metadata.onFenced(reject);
+  return promise;
+}
+
+/** The command is wrong here, and would be at each repetition. */
+export function refused(code: string, message: string, remedy?: string): Trouble {
+  return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false, exitCode: 2 });
+}

@@ -1,0 +1,130 @@
+/**
+ * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and would lose what it
+ * has acknowledged and not uploaded.
+ *
+ * | Finding                                                                        | Result                                           |
+ * |--------------------------------------------------------------------------------|--------------------------------------------------|
+ * | its process exists, its WAL is locked, or an address answers as that broker    | refused                                          |
+ * | an address accepts connections and does not identify itself                    | refused, unless forced                           |
+ * | the place of the WAL cannot be read                                            | refused, unless forced                           |
+ * | no address can be reached, which a firewall or a changed address explains too  | refused if it writes to the bucket while watched |
+ */
+
+import { acceptsConnections, askListeners } from "../broker/peer-check.ts";
+import type { World } from "../broker/world.ts";
+import type { Config } from "../config/config.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { hasSignedOff } from "../controller/registration.ts";
+import { readMemberNote } from "../metadata/cluster-format.ts";
+import type { BrokerState } from "../metadata/entities.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { getPatience, refused } from "./existing-cluster.ts";
+import { WalSearch } from "./wal-search.ts";
+
+export interface LivenessOptions {
+  readonly config: Config;
+  readonly world: World;
+  readonly cluster: OpenedCluster;
+  /** The operator vouches for what cannot be checked. It never overrides a proof of life. */
+  readonly isForced: boolean;
+  /** What to do about a running broker. */
+  readonly remedy: string;
+}
+
+const ANSWER_WITHIN_MS = 3_000;
+/** A broker that has acknowledged records commits an upload within upload.interval.ms, plus the time for the upload. */
+const UPLOAD_MS = 2_000;
+const LONGEST_WATCH_MS = 30_000;
+const WATCH_STEP_MS = 500;
+
+/** All methods reject with a Trouble that has exit code 2. */
+export class Liveness {
+  readonly #options: LivenessOptions;
+  readonly #image: ClusterImage;
+  readonly #wals: WalSearch;
+  /** Brokers that gave no sign of life, but whose end is not proven. */
+  readonly #silent: BrokerState[] = [];
+
+  constructor(options: LivenessOptions) {
+    this.#options = options;
+    this.#image = options.cluster.image;
+    this.#wals = new WalSearch(options.config, options.world, this.#image);
+  }
+
+  async refuseRunning(broker: BrokerState): Promise<void> {
+    const { world } = this.#options;
+    const { nodeId, listeners } = broker;
+    const image = this.#image;
+    const isActive = !hasSignedOff(broker);
+    const member = image.getMember(nodeId) ?? readMemberNote(image, nodeId)?.member;
+    const condition = member !== undefined && isActive ? world.neighbours.look(member) : "unknown";
+    if (condition === "running") throw this.#alive(nodeId, `it is process ${member?.processId} on this machine`);
+    if (condition === "stopped")
+      throw this.#alive(nodeId, `its process ${member?.processId} on this machine is suspended, and may continue`);
+    const wal = await this.#wals.find(broker.walId);
+    if (wal.kind === "locked") throw this.#alive(nodeId, `a process has locked its WAL at ${wal.place}`);
+    const hasEnded = condition === "gone" || wal.kind === "free";
+    const peerPlace = isActive && !hasEnded && member?.peerPort ? { host: member.peerHost, port: member.peerPort } : undefined;
+    const [addresses, hasPeerPort] = await Promise.all([
+      askListeners({ clusterId: image.clusterId, nodeId, listeners }, world, ANSWER_WITHIN_MS),
+      peerPlace !== undefined && acceptsConnections(peerPlace, world, ANSWER_WITHIN_MS),
+    ]);
+    const answering = addresses.find(({ state }) => state === "same-node");
+    if (answering !== undefined) throw this.#alive(nodeId, `it answers at ${answering.host}:${answering.port}`);
+    if (!isActive) return;
+    const unknown = addresses.find(({ state }) => state === "tls-rejected" || state === "unidentified") ?? (hasPeerPort && peerPlace);
+    if (unknown && !this.#options.isForced) {
+      throw refused(
+        "broker-alive",
+        `broker ${nodeId} may be running: its address ${unknown.host}:${unknown.port} accepts connections, but does not identify itself`,
+        "stop that broker; if it is certainly gone and the address belongs to a proxy or another program, repeat the command with --force",
+      );
+    }
+    if (!hasEnded) this.#silent.push(broker);
+  }
+
+  /** Whether the WAL is on this machine and can be read. */
+  async isPresent(walId: string): Promise<boolean> {
+    const { kind } = await this.#wals.find(walId);
+    return kind === "free" || kind === "locked";
+  }
+
+  /** A WAL that is there is better recovered. */
+  async refusePresent(walId: string, nodeId: number): Promise<void> {
+    const wal = await this.#wals.find(walId);
+    if (wal.kind === "free" || wal.kind === "locked") {
+      const remedy = `start broker ${nodeId} with it, or move it away if it cannot be used`;
+      throw refused("wal-present", `WAL ${walId} is not lost: it is at ${wal.place}`, remedy);
+    }
+    if (wal.kind === "uncertain" && !this.#options.isForced) {
+      const remedy = "repeat the command when it can be read; if the WAL is certainly lost, repeat the command with --force";
+      throw refused("wal-present", `WAL ${walId} may be on this machine: ${wal.reason}`, remedy);
+    }
+  }
+
+  /** After `refuseRunning`, and only before a change, because it waits for an upload interval. Every broker reaches the bucket, whatever its address is. */
+  async refuseWriting(): Promise<void> {
+    const { config, world, cluster } = this.#options;
+    if (this.#silent.length === 0) return;
+    const steps = Math.ceil(Math.min(config.uploadIntervalMs + UPLOAD_MS, LONGEST_WATCH_MS) / WATCH_STEP_MS);
+    for (let step = 0; step < steps; step++) {
+      await world.clock.sleep(WATCH_STEP_MS);
+      let attempts = 0;
+      await getPatience(world).run("reading the metadata log", () => {
+        attempts++;
+        return cluster.reach(cluster.image.slot + 1);
+      });
+      // A living broker cannot write during an outage either, so the watch begins again after one.
+      if (attempts > 1) step = -1;
+      for (const { nodeId, brokerEpoch, lastSequence } of this.#silent) {
+        const now = cluster.image.getBroker(nodeId);
+        if (now?.brokerEpoch !== brokerEpoch || now.lastSequence !== lastSequence)
+          throw this.#alive(nodeId, "it cannot be reached from here, but it has just written to the object store");
+      }
+    }
+  }
+
+  #alive(nodeId: number, proof: string): Error {
+    return refused("broker-alive", `broker ${nodeId} is running: ${proof}`, this.#options.remedy);
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * Lists the transactions that are open where a lost WAL begins, for the output of `weir restore` and `weir wal abandon`. It only reads the bucket.
+ * `abandonment.ts` writes the markers of proven commits. The partitions' next owners end all others (`transaction/reconciliation.ts`).
+ */
+import { Trouble } from "../base/trouble.ts";
+import { hashText, limitSizes } from "../broker/owned-partitions.ts";
+import { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import type { Config } from "../config/config.ts";
+import { deriveMemoryWalBytes } from "../config/limits.ts";
+import { LiveConfig } from "../config/live-config.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
+import { Ownership } from "../partition/ownership.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
+import { PartitionRegistry } from "../partition/partition-registry.ts";
+import { TopicRulesCache } from "../partition/topic-rules.ts";
+import type { OpenTransaction } from "../partition/transaction-ports.ts";
+import { decompress } from "../protocol/compression.ts";
+import { LocalStorage } from "../storage/local-storage.ts";
+import type { CommittedRangesPort } from "../storage/ports.ts";
+import type { StreamId } from "../storage/types.ts";
+import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
+import { formatWal, openWal } from "../storage/wal/open-wal.ts";
+import { TRANSACTIONS_TOPIC } from "../transaction/transaction-coordinator.ts";
+import { findCandidates, isProvenCommit, readHistories, TransactionHistory } from "../transaction/transaction-history.ts";
+
+export interface TransactionAtGap extends StreamId {
+  readonly topic: string;
+  readonly firstOffset: number;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  /** Of the producer's last marker in the partition; -1 before the first. */
+  readonly coordinatorEpoch: number;
+  /** The transaction is open at this offset. */
+  readonly committedEndOffset: number;
+  /** null: no uploaded record of a coordinator names the producer. */
+  readonly transactionalId: string | null;
+  /** "undecided": the answer is in a WAL that is not given up, or cannot be read now. */
+  readonly outcome: "commit" | "abort" | "undecided";
+}
+
+export interface TransactionSearch {
+  readonly config: Config;
+  readonly world: World;
+  readonly cluster: OpenedCluster;
+  /** The WALs that are given up. */
+  readonly walIds: readonly string[];
+}
+
+interface Found {
+  readonly id: StreamId;
+  readonly topic: string;
+  readonly open: OpenTransaction;
+  readonly history: TransactionHistory;
+}
+
+const NOBODY = -1;
+const PARALLEL_READS = 16;
+/** Bytes that were damaged on their way must not hide a transaction, or the proof of its commit. */
+const READ_TRIES = 3;
+
+/** A partition that cannot be read is logged and left out. */
+export async function listOpenTransactions(search: TransactionSearch): Promise<readonly TransactionAtGap[]> {
+  const { image } = search.cluster;
+  if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return [];
+  const undo = new Undo();
+  try {
+    const ranges = new ImageCommittedRanges({ image });
+    return await new TransactionFinder(search, image, ranges, await openReader(search, image, ranges, undo)).list();
+  } finally {
+    await undo.run();
+  }
+}
+
+class TransactionFinder {
+  readonly #search: TransactionSearch;
+  readonly #image: ClusterImage;
+  readonly #ranges: CommittedRangesPort;
+  readonly #reader: PartitionRegistry;
+
+  constructor(search: TransactionSearch, image: ClusterImage, ranges: CommittedRangesPort, reader: PartitionRegistry) {
+    this.#search = search;
+    this.#image = image;
+    this.#ranges = ranges;
+    this.#reader = reader;
+  }
+
+  async list(): Promise<readonly TransactionAtGap[]> {
+    const found = await this.#findOpen();
+    if (found.length === 0) return [];
+    const { final, isAllFinal } = await this.#readCoordinators(found.map(({ history }) => history));
+    const listed: TransactionAtGap[] = [];
+    for (const each of found) {
+      const { id, topic, open, history } = each;
+      const { firstOffset, producerId, producerEpoch, coordinatorEpoch } = open;
+      const place = { ...id, topic, firstOffset, committedEndOffset: this.#ranges.getCommittedEnd(id) };
+      const outcome = await this.#judge(each, isAllFinal || final.has(history));
+      const transactionalId = history.transactionalId ?? null;
+      listed.push({ ...place, producerId, producerEpoch, coordinatorEpoch, transactionalId, outcome });
+    }
+    return listed.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition || a.firstOffset - b.firstOffset);
+  }
+
+  async #findOpen(): Promise<readonly Found[]> {
+    const ids = [...this.#image.parts.topicsById.values()].flatMap(({ topicId, name, partitions }) =>
+      name === TRANSACTIONS_TOPIC ? [] : partitions.map((_, partition) => ({ topicId, partition, topic: name })),
+    );
+    const waiting = ids.filter((id) => this.#isLost(id) && this.#ranges.getCommittedEnd(id) > 0).values();
+    const found: Found[] = [];
+    const work = async (): Promise<void> => {
+      for (const { topic, ...id } of waiting) {
+        for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
+          // A fork aborts what was open in its source, with or without a loss.
+          if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
+          found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: PARALLEL_READS }, work));
+    return found;
+  }
+
+  /** A history is final if the coordinator that knows its producer will never have more than what is uploaded. */
+  async #readCoordinators(histories: readonly TransactionHistory[]) {
+    const { topicId, partitionCount } = this.#image.getTopic(TRANSACTIONS_TOPIC)!;
+    const { blockCodecs } = this.#search.world;
+    const unpack: Decompress = (codec, bytes, start, end, maxBytes) => decompress(codec, bytes.subarray(start, end), maxBytes, blockCodecs);
+    const final = new Set<TransactionHistory>();
+    let isAllFinal = true;
+    for (let partition = 0; partition < partitionCount; partition++) {
+      const id = { topicId, partition };
+      const sought = histories.filter(({ transactionalId }) => transactionalId === undefined);
+      if (sought.length === 0) return { final, isAllFinal: false };
+      const isRead = await this.#read(id, (log) => readHistories(log, sought, unpack).then(() => true));
+      const isFinal = isRead === true && this.#isLost(id);
+      isAllFinal &&= isFinal;
+      for (const history of sought) {
+        history.noteGap();
+        if (isFinal && history.transactionalId !== undefined) final.add(history);
+      }
+    }
+    return { final, isAllFinal };
+  }
+
+  async #judge({ id, open, history }: Found, isFinal: boolean): Promise<TransactionAtGap["outcome"]> {
+    const isCleaned = this.#image.getPartition(id.topicId, id.partition)?.compaction !== undefined;
+    const candidates = await this.#read(
+      id,
+      (log) => findCandidates(history.endings, { log, open, ranges: this.#ranges, isCleaned }),
+      READ_TRIES,
+    );
+    if (candidates === undefined) return "undecided";
+    if (isProvenCommit(candidates, open)) return "commit";
+    return isFinal || candidates.includes("abort") ? "abort" : "undecided";
+  }
+
+  #isLost({ topicId, partition }: StreamId): boolean {
+    return this.#search.walIds.includes(this.#image.getPartitionState(topicId, partition)!.ownerWalId);
+  }
+
+  /** With more than one try, `look` must have no side effects. */
+  async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
+    try {
+      return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, look);
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      if (tries > 1) return await this.#read(id, look, tries - 1);
+      const fields = { topic: this.#image.getTopicById(id.topicId)!.name, partition: id.partition, code: error.code };
+      this.#search.world.logger.warn("partition.open-failed", `open transactions may be missing in the list: ${error.message}`, fields);
+      return undefined;
+    }
+  }
+}
+
+/** Storage needs a WAL. This one is in memory and stays empty. */
+async function openReader(search: TransactionSearch, image: ClusterImage, ranges: CommittedRangesPort, undo: Undo) {
+  const { world, cluster } = search;
+  const config = new LiveConfig(search.config);
+  const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
+  limitSizes(config, world, await formatWal(device, world.crc32c, world.random));
+  const { wal } = await openWal({
+    ...world,
+    device,
+    ring: world.allocateRing(config.ringCapacityBytes),
+    clusterId: image.clusterId,
+    nodeId: cluster.nodeId,
+    getCommittedPosition: () => undefined,
+    metadataSlot: image.slot,
+    metadataSlotHash: hashText(image.hash),
+    largestCommitBytes: config.sizeLimits.largestCommitBytes,
+  });
+  const neverWritten = (): never => {
+    throw new Error("a reader of the bucket uploads nothing");
+  };
+  const { blockCacheBytes, catchUpMemoryBytes, uploadSizeBytes, uploadIntervalMs, segmentZstdLevel } = config;
+  const storage = new LocalStorage({
+    ...world,
+    ...{ blockCacheBytes, catchUpMemoryBytes, uploadSizeBytes, uploadIntervalMs, segmentZstdLevel },
+    wal,
+    recovered: [],
+    listStreams: () => [],
+    committedPosition: undefined,
+    store: cluster.clusterStore,
+    ranges,
+    commits: { commitObject: neverWritten, writeOffObject: neverWritten },
+    makeObjectKey: neverWritten,
+    isBatchCompressed: neverWritten,
+  });
+  undo.push(() => storage.close());
+  const metadata = { image, onChange: () => {} };
+  const ownership = new Ownership({ metadata, nodeId: NOBODY });
+  const topicRules = new TopicRulesCache(config);
+  const reader = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, hasClients: false });
+  undo.push(async () => reader.close());
+  return reader;
+}

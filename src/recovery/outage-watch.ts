@@ -1,0 +1,76 @@
+/**
+ * Tells an evacuation when to let go of the WAL. Without the object store it cannot finish, and a broker that is started again meanwhile
+ * needs that WAL. Slow uploads do not tell an outage from a large tail, so a small probe is written while the evacuation lasts.
+ */
+import type { TimerHandle } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { World } from "../broker/world.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { probeConditionalWrites } from "../objectstore/probe-store.ts";
+
+export const STORE_STALLED = "store-stalled";
+
+/** Most evacuations have ended before the first probe. */
+const PROBE_EVERY_MS = 2_000;
+/** Well below the default of `drain.timeout.ms`, which is how long a start waits for its WAL. */
+const OUTAGE_MS = 15_000;
+
+export class OutageWatch {
+  readonly #store: ObjectStore;
+  readonly #world: Pick<World, "clock" | "random" | "onBug">;
+  readonly #outage = new AbortController();
+  readonly #stalled = Promise.withResolvers<never>();
+  #isClosed = false;
+  #limit: TimerHandle | undefined;
+  #nextProbe: TimerHandle | undefined;
+
+  /** `store`: the cluster's folder. */
+  constructor(store: ObjectStore, world: Pick<World, "clock" | "random" | "onBug">) {
+    this.#store = store;
+    this.#world = world;
+    this.#stalled.promise.catch(() => undefined);
+    this.#extendLimit();
+    this.#scheduleProbe();
+  }
+
+  /** Aborts with Trouble STORE_STALLED. */
+  get signal(): AbortSignal {
+    return this.#outage.signal;
+  }
+
+  /** Rejects at the same moment. */
+  get stalled(): Promise<never> {
+    return this.#stalled.promise;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#limit?.cancel();
+    this.#nextProbe?.cancel();
+  }
+
+  #extendLimit(): void {
+    this.#limit?.cancel();
+    this.#limit = this.#world.clock.schedule(OUTAGE_MS, () => {
+      const message = `${this.#store.description} has not accepted a write for ${OUTAGE_MS} ms`;
+      const trouble = new Trouble({ code: STORE_STALLED, message, retryable: true });
+      this.close();
+      this.#stalled.reject(trouble);
+      this.#outage.abort(trouble);
+    });
+  }
+
+  #scheduleProbe(): void {
+    this.#nextProbe = this.#world.clock.schedule(PROBE_EVERY_MS, () => void this.#probe().catch(this.#world.onBug));
+  }
+
+  async #probe(): Promise<void> {
+    try {
+      await probeConditionalWrites(this.#store, this.#world.random);
+      if (!this.#isClosed) this.#extendLimit();
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+    }
+    if (!this.#isClosed) this.#scheduleProbe();
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Whether a broker lives, for processes that give partitions away and are no peers themselves: an evacuation, `weir wal abandon`.
+ *
+ * A process that can be seen on this machine is looked at. Any other one must complete a TLS handshake at its `peer.listener` with the
+ * certificate of its registration. Only that very process can, and only while it runs. The connection is closed at once.
+ */
+
+import type { World } from "../broker/world.ts";
+import { type CheckPresence, PRESENCE_WITHIN_MS } from "../controller/absence.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+import type { PeerTransport } from "../peer/peer-transport.ts";
+
+const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
+
+export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTransport" | "clock">): CheckPresence {
+  const { neighbours, clock } = world;
+  let transport: Pick<PeerTransport, "connect"> | undefined;
+  /** By fingerprint. An evacuation hands over in several waves, and only the first one waits for a silent broker. */
+  const missed = new Set<string>();
+
+  const shakeHands = ({ peerHost: host, peerPort: port, fingerprint }: MemberInfo): Promise<boolean> => {
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const timer = clock.schedule(PRESENCE_WITHIN_MS, () => resolve(false));
+    transport ??= world.makePeerTransport();
+    transport.connect({ host, port, fingerprint }, PRESENCE_WITHIN_MS, IGNORED).then(
+      (connection) => {
+        connection.terminate();
+        resolve(true);
+      },
+      () => resolve(false),
+    );
+    return promise.finally(() => timer.cancel());
+  };
+
+  return async (_broker, member) => {
+    if (member === undefined) return false;
+    const condition = neighbours.isNear(member) ? neighbours.look(member) : "unknown";
+    if (condition !== "unknown") return condition === "running";
+    if (member.peerPort === 0 || missed.has(member.fingerprint)) return false;
+    const isPresent = await shakeHands(member);
+    if (!isPresent) missed.add(member.fingerprint);
+    return isPresent;
+  };
+}

@@ -1,0 +1,60 @@
+/**
+ * Keeps the metadata log in view for an evacuation that nobody has asked for yet. It only reads, and only when it is told of a slot, so an idle cluster costs nothing more.
+ * What it has read saves time and decides nothing: the evacuation reads to the end first.
+ */
+import { Trouble } from "../base/trouble.ts";
+import { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { findCluster, getPatience } from "./existing-cluster.ts";
+
+/** From the broker that has started the process. */
+export type StandbyOrder = { readonly kind: "follow"; readonly slot: number } | { readonly kind: "evacuate"; readonly nodeId: number };
+
+const NOBODY = -1;
+
+export class Standby {
+  readonly #world: World;
+  readonly #undo = new Undo();
+  #cluster: OpenedCluster | undefined;
+  #reading: Promise<void> | undefined;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** What cannot be read now is left to the next call. */
+  follow(slot: number): Promise<void> {
+    this.#reading ??= this.#reach(slot).finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  /** The cluster as it is now, once. Rejects with a Trouble. */
+  async openAs(nodeId: number): Promise<OpenedCluster> {
+    await this.#reading;
+    const cluster = this.#cluster;
+    if (cluster === undefined) return this.#open(nodeId);
+    return getPatience(this.#world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
+  }
+
+  close(): Promise<void> {
+    return this.#undo.run();
+  }
+
+  async #reach(slot: number): Promise<void> {
+    try {
+      this.#cluster ??= await this.#open(NOBODY);
+      await this.#cluster.reach(slot);
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+    }
+  }
+
+  async #open(nodeId: number): Promise<OpenedCluster> {
+    // The store of an attempt that has failed.
+    await this.#undo.run();
+    return (await findCluster(this.#world, this.#undo))(nodeId);
+  }
+}

@@ -1,0 +1,69 @@
+/** Forks through CreateTopics: who may make one of what, and what is refused before anything is uploaded. */
+import { expect, test } from "bun:test";
+import { FORK_AT, FORK_SOURCE } from "../../../../src/config/fork-settings.ts";
+import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../../../src/protocol/messages/create-acls.ts";
+import {
+  createTopicsApi,
+  newCreatableTopic,
+  newCreatableTopicConfig,
+  newCreateTopicsRequest,
+} from "../../../../src/protocol/messages/create-topics.ts";
+import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
+import { ApiHarness } from "../../support/api-harness.ts";
+
+async function fork(api: ApiHarness, source: string, at: string, more: { readonly numPartitions?: number } = {}) {
+  const configs = Object.entries({ [FORK_SOURCE]: source, [FORK_AT]: at, "segment.ms": "70000" });
+  const topic = newCreatableTopic({
+    name: "fork",
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: configs.map(([name, value]) => newCreatableTopicConfig({ name, value })),
+    ...more,
+  });
+  const answer = await api.call(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: 1_000 }));
+  return answer!.topics[0]!;
+}
+
+test("a fork takes the source's settings but for those that are given, and keeps none of its own", async () => {
+  const api = new ApiHarness();
+  api.metadata.addTopic("source", 2, { "retention.ms": "60000", "segment.ms": "60000" });
+  const created = await fork(api, "source", "0,0+");
+  expect(created).toMatchObject({ errorCode: 0, numPartitions: 2 });
+  expect(created.configs?.find(({ name }) => name === FORK_AT)?.value).toBe("0,0");
+  expect([...api.metadata.image.getTopic("fork")!.configs]).toEqual([
+    ["retention.ms", "60000"],
+    ["segment.ms", "70000"],
+  ]);
+});
+
+test("what cannot be forked is refused with the reason", async () => {
+  const api = new ApiHarness();
+  api.metadata.addTopic("source", 2);
+  expect(await fork(api, "nothing", "0")).toMatchObject({ errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION });
+  for (const at of ["0", "0,0,0", "", "0,-1", "0,x"]) {
+    expect(await fork(api, "source", at)).toMatchObject({
+      errorCode: ErrorCodes.INVALID_REQUEST,
+      errorMessage: expect.stringContaining("2 partitions"),
+    });
+  }
+  expect(await fork(api, "source", "0,0", { numPartitions: 3 })).toMatchObject({ errorCode: ErrorCodes.INVALID_REQUEST });
+});
+
+test("whoever forks a topic needs to read it, besides creating the new one", async () => {
+  const api = new ApiHarness({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:admin" });
+  api.metadata.addTopic("source");
+  const allow = async (resourceName: string, operation: Operation): Promise<void> => {
+    api.connection.principal = "User:admin";
+    const acl = { resourceType: AclResource.TOPIC, resourceName, resourcePatternType: 3, principal: "User:eve", host: "*" };
+    const creations = [newAclCreation({ ...acl, operation, permissionType: 3 })];
+    const answer = await api.call(createAclsApi, 3, newCreateAclsRequest({ creations }));
+    expect(answer?.results[0]?.errorCode).toBe(0);
+    api.connection.principal = "User:eve";
+  };
+  await allow("fork", Operation.CREATE);
+  expect((await fork(api, "source", "0")).errorCode).toBe(ErrorCodes.TOPIC_AUTHORIZATION_FAILED);
+  await allow("source", Operation.READ);
+  expect((await fork(api, "source", "0")).errorCode).toBe(0);
+});

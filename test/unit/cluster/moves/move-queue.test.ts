@@ -1,0 +1,125 @@
+import { expect, test } from "bun:test";
+import { Trouble } from "../../../../src/base/trouble.ts";
+import { MoveQueue } from "../../../../src/cluster/moves/move-queue.ts";
+import type { BrokerState } from "../../../../src/metadata/entities.ts";
+import type { HandOverResult } from "../../../../src/partition/hand-over.ts";
+import type { StreamId } from "../../../../src/storage/types.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
+
+const id = (partition: number): StreamId => ({ topicId: "t", partition });
+
+/** Broker 1 with partitions 0 to 9 of one topic; each hand-over waits until the test ends it. */
+class Stage {
+  readonly clock = new ManualClock();
+  readonly logger = new RecordingLogger();
+  readonly owned = new Set([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  readonly living = new Set([1, 2, 3]);
+  readonly asked: { readonly partitions: readonly number[]; readonly to: number | undefined }[] = [];
+  #pending: PromiseWithResolvers<HandOverResult> | undefined;
+  readonly queue = new MoveQueue({
+    ownership: { termOf: (_topicId, partition) => (this.owned.has(partition) ? 1 : undefined) },
+    handOver: {
+      handOver: (ids, to) => {
+        this.asked.push({ partitions: ids.map(({ partition }) => partition), to });
+        this.#pending = Promise.withResolvers();
+        return this.#pending.promise;
+      },
+    },
+    turns: { take: (work) => work() },
+    metadata: {
+      image: {
+        getBroker: (nodeId: number) =>
+          ({ nodeId, isFenced: !this.living.has(nodeId), listeners: [{}], lastSequence: 1 }) as unknown as BrokerState,
+      },
+    },
+    nodeId: 1,
+    clock: this.clock,
+    logger: this.logger,
+    onBug: (error) => {
+      throw error;
+    },
+  });
+
+  async start(toNodeId: number, ...partitions: number[]): Promise<readonly boolean[]> {
+    const started = await Promise.all(partitions.map((partition) => this.queue.start({ ...id(partition), toNodeId })));
+    await this.clock.endTurn();
+    return started;
+  }
+
+  async end(moved: readonly number[], kept: readonly number[] = []): Promise<void> {
+    for (const partition of moved) this.owned.delete(partition);
+    this.#pending?.resolve({ moved: moved.map(id), kept: kept.map(id), pauseMs: 1 });
+    await this.clock.endTurn();
+  }
+
+  async fail(): Promise<void> {
+    this.#pending?.reject(new Trouble({ code: "store-unavailable", message: "the store is away", retryable: true }));
+    await this.clock.endTurn();
+  }
+
+  get waiting(): readonly number[] {
+    return this.queue.list().map(({ partition }) => partition);
+  }
+}
+
+test("moves to one broker are handed over together, and those to another one after them", async () => {
+  const stage = new Stage();
+  await Promise.all([stage.start(2, 0, 1), stage.start(3, 5)]);
+  expect(stage.waiting).toEqual([0, 1, 5]);
+  await stage.end([0, 1]);
+  expect(stage.asked).toEqual([
+    { partitions: [0, 1], to: 2 },
+    { partitions: [5], to: 3 },
+  ]);
+  await stage.end([5]);
+  expect(stage.waiting).toEqual([]);
+});
+
+test("a partition of another broker is not taken, and one that stays here ends its move", async () => {
+  const stage = new Stage();
+  stage.owned.delete(4);
+  expect(await stage.start(2, 4)).toEqual([false]);
+  await stage.start(2, 0);
+  await stage.fail();
+  expect(await stage.start(1, 0)).toEqual([true]);
+  expect(stage.waiting).toEqual([]);
+});
+
+test("a move that fails is tried again until it is cancelled", async () => {
+  const stage = new Stage();
+  await stage.start(2, 0, 1);
+  await stage.fail();
+  expect(stage.waiting).toEqual([0, 1]);
+  expect(await stage.queue.cancel(id(0))).toBe(true);
+  expect(await stage.queue.cancel(id(0))).toBe(false);
+  await stage.clock.advance(500);
+  expect(stage.asked.at(-1)).toEqual({ partitions: [1], to: 2 });
+  await stage.end([], [1]);
+  expect(stage.waiting).toEqual([1]);
+});
+
+test("a broker that takes nothing holds up no move to another one", async () => {
+  const stage = new Stage();
+  await Promise.all([stage.start(2, 0), stage.start(3, 1)]);
+  await stage.end([], [0]);
+  await stage.clock.advance(500);
+  expect(stage.asked.at(-1)).toEqual({ partitions: [1], to: 3 });
+});
+
+test("a cancellation waits for the hand-over that is under way, and says when it came too late", async () => {
+  const stage = new Stage();
+  await stage.start(2, 0);
+  const cancelled = stage.queue.cancel(id(0));
+  await stage.end([0]);
+  expect(await cancelled).toBe(false);
+});
+
+test("a partition stays when its target has left the cluster", async () => {
+  const stage = new Stage();
+  stage.living.delete(2);
+  await stage.start(2, 0);
+  expect(stage.asked).toEqual([]);
+  expect(stage.waiting).toEqual([]);
+  expect(stage.logger.names()).toEqual(["partition.move-dropped"]);
+});

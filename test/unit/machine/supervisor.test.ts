@@ -1,0 +1,144 @@
+/** Several brokers of one command: restarts and their pauses, mistakes, and how they stop. */
+import { expect, test } from "bun:test";
+import { type BrokerEnd, Supervisor } from "../../../src/machine/supervisor.ts";
+import { ManualClock, settle } from "../support/manual-clock.ts";
+import { RecordingLogger } from "../support/recording-telemetry.ts";
+
+const SIGNALS = { SIGTERM: 0, SIGKILL: 0 } as const;
+
+class Command {
+  readonly clock = new ManualClock();
+  readonly errors: string[] = [];
+  /** "start 1", "SIGTERM 2", in their order. */
+  readonly events: string[] = [];
+  /** Brokers that do not end by SIGTERM. */
+  readonly hanging = new Set<number>();
+  readonly supervisor: Supervisor;
+  readonly exitCode: Promise<number>;
+  private readonly ends = new Map<number, (end: BrokerEnd) => void>();
+
+  constructor(nodeIds: readonly number[]) {
+    this.supervisor = new Supervisor({
+      clock: this.clock,
+      random: { nextFloat: () => 1 } as never,
+      logger: new RecordingLogger(),
+      nodeIds,
+      start: (nodeId) => {
+        this.events.push(`start ${nodeId}`);
+        const ended = Promise.withResolvers<BrokerEnd>();
+        this.ends.set(nodeId, ended.resolve);
+        const kill = (signal: keyof typeof SIGNALS): void => {
+          this.events.push(`${signal} ${nodeId}`);
+          if (signal === "SIGKILL") this.end(nodeId, undefined, "", signal);
+          else if (!this.hanging.has(nodeId)) this.end(nodeId, 0);
+        };
+        return { processId: 1000 + nodeId, ended: ended.promise, kill };
+      },
+      writeError: (line) => void this.errors.push(line),
+      stopWithinMs: 9000,
+    });
+    this.exitCode = this.supervisor.run();
+  }
+
+  end(nodeId: number, exitCode: number | undefined, lastWords = "", signal?: string): void {
+    this.ends.get(nodeId)?.({ exitCode, signal, lastWords });
+  }
+
+  async endAfter(ms: number, nodeId: number): Promise<void> {
+    await this.clock.advance(ms);
+    this.end(nodeId, undefined, "", "SIGKILL");
+    await settle();
+  }
+
+  countStarts = (nodeId: number): number => this.events.filter((event) => event === `start ${nodeId}`).length;
+}
+
+test("a broker that ends is started again: at once, then after pauses that grow, and at once again when it has served for long", async () => {
+  const command = new Command([1, 2]);
+  await command.endAfter(1000, 2);
+  await command.clock.advance(0);
+  expect(command.events).toEqual(["start 1", "start 2", "start 2"]);
+  await command.endAfter(10, 2);
+  expect(command.countStarts(2)).toBe(2);
+  await command.clock.advance(1000);
+  expect(command.countStarts(2)).toBe(3);
+  await command.endAfter(10, 2);
+  await command.clock.advance(1999);
+  expect(command.countStarts(2)).toBe(3);
+  await command.clock.advance(1);
+  expect(command.countStarts(2)).toBe(4);
+  await command.endAfter(60_000, 2);
+  await command.clock.advance(0);
+  expect(command.countStarts(2)).toBe(5);
+  expect(command.countStarts(1)).toBe(1);
+});
+
+test("a fenced broker is started again, and says why it ended", async () => {
+  const command = new Command([1, 2]);
+  command.end(1, 70, "weir: replaced");
+  await settle();
+  await command.clock.advance(0);
+  expect(command.countStarts(1)).toBe(2);
+  expect(command.errors).toEqual(["weir: replaced"]);
+});
+
+test("brokers are drained one after another, the first one last", async () => {
+  const command = new Command([1, 2, 3]);
+  await command.supervisor.stop();
+  expect(await command.exitCode).toBe(0);
+  expect(command.events.slice(3)).toEqual(["SIGTERM 3", "SIGTERM 2", "SIGTERM 1"]);
+  expect(command.clock.timerCount).toBe(0);
+});
+
+test("one that hangs leaves the others their time, and is ended at the deadline", async () => {
+  const command = new Command([1, 2, 3]);
+  command.hanging.add(3);
+  const stopped = command.supervisor.stop();
+  await command.clock.advance(2999);
+  expect(command.events.slice(3)).toEqual(["SIGTERM 3"]);
+  await command.clock.advance(1);
+  expect(command.events.slice(4)).toEqual(["SIGTERM 2", "SIGTERM 1"]);
+  await command.clock.advance(6000);
+  await stopped;
+  expect(command.events.slice(6)).toEqual(["SIGKILL 3"]);
+  expect(await command.exitCode).toBe(1);
+});
+
+test("a broker that waits for its restart does not hold up the end", async () => {
+  const command = new Command([1, 2]);
+  for (let crash = 0; crash < 2; crash++) await command.endAfter(1, 2);
+  await command.clock.advance(0);
+  await command.endAfter(1, 2);
+  await command.supervisor.stop();
+  expect(await command.exitCode).toBe(0);
+});
+
+test("a mistake in the configuration ends all, and is said once", async () => {
+  const command = new Command([1, 2, 3]);
+  command.end(2, 2, "weir: wrong bucket (2)");
+  command.end(3, 2, "weir: wrong bucket (3)");
+  expect(await command.exitCode).toBe(2);
+  expect(command.errors).toEqual(["weir: wrong bucket (2)"]);
+  expect(command.events.slice(3)).toContain("SIGTERM 1");
+});
+
+test("when no broker can start, the command ends as a single one does", async () => {
+  const command = new Command([1, 2]);
+  command.end(1, 1, "weir: port 9092 is in use");
+  await settle();
+  expect(command.countStarts(2)).toBe(1);
+  command.end(2, 1, "weir: port 9093 is in use");
+  expect(await command.exitCode).toBe(1);
+  expect(command.errors).toEqual(["weir: port 9092 is in use", "weir: port 9093 is in use"]);
+});
+
+test("a mistake at a restart ends nobody else: the configuration can have been changed for a later start", async () => {
+  const command = new Command([1, 2]);
+  await command.endAfter(1000, 2);
+  await command.clock.advance(0);
+  command.end(2, 2, "weir: mistyped");
+  await settle();
+  await command.clock.advance(1000);
+  expect(command.events).toEqual(["start 1", "start 2", "start 2", "start 2"]);
+  expect(command.errors).toEqual(["weir: mistyped"]);
+});

@@ -1,0 +1,139 @@
+/** A run of log compaction over the partitions of a broker. */
+import { expect, test } from "bun:test";
+import type { Clock } from "../../../../src/base/clock.ts";
+import { Trouble } from "../../../../src/base/trouble.ts";
+import { Cleaning, type CleaningOptions } from "../../../../src/maintenance/compaction/cleaning.ts";
+import { loadAddon } from "../../../../src/native/load-addon.ts";
+import { Ownership } from "../../../../src/partition/ownership.ts";
+import { PartitionLog } from "../../../../src/partition/partition-log.ts";
+import { buildBatch } from "../../../../src/protocol/records.ts";
+import type { Rewriter } from "../../../../src/storage/clean/rewriter.ts";
+import type { CommittedRange, CommittedRangesPort } from "../../../../src/storage/ports.ts";
+import type { StreamId } from "../../../../src/storage/types.ts";
+import { ApiHarnessOver } from "../../support/api-harness.ts";
+import { FakeMetadata } from "../../support/fake-metadata.ts";
+import { FakeStorage } from "../../support/fake-storage.ts";
+import { NO_METRICS } from "../../support/recording-telemetry.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
+
+const LARGE: CommittedRange = { objectKey: "object", baseOffset: 0, endOffset: 100, maxTimestampMs: 0, sizeBytes: 1 << 30 };
+
+/** Partitions of a compacted topic with much in objects that no run has seen. */
+function openDue(
+  partitions: number,
+  settings: Readonly<Record<string, string>> = {},
+  all: readonly CommittedRange[] = [LARGE],
+  configs: Readonly<Record<string, string>> = {},
+) {
+  const ranges: CommittedRangesPort = {
+    findRange: () => all[0],
+    getRanges: () => all,
+    getForkedEnd: () => undefined,
+    getStateEnd: () => 100,
+    getCommittedEnd: () => 100,
+    getCheckpoint: () => ({ objectKey: "object", endOffset: 100 }),
+    getOwner: () => undefined,
+  };
+  const metadata = new FakeMetadata();
+  const { topicId } = metadata.addTopic("t", partitions, { "cleanup.policy": "compact", ...configs });
+  const api = new ApiHarnessOver(settings, new FakeStorage(), metadata, undefined, { ranges });
+  const cleaned: StreamId[] = [];
+  const options: CleaningOptions = {
+    ...api.services,
+    ownership: new Ownership({ metadata, nodeId: api.services.config.nodeId }),
+    logger: api.logger,
+    metrics: NO_METRICS,
+    random: new SeededRandom(1),
+    keyTables: loadAddon(),
+    ranges,
+    metadata: Object.assign(metadata, { canReplace: true, getCleanedEnd: () => 0 }),
+    rewriter: {} as Rewriter,
+    compress: (_codec, content) => content,
+    isMergedSoon: () => true,
+    noteCleaned: (stream) => void cleaned.push(stream),
+  };
+  return { api, topicId, options, cleaned };
+}
+
+test("a partition whose last stable offset stands where the last run ended is passed over without a word", async () => {
+  const { api, topicId, options, cleaned } = openDue(1);
+  const cleaning = new Cleaning(options);
+  await cleaning.run();
+  cleaning.close();
+  // Its log is empty here, so that nothing of it is stable.
+  expect(api.partitions.find(topicId, 0)).toBeDefined();
+  expect(cleaned).toEqual([]);
+  expect(api.logger.events.filter(({ event }) => event.startsWith("compaction."))).toEqual([]);
+});
+
+test("log.cleaner.threads partitions are worked on at the same time, and each once", async () => {
+  const { api, options } = openDue(5, { "log.cleaner.threads": "2" });
+  const waiting: (() => void)[] = [];
+  const opened: number[] = [];
+  const partitions = Object.create(api.partitions, {
+    open: {
+      value: async (topicId: string, partition: number) => {
+        opened.push(partition);
+        await new Promise<void>((resolve) => waiting.push(resolve));
+        return await api.partitions.open(topicId, partition);
+      },
+    },
+  });
+  const cleaning = new Cleaning({ ...options, partitions });
+  const run = cleaning.run();
+  for (const atOnce of [2, 2, 1]) {
+    await api.clock.endTurn();
+    expect(waiting).toHaveLength(atOnce);
+    for (const go of waiting.splice(0)) go();
+  }
+  await run;
+  cleaning.close();
+  expect(opened.toSorted()).toEqual([0, 1, 2, 3, 4]);
+});
+
+test("many small ranges wait for their merge, but not longer than segment.ms and max.compaction.lag.ms", async () => {
+  const small = Array.from({ length: 100 }, (_, at) => {
+    return { objectKey: `object-${at}`, baseOffset: at, endOffset: at + 1, maxTimestampMs: 0, sizeBytes: 1_000_000 };
+  });
+  /** Opening a partition is the beginning of its run. */
+  const isOpened = async (configs: Readonly<Record<string, string>>): Promise<boolean> => {
+    const { api, topicId, options } = openDue(1, {}, small, configs);
+    const cleaning = new Cleaning(options);
+    await cleaning.run();
+    cleaning.close();
+    return api.partitions.find(topicId, 0) !== undefined;
+  };
+  const never = String(Number.MAX_SAFE_INTEGER);
+  expect(await isOpened({ "segment.ms": never })).toBe(false);
+  expect(await isOpened({ "segment.ms": "1000" })).toBe(true);
+  expect(await isOpened({ "segment.ms": never, "max.compaction.lag.ms": "1000" })).toBe(true);
+});
+
+test("neither a partition that never catches up nor one that fails keeps the others from their turns", async () => {
+  const [BEHIND, DAMAGED, HEALTHY] = [0, 1, 2];
+  const { api, options } = openDue(3, { "log.cleaner.dedupe.buffer.size": "0", "log.cleaner.backoff.ms": "1000" });
+  const records = Array.from({ length: 100 }, (_, key) => ({ timestamp: 0n, key: Uint8Array.of(key), value: null }));
+  const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
+  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const turns: number[] = [];
+  let nowMs = 0;
+  const rewriter = {
+    scan: async ({ partition }: StreamId, _ranges: unknown, visit: (batch: Uint8Array) => boolean) => {
+      turns.push(partition);
+      nowMs += 1_000;
+      if (turns.length === 30) cleaning.close();
+      if (partition === DAMAGED) throw new Trouble({ code: "segment-damaged", message: "wrong CRC32C", retryable: true });
+      if (partition === BEHIND) visit(buildBatch({ records }, tableCrc32c));
+    },
+    rewrite: async () => ({ isComplete: true, readBytes: 0, writtenBytes: 0, objectCount: 1, bufferBytes: 0 }),
+  } as unknown as Rewriter;
+  const clock = { monotonicMs: () => nowMs, wallMs: () => api.clock.wallMs(), schedule: () => ({ cancel: () => {} }) } as unknown as Clock;
+  const partitions = Object.create(api.partitions, { open: { value: async () => log } });
+  const cleaning: Cleaning = new Cleaning({ ...options, rewriter, partitions, clock });
+  await cleaning.run();
+  const countOf = (partition: number): number => turns.filter((each) => each === partition).length;
+  expect(countOf(HEALTHY)).toBeGreaterThan(5);
+  expect(countOf(DAMAGED)).toBeGreaterThan(1);
+  expect(countOf(DAMAGED)).toBeLessThan(countOf(HEALTHY));
+});
