@@ -135,7 +135,7 @@ export const CLUSTER_MUTANTS: readonly SimMutant[] = [
     name: "lock-not-held",
     scenario: "cluster",
     harm: "a WAL is taken from a broker that lives",
-    file: "test/sim/sim-disk.ts",
+    file: "test/sim/world/sim-disk.ts",
     find: "    if (this.isLocked ? this.holder?.isOpen === true : process.number < this.youngest)",
     replace: "    if (!this.isLocked && process.number < this.youngest)",
     also: [

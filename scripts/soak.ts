@@ -27,11 +27,11 @@ import { execFileSync, fork } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { DISASTER_KINDS } from "../test/sim/disasters.ts";
-import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "../test/sim/faults.ts";
+import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
 import { freshSeed, seedOfCommit } from "../test/sim/fresh-seeds.ts";
 import { SCENARIOS, type Scenario } from "../test/sim/scenarios.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
+import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "../test/sim/world/faults.ts";
 
 interface SoakLine {
   readonly seed: number;

@@ -11,7 +11,7 @@
  */
 import { parseArgs } from "node:util";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../src/protocol/messages/produce.ts";
-import { setConfigs } from "../conformance/config-requests.ts";
+import { setConfigs } from "../conformance/kafka/admin/config-requests.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, listOffset, produceVersion } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";

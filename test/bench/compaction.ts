@@ -10,7 +10,7 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { apiVersionsApi, newApiVersionsRequest } from "../../src/protocol/messages/api-versions.ts";
-import { setConfigs } from "../conformance/config-requests.ts";
+import { setConfigs } from "../conformance/kafka/admin/config-requests.ts";
 import { listWeirRuns, readKafkaCleanedEnd } from "../support/cleaned-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { startKafkaPeer } from "../support/kafka-peer.ts";

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { kafkaPeerHome } from "../conformance/clients.ts";
+import { kafkaPeerHome } from "../conformance/support/clients.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { OWN_SESSION } from "./servers.ts";
 

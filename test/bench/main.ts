@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { cpus, release, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
-import { hasKafkaTools, noKafkaTools } from "../conformance/clients.ts";
+import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
 import { LoadProgram } from "./load-program.ts";

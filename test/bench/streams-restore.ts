@@ -11,8 +11,15 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { buildStreams } from "../conformance/streams-program.ts";
-import { fillTable, type Guarantee, getChangelog, INPUT_TOPIC, produceInputs, restoreTable } from "../conformance/streams-restore.ts";
+import { buildStreams } from "../conformance/kafka/applications/streams-program.ts";
+import {
+  fillTable,
+  type Guarantee,
+  getChangelog,
+  INPUT_TOPIC,
+  produceInputs,
+  restoreTable,
+} from "../conformance/kafka/applications/streams-restore.ts";
 import { readKafkaCleanedEnd } from "../support/cleaned-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { type KafkaPeer, startKafkaPeer } from "../support/kafka-peer.ts";

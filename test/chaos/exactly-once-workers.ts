@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { javaProgram, kafkaPeerHome, SHORT_LIVED } from "../conformance/clients.ts";
+import { javaProgram, kafkaPeerHome, SHORT_LIVED } from "../conformance/support/clients.ts";
 import { python, whyNoPythonClient } from "../support/installed-tools.ts";
 import { LineProgram } from "../support/line-program.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";

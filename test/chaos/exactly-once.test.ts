@@ -1,6 +1,6 @@
 /** The exactly-once run until each of its paths was taken, and its checker; `bun test/chaos/exactly-once.ts --seconds 600` is the run itself. */
 import { describe, expect, test } from "bun:test";
-import { hasKafkaTools, noKafkaTools } from "../conformance/clients.ts";
+import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
 import { runExactlyOnce } from "./exactly-once.ts";

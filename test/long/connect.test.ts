@@ -5,8 +5,8 @@
 import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { noKafkaTools } from "../conformance/clients.ts";
-import { hasMirrorMaker, startConnect } from "../conformance/mirror-maker.ts";
+import { hasMirrorMaker, startConnect } from "../conformance/kafka/applications/mirror-maker.ts";
+import { noKafkaTools } from "../conformance/support/clients.ts";
 import { readWeirCleanedEnd } from "../support/cleaned-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { getFreePorts } from "../support/ports.ts";

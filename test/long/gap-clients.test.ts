@@ -1,7 +1,7 @@
 /** Every client library reads compacted, forked, restored and abandoned logs: both isolation levels, from the start, from a gap, by time. */
 import { afterAll, describe, expect } from "bun:test";
-import { GAP_LOGS, startOverGaps, timeOf, unpackEarlierGapLogs, writeGapLogs } from "../conformance/gap-logs.ts";
-import { type GapReader, gapReaders } from "../conformance/gap-readers.ts";
+import { GAP_LOGS, startOverGaps, timeOf, unpackEarlierGapLogs, writeGapLogs } from "../conformance/support/gap-logs.ts";
+import { type GapReader, gapReaders } from "../conformance/support/gap-readers.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, type WeirProcess, weirMissing } from "../support/weir-process.ts";

@@ -1,7 +1,7 @@
 /** Real clients as groups on dist/weir: what becomes of their records, and what Kafka's own tools see. */
 import { describe, expect } from "bun:test";
-import { churn, restartStatic } from "../conformance/groups-churn.ts";
-import { memberKinds } from "../conformance/groups-members.ts";
+import { churn, restartStatic } from "../conformance/kafka/groups/groups-churn.ts";
+import { memberKinds } from "../conformance/kafka/groups/groups-members.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
 

@@ -4,9 +4,9 @@
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { hasKafkaTools, noKafkaTools } from "../conformance/clients.ts";
-import { TOOL_DIFFERENCES } from "../conformance/kafka-tools/differences.ts";
-import { askTools, normalize, recordedAnswersPath, type ToolAnswers } from "../conformance/kafka-tools/session.ts";
+import { TOOL_DIFFERENCES } from "../conformance/kafka/admin/kafka-tools/differences.ts";
+import { askTools, normalize, recordedAnswersPath, type ToolAnswers } from "../conformance/kafka/admin/kafka-tools/session.ts";
+import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
 import { repositoryRoot, testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
 

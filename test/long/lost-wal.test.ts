@@ -2,8 +2,8 @@
 import { expect } from "bun:test";
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { ErrorCodes } from "../../src/protocol/error-codes.ts";
-import { readStableOffset, readWhenStable, SETTINGS, SplitProducer, startPair } from "../conformance/lost-transactions.ts";
-import { readCommitted } from "../conformance/transactions-raw.ts";
+import { readCommitted } from "../conformance/kafka/transactions-raw.ts";
+import { readStableOffset, readWhenStable, SETTINGS, SplitProducer, startPair } from "../conformance/support/lost-transactions.ts";
 import { askUntil, LossStage, walIdOf } from "../support/loss-stage.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { createTopicRaw, produceValues } from "../support/raw-client.ts";

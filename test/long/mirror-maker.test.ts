@@ -1,7 +1,7 @@
 /** MirrorMaker 2 from one broker to another; `mirror-maker.ts` also runs it from and to Apache Kafka. */
 import { expect } from "bun:test";
-import { noKafkaTools } from "../conformance/clients.ts";
-import { hasMirrorMaker, mirror } from "../conformance/mirror-maker.ts";
+import { hasMirrorMaker, mirror } from "../conformance/kafka/applications/mirror-maker.ts";
+import { noKafkaTools } from "../conformance/support/clients.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
 

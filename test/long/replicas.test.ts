@@ -1,7 +1,7 @@
 /** Kafka's own tools against three brokers: they read back the replicas that they were granted, also after a takeover and a restart. */
 import { expect } from "bun:test";
 import { join } from "node:path";
-import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../conformance/clients.ts";
+import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../conformance/support/clients.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { readMetadata } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";

@@ -1,8 +1,15 @@
 /** Kafka Streams applications restore a table from a changelog that Weir compacts; `bun test/bench/streams-restore.ts` does it with a million keys, beside Apache Kafka. */
 import { expect } from "bun:test";
 import { join } from "node:path";
-import { buildStreams, hasStreams, noStreams } from "../conformance/streams-program.ts";
-import { fillTable, fillTableDespiteKill, getChangelog, INPUT_TOPIC, produceInputs, restoreTable } from "../conformance/streams-restore.ts";
+import { buildStreams, hasStreams, noStreams } from "../conformance/kafka/applications/streams-program.ts";
+import {
+  fillTable,
+  fillTableDespiteKill,
+  getChangelog,
+  INPUT_TOPIC,
+  produceInputs,
+  restoreTable,
+} from "../conformance/kafka/applications/streams-restore.ts";
 import { readWeirCleanedEnd } from "../support/cleaned-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw } from "../support/raw-client.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { World } from "../../src/broker/world.ts";
 import { evacuate } from "../../src/recovery/evacuation.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
-import { SimDisk } from "./sim-disk.ts";
+import { SimDisk } from "./world/sim-disk.ts";
 
 test("a broker that is started with another WAL while its old one is being locked is not fenced", () => {
   const cluster = new ScriptedCluster({ machines: ["a", "b"] });

@@ -4,15 +4,15 @@ import { Trouble } from "../../src/base/trouble.ts";
 import type { Neighbours } from "../../src/machine/neighbours.ts";
 import { evacuate } from "../../src/recovery/evacuation.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
-import { KAFKA_PORT } from "./broker-launcher.ts";
-import { CALM, Faults } from "./faults.ts";
-import { History } from "./history.ts";
+import { History } from "./checkers/history.ts";
 import { getScenario } from "./scenarios.ts";
-import { Scheduler } from "./scheduler.ts";
-import { SimDisk } from "./sim-disk.ts";
-import { SimNetwork } from "./sim-network.ts";
-import { type SimNode, SimNodes } from "./sim-nodes.ts";
-import { makeSimConfig } from "./sim-world.ts";
+import { KAFKA_PORT } from "./world/broker-launcher.ts";
+import { CALM, Faults } from "./world/faults.ts";
+import { Scheduler } from "./world/scheduler.ts";
+import { SimDisk } from "./world/sim-disk.ts";
+import { SimNetwork } from "./world/sim-network.ts";
+import { type SimNode, SimNodes } from "./world/sim-nodes.ts";
+import { makeSimConfig } from "./world/sim-world.ts";
 
 const BLIND: Neighbours = {
   isNear: () => true,

@@ -7,8 +7,8 @@ import { ErrorCodes } from "../../src/protocol/error-codes.ts";
 import { abandonWal } from "../../src/recovery/abandonment.ts";
 import { evacuate } from "../../src/recovery/evacuation.ts";
 import { restoreCluster } from "../../src/recovery/restoration.ts";
-import type { Faults } from "./faults.ts";
 import { COMMAND_HOST, type Command, ScriptedCluster } from "./scripted-cluster.ts";
+import type { Faults } from "./world/faults.ts";
 
 /** Longer than every limit of the broker. */
 const OUTAGE_MS = 150_000;

@@ -1,6 +1,6 @@
 /** How the brokers of a scenario are sized. The seed picks among the values. */
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
-import type { Sizes } from "./sim-world.ts";
+import type { Sizes } from "./world/sim-world.ts";
 
 const KIBIBYTE = 1024;
 /** Of members of the consumer protocol. */

@@ -1,9 +1,8 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
 import { ACL_FORMAT, FIRST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
-import type { DisasterPlan } from "./disasters.ts";
-import { CALM, type FaultRates } from "./faults.ts";
-import type { NodeActions } from "./node-nemesis.ts";
+import type { DisasterPlan } from "./faults/disasters.ts";
+import type { NodeActions } from "./faults/node-nemesis.ts";
 import {
   pickForkSizes,
   pickGroupSizes,
@@ -15,7 +14,8 @@ import {
   pickTightSizes,
   pickTransactionSizes,
 } from "./scenario-sizes.ts";
-import type { Sizes } from "./sim-world.ts";
+import { CALM, type FaultRates } from "./world/faults.ts";
+import type { Sizes } from "./world/sim-world.ts";
 
 /** What the nemesis does, besides the background rates. Weights. */
 export interface Actions {

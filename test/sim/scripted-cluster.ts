@@ -13,16 +13,16 @@ import {
 } from "../../src/protocol/messages/alter-partition-reassignments.ts";
 import type { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../support/raw-client.ts";
-import { KAFKA_PORT } from "./broker-launcher.ts";
-import { CALM, Faults } from "./faults.ts";
-import { History } from "./history.ts";
-import type { SimProcess } from "./process.ts";
-import { Scheduler } from "./scheduler.ts";
-import { SimConnection } from "./sim-client.ts";
-import { SimDisk } from "./sim-disk.ts";
-import { SimNetwork } from "./sim-network.ts";
-import { type SimNode, SimNodes } from "./sim-nodes.ts";
-import { makeSimConfig, type Sizes } from "./sim-world.ts";
+import { History } from "./checkers/history.ts";
+import { SimConnection } from "./workloads/sim-client.ts";
+import { KAFKA_PORT } from "./world/broker-launcher.ts";
+import { CALM, Faults } from "./world/faults.ts";
+import type { SimProcess } from "./world/process.ts";
+import { Scheduler } from "./world/scheduler.ts";
+import { SimDisk } from "./world/sim-disk.ts";
+import { SimNetwork } from "./world/sim-network.ts";
+import { type SimNode, SimNodes } from "./world/sim-nodes.ts";
+import { makeSimConfig, type Sizes } from "./world/sim-world.ts";
 
 /** Later than any test ends. */
 export const NEVER_MS = 1e9;

@@ -6,12 +6,12 @@ import { makeSystemWorld } from "../../src/broker/system-world.ts";
 import { MemoryStore } from "../../src/objectstore/memory-store.ts";
 import { hasAddon } from "../unit/protocol/block-codecs.ts";
 import { RecordingLogger } from "../unit/support/recording-telemetry.ts";
-import { CALM, Faults } from "./faults.ts";
-import { SimProcess } from "./process.ts";
-import { Scheduler } from "./scheduler.ts";
-import { SimDisk } from "./sim-disk.ts";
-import { SimNetwork } from "./sim-network.ts";
-import { makeSimConfig, makeSimWorld } from "./sim-world.ts";
+import { CALM, Faults } from "./world/faults.ts";
+import { SimProcess } from "./world/process.ts";
+import { Scheduler } from "./world/scheduler.ts";
+import { SimDisk } from "./world/sim-disk.ts";
+import { SimNetwork } from "./world/sim-network.ts";
+import { makeSimConfig, makeSimWorld } from "./world/sim-world.ts";
 
 /** Options that the wire-up hands on to the parts it builds; the real world leaves them at their defaults. */
 const TUNED = ["poisonReused", "snapshotEverySlots", "garbageGraceMs", "checkpointBatches", "rewriteAboveBytes", "firstFormat"];

@@ -28,7 +28,8 @@ test("with outdated tools, the conformance tests are skipped with the cause, and
   using home = new TemporaryFolder("kafka-peer");
   await markReady(home.path, "an earlier pom.xml");
   const environment = { KAFKA_PEER_HOME: home.path };
-  const program = 'import { hasKafkaTools, noKafkaTools } from "./test/conformance/clients.ts"; console.log(hasKafkaTools, noKafkaTools);';
+  const program =
+    'import { hasKafkaTools, noKafkaTools } from "./test/conformance/support/clients.ts"; console.log(hasKafkaTools, noKafkaTools);';
   const verdict = await mustRunTool([process.execPath, "-e", program], { environment, cwd: repositoryRoot });
   expect(verdict).toStartWith("false ");
   expect(verdict).toContain(OUTDATED);

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { kafkaPeerHome } from "../../conformance/clients.ts";
+import { kafkaPeerHome } from "../../conformance/support/clients.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import type { BrokerSignal, Cluster, ClusterBroker, ClusterOptions } from "./brokers.ts";

@@ -39,7 +39,7 @@ import { newOffsetFetchRequest, newOffsetFetchRequestGroup } from "../../../src/
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
 import { pushTelemetryApi } from "../../../src/protocol/messages/push-telemetry.ts";
 import { AclResource, ALLOW_ALL, Operation } from "../../../src/security/authorizer.ts";
-import { type AclAnswers, type Ask, aclAnswersPath, askEverything, KNOWN_TOPIC } from "../../conformance/acl-requests.ts";
+import { type AclAnswers, type Ask, aclAnswersPath, askEverything, KNOWN_TOPIC } from "../../conformance/kafka/security/acl-requests.ts";
 import { REQUESTS } from "../../support/every-request.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { makeBatch } from "../support/record-batches.ts";

@@ -2,11 +2,11 @@
 import { expect } from "bun:test";
 import { NetworkPeers } from "../../../src/peer/network-peers.ts";
 import type { PeerPlace } from "../../../src/peer/peer-network.ts";
-import { CALM, Faults } from "../../sim/faults.ts";
-import { SimProcess } from "../../sim/process.ts";
-import { Scheduler } from "../../sim/scheduler.ts";
-import { SimNetwork } from "../../sim/sim-network.ts";
-import { SimPeerTransport } from "../../sim/sim-peer-transport.ts";
+import { CALM, Faults } from "../../sim/world/faults.ts";
+import { SimProcess } from "../../sim/world/process.ts";
+import { Scheduler } from "../../sim/world/scheduler.ts";
+import { SimNetwork } from "../../sim/world/sim-network.ts";
+import { SimPeerTransport } from "../../sim/world/sim-peer-transport.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 
 export interface SimBroker {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { hasTool, isRoot, mustRunTool, repositoryRoot, testIf } from "../../../support/tools.ts";
 
-const base = (file: string): string => JSON.stringify(join(repositoryRoot, "src", "base", file));
+const base = (file: string): string => JSON.stringify(join(repositoryRoot, "src", "base", "system", file));
 const DAY_SECONDS = 86_400;
 const hasTimeNamespaces = isRoot && hasTool("unshare") && Bun.spawnSync(["unshare", "--time", "true"]).success;
 

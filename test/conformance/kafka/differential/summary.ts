@@ -1,0 +1,71 @@
+/** What a full run writes to docs/differences.md: how much was compared, and every way in which the answers may differ, first what a client can notice. */
+import { allowed, partings, readings } from "./allowed.ts";
+
+export interface Counts {
+  readonly seeds: number;
+  readonly compared: number;
+  /** Compared requests by API and version. */
+  readonly apis: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** Kinds of divergence. */
+  readonly diverged: number;
+}
+
+const number = new Intl.NumberFormat("en-US");
+
+/** "4-18"; "0-6, 99" where versions in between were never sent. */
+export function describeVersions(counts: Readonly<Record<string, number>>): string {
+  const ranges: [number, number][] = [];
+  for (const version of Object.keys(counts)
+    .map(Number)
+    .toSorted((a, b) => a - b)) {
+    const last = ranges.at(-1);
+    if (last !== undefined && last[1] + 1 === version) last[1] = version;
+    else ranges.push([version, version]);
+  }
+  return ranges.map(([low, high]) => (low === high ? `${low}` : `${low}-${high}`)).join(", ");
+}
+
+export function summarize(counts: Counts): string {
+  const differences = [...allowed, ...partings, ...readings];
+  const rowsOf = (shown: "noticeable" | undefined): string =>
+    differences.flatMap((each) => (each.shown === shown ? [`| ${each.reason} | \`${each.id}\` |`] : [])).join("\n");
+  const chosen = differences.flatMap(({ shown, reason }) => (shown === "chosen" ? [reason] : []));
+  const versions = Object.values(counts.apis).flatMap((each) => Object.values(each));
+  return `# Where Weir's answers differ from Kafka's
+
+*Written by \`bun test/conformance/kafka/differential.ts --summary\`; do not edit.*
+
+A test sends the same random requests to Weir and to Apache Kafka 4.4 and compares every field of every response. Every difference that it permits is on this
+page. Any other difference fails the test.
+
+## What a client can notice
+
+| Difference | Id in the test |
+| --- | --- |
+${rowsOf("noticeable")}
+
+## What depends on the server
+
+These values always differ between two servers: ${chosen.join("; ")}.
+
+## Rare differences
+
+They occur with requests that clients do not send, or have no effect on clients.
+
+| Difference | Id in the test |
+| --- | --- |
+${rowsOf(undefined)}
+
+## What was compared
+
+The last full run compared **${number.format(counts.compared)} responses** over ${number.format(counts.seeds)} seeds: ${Object.keys(counts.apis).length} APIs in ${versions.length} versions, each at least ${Math.min(...versions)} times.
+${counts.diverged === 0 ? "It found no other difference." : `It found ${counts.diverged} kinds of other differences.`}
+
+- Requests are valid and invalid. Batches are complete or damaged in forty ways. Names, ids, epochs, sequences and versions are right or wrong.
+- Ids that a server chooses are compared by what they refer to.
+- If a difference leaves the two logs with different content, the rest of that sequence is not compared.
+- The assignments of assignor \`range\` are compared exactly, those of \`uniform\` by their properties. Kafka computes them within the heartbeat for this test
+  (\`group.consumer.assignment.interval.ms=0\`, \`group.consumer.assignor.offload.enable=false\`).
+- Not compared: APIs that only Kafka has, timing, and members without topics that join a group whose other members have some. Kafka 4.4 then assigns partitions to them that no member reads.
+`;
+}

@@ -1,0 +1,135 @@
+/**
+ * `brokers=3`: one command runs three brokers. One that is killed is started again, all end with their supervisor, however that ends, and records are never lost.
+ */
+import { expect } from "bun:test";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { getFreePortRun } from "../../../support/ports.ts";
+import { TemporaryFolder } from "../../../support/temporary.ts";
+import { mustRunTool, testIf } from "../../../support/tools.ts";
+import { hasWeir, type WeirOptions, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
+
+const BROKERS = 3;
+const TIMEOUT_MS = 120_000;
+
+/** Process ids of the brokers, by node id. */
+function findBrokers({ pid }: WeirProcess): ReadonlyMap<number, number> {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ");
+  return new Map(
+    children.flatMap((child) => {
+      // One that has just ended has no command line. The last value of a setting is the one in force.
+      const nodeId = existsSync(`/proc/${child}`) && /.*\0node\.id=(\d+)\0/s.exec(readFileSync(`/proc/${child}/cmdline`, "utf8"))?.[1];
+      return nodeId ? [[Number(nodeId), Number(child)] as const] : [];
+    }),
+  );
+}
+
+async function waitUntil(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+  const startedMs = performance.now();
+  while (!(await isSo())) {
+    if (performance.now() - startedMs > 30_000) throw new Error(`not within 30 s: ${what}`);
+    await Bun.sleep(10);
+  }
+}
+
+const isReady = async (port: number): Promise<boolean> => {
+  try {
+    return (await fetch(`http://127.0.0.1:${port}/readyz`)).ok;
+  } catch {
+    return false;
+  }
+};
+
+class Command {
+  readonly weir: WeirProcess;
+
+  private constructor(weir: WeirProcess) {
+    this.weir = weir;
+  }
+
+  static async start(options: WeirOptions): Promise<Command> {
+    const command = new Command(await WeirProcess.start(options));
+    await command.waitReady();
+    return command;
+  }
+
+  waitReady(): Promise<void> {
+    const ports = Array.from({ length: BROKERS }, (_, index) => this.weir.httpPort + index);
+    return waitUntil("every broker is ready", async () => (await Promise.all(ports.map(isReady))).every(Boolean));
+  }
+
+  async produce(values: readonly string[]): Promise<void> {
+    const stdin = values.map((value) => `${value}\n`).join("");
+    await mustRunTool([weirExecutable, "produce", "orders", "--bootstrap-server", this.weir.bootstrap], { stdin });
+  }
+
+  /** Through the last broker, so that clients find the others by themselves. */
+  async consume(): Promise<readonly string[]> {
+    const bootstrap = `127.0.0.1:${this.weir.kafkaPort + BROKERS - 1}`;
+    const options = ["--from", "beginning", "--until-end", "--bootstrap-server", bootstrap];
+    return (await mustRunTool([weirExecutable, "consume", "orders", ...options])).trim().split("\n").sort();
+  }
+}
+
+testIf(hasWeir, weirMissing)(
+  "three brokers survive kill -9 of one and of their supervisor, and a drain of all",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const ports = getFreePortRun(2 * BROKERS);
+    const options: WeirOptions = {
+      folder: folder.path,
+      kafkaPort: ports,
+      httpPort: ports + BROKERS,
+      settings: { brokers: String(BROKERS), wal: `file:${join(folder.path, "wal")}?size=64MiB` },
+    };
+    const values = Array.from({ length: 300 }, (_, index) => `${index}`).sort();
+
+    const first = await Command.start(options);
+    await using killed = first.weir;
+    await mustRunTool([weirExecutable, "topic", "create", "orders", "--partitions", "6", "--bootstrap-server", killed.bootstrap]);
+    await first.produce(values.slice(0, 100));
+    const before = findBrokers(killed);
+    expect([...before.keys()].sort()).toEqual([1, 2, 3]);
+    process.kill(before.get(2) ?? 0, "SIGKILL");
+    await killed.waitForLog("supervisor.restarts");
+    await waitUntil("broker 2 runs again", () => (findBrokers(killed).get(2) ?? before.get(2)) !== before.get(2));
+    await first.waitReady();
+    await first.produce(values.slice(100, 200));
+    expect(await first.consume()).toEqual(values.slice(0, 200));
+
+    const left = [...findBrokers(killed).values()];
+    await killed.kill();
+    await waitUntil("no broker outlives its supervisor", () => left.every((pid) => !existsSync(`/proc/${pid}`)));
+
+    for (const count of [300, 300]) {
+      const next = await Command.start(options);
+      await using weir = next.weir;
+      await next.produce(values.slice((await next.consume()).length, count));
+      expect(await next.consume()).toEqual(values);
+      expect(await weir.stop()).toBe(0);
+      expect(weir.errorOutput()).toBe("");
+      // Each line says whose it is, and is whole.
+      const lines = weir.log().trim().split("\n");
+      for (const line of lines) expect(line).toMatch(/^\S+Z (?:INFO|WARN) (?:supervisor\.|.* broker=[123] )/);
+      expect(lines.filter((line) => line.includes(" broker.stopped "))).toHaveLength(BROKERS);
+    }
+  },
+  TIMEOUT_MS,
+);
+
+testIf(hasWeir, weirMissing)(
+  "a mistake that one broker finds ends all with one line and exit code 2",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const ports = getFreePortRun(4);
+    const options = { folder: folder.path, kafkaPort: ports, httpPort: ports + 2 };
+    const wal = `file:${join(folder.path, "wal")}?size=64MiB`;
+    const single = await WeirProcess.start({ ...options, settings: { wal: wal.replace("wal?", "wal-2?") } });
+    expect(await single.stop()).toBe(0);
+    // wal-2 belongs to broker 1 now.
+    await using weir = WeirProcess.spawn({ ...options, settings: { brokers: "2", wal } });
+    expect(await weir.waitExit()).toBe(2);
+    expect(weir.errorOutput()).toMatch(/^weir: wal=file:\S+wal-2 .* belongs to node\.id=1 .*\(wal-foreign\)\n$/);
+  },
+  TIMEOUT_MS,
+);

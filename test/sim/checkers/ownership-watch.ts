@@ -1,0 +1,174 @@
+/**
+ * Follows the metadata log as each slot is written, and knows at any moment who owns what. Several brokers must not break this:
+ *
+ *   two-owners    a partition has another owner under the same term, or a lower one
+ *   missing-tail  what was acknowledged above a partition's committed end does not lie in the WAL that the log names, or lies in another one as well
+ */
+import { hasSignedOff } from "../../../src/controller/registration.ts";
+import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
+import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
+import type { PartitionState } from "../../../src/metadata/entities.ts";
+import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
+import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
+import type { PutResult } from "../../../src/objectstore/object-store.ts";
+import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
+import type { Lsn } from "../../../src/storage/types.ts";
+import { readHeader } from "../../../src/storage/wal/header-store.ts";
+import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
+import { WalScanner } from "../../../src/storage/wal/scan.ts";
+import type { RecoveredEntry } from "../../../src/storage/wal/wal.ts";
+import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
+import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
+import { simCrc } from "../workloads/sim-batch.ts";
+import type { Target } from "../workloads/sim-routes.ts";
+import type { SimProcess } from "../world/process.ts";
+import type { SimDisk } from "../world/sim-disk.ts";
+import type { LogModel } from "./history.ts";
+
+type Find = (anomaly: string, detail: string) => void;
+type Image = MetadataLog["image"];
+
+interface WatchedPartition extends PartitionState {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly acknowledgedEnd: number;
+}
+
+const LOG_FOLDER = "/meta/log/";
+
+/** Tells when a slot of the metadata log was written. */
+export class WatchedBucket extends MemoryStore {
+  onSlot: (clusterId: string) => void = () => {};
+
+  override async createOnce(key: string, bytes: Uint8Array): Promise<PutResult> {
+    const result = await super.createOnce(key, bytes);
+    const folder = key.indexOf(LOG_FOLDER);
+    if (result.outcome === "created" && folder > 0) this.onSlot(key.slice(0, folder));
+    return result;
+  }
+}
+
+export class OwnershipWatch {
+  /** Of the newest slot. */
+  image: Image | undefined;
+  onImage: (image: Image) => void = () => {};
+  private readonly bucket: WatchedBucket;
+  private readonly observer: SimProcess;
+  private readonly find: Find;
+  /** A partition has changed hands. */
+  private readonly onMove: () => void;
+  private log: Promise<MetadataLog> | undefined;
+  /** Owner of each partition under its newest term. */
+  private readonly owners = new Map<string, { readonly term: number; readonly nodeId: number }>();
+
+  constructor(bucket: WatchedBucket, observer: SimProcess, find: Find, onMove: () => void) {
+    this.bucket = bucket;
+    this.observer = observer;
+    this.find = find;
+    this.onMove = onMove;
+    bucket.onSlot = (clusterId) => void this.follow(clusterId);
+  }
+
+  /** The node that the log names as the owner of a partition, or of the one that a group or a transactional id belongs to. */
+  getOwner(target: Target): number | undefined {
+    const topic = this.image?.getTopic("topic" in target ? target.topic : "groupId" in target ? GROUPS_TOPIC : TRANSACTIONS_TOPIC);
+    if (topic === undefined) return undefined;
+    const { topicId, partitionCount } = topic;
+    const partition =
+      "topic" in target ? target.partition : shardOfKey("groupId" in target ? target.groupId : target.transactionalId, partitionCount);
+    return this.image?.getPartitionState(topicId, partition)?.ownerNodeId;
+  }
+
+  /** No partition waits for the WAL that this node was last registered with, and none can be given to it any more. */
+  isEmptyHanded(nodeId: number): boolean {
+    const broker = this.image?.getBroker(nodeId);
+    return broker !== undefined && hasSignedOff(broker) && this.image?.hasPartitionsOf(broker.walId) === false;
+  }
+
+  /** Of all partitions, those of coordinators too. `logs`: what clients know of some. Takes no time. */
+  async checkTails(disks: readonly SimDisk[], logs: ReadonlyMap<string, LogModel>): Promise<void> {
+    const { image } = this;
+    if (image === undefined) return;
+    const tails = new Map<string, readonly RecoveredEntry[]>();
+    for (const disk of disks) {
+      const tail = await this.readTail(disk, image);
+      if (tail !== undefined) tails.set(tail.walId, tail.entries);
+    }
+    for (const { name, topicId, partitions } of image.parts.topicsById.values()) {
+      for (const [partition, state] of partitions.entries()) {
+        const acknowledgedEnd = logs.get(`${name}-${partition}`)?.acknowledgedEnd ?? 0;
+        this.checkTail({ name: `${name}-${partition}`, topicId, partition, acknowledgedEnd, ...state }, tails);
+      }
+    }
+  }
+
+  private checkTail(watched: WatchedPartition, tails: ReadonlyMap<string, readonly RecoveredEntry[]>): void {
+    const { name, topicId, partition, acknowledgedEnd, committedEndOffset, ownerWalId, term } = watched;
+    for (const [walId, entries] of tails) {
+      const own = entries.filter(
+        ({ stream, lastOffset }) => stream.topicId === topicId && stream.partition === partition && lastOffset >= committedEndOffset,
+      );
+      if (walId !== ownerWalId) {
+        const stray = own[0];
+        if (stray !== undefined)
+          this.find(
+            "missing-tail",
+            `${name}: offset ${stray.lastOffset} lies above the committed end ${committedEndOffset} in WAL ${walId}, and ${ownerWalId} is the owner's`,
+          );
+        continue;
+      }
+      let end = committedEndOffset;
+      for (const entry of own) if (entry.term === term && entry.baseOffset <= end) end = Math.max(end, entry.lastOffset + 1);
+      if (end < acknowledgedEnd)
+        this.find("missing-tail", `${name}: acknowledged to ${acknowledgedEnd}, committed to ${committedEndOffset}, in the WAL to ${end}`);
+    }
+  }
+
+  /** What a recovery of this volume would find now. */
+  private async readTail(
+    disk: SimDisk,
+    image: Image,
+  ): Promise<{ readonly walId: string; readonly entries: readonly RecoveredEntry[] } | undefined> {
+    const device = new MemoryWalDevice(disk.bytes.length, disk.bytes);
+    const read = await readHeader(device, simCrc);
+    if (read.kind !== "valid") return undefined;
+    const { header } = read;
+    const committed = image.getWal(header.walId)?.committed;
+    if (committed === undefined) return undefined;
+    const { clock } = this.observer;
+    const scanner = new WalScanner({ device, header, crc32c: simCrc, clock, logger: new RecordingLogger() });
+    const { lsn, predecessorChecksum, walEpoch } = committed;
+    const { entries } = await scanner.scan({ lsn: lsn as Lsn, predecessorChecksum, walEpoch });
+    scanner.close();
+    return { walId: header.walId, entries };
+  }
+
+  private async follow(clusterId: string): Promise<void> {
+    const store = new ScopedStore(this.bucket, clusterId);
+    const { clock } = this.observer;
+    const parts = { store, clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc };
+    this.log ??= MetadataLog.open(clusterId, false, parts);
+    const log = await this.log;
+    await log.readToEnd();
+    if (log.image === this.image) return;
+    this.image = log.image;
+    this.checkTerms(log.image);
+    this.onImage(log.image);
+  }
+
+  private checkTerms({ parts }: Image): void {
+    for (const { name, topicId, partitions } of parts.topicsById.values()) {
+      for (const [index, { term, ownerNodeId: nodeId }] of partitions.entries()) {
+        const key = `${topicId}-${index}`;
+        const before = this.owners.get(key);
+        if (before?.term === term && before.nodeId === nodeId) continue;
+        if (before !== undefined) this.onMove();
+        if (before !== undefined && term <= before.term)
+          this.find("two-owners", `${name}-${index}: broker ${nodeId} under term ${term} after ${before.nodeId} under ${before.term}`);
+        this.owners.set(key, { term, nodeId });
+      }
+    }
+  }
+}

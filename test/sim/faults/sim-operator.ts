@@ -1,0 +1,171 @@
+/**
+ * Administers a cluster of several brokers while it works: moves partitions, drains a broker and takes moves back, as `weir cluster` and Kafka's tools do. When the faults
+ * have healed every move must have ended, and a drain must take place.
+ *
+ *   needless-election  Metadata names another controller, although nothing breaks
+ *   uninvited-broker   Metadata lists a broker that the cluster had to refuse
+ */
+import { type LedTopic, planDrain } from "../../../src/cli/remote/move-command.ts";
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import {
+  alterPartitionReassignmentsApi,
+  newAlterPartitionReassignmentsRequest,
+  newReassignablePartition,
+  newReassignableTopic,
+} from "../../../src/protocol/messages/alter-partition-reassignments.ts";
+import {
+  listPartitionReassignmentsApi,
+  newListPartitionReassignmentsRequest,
+} from "../../../src/protocol/messages/list-partition-reassignments.ts";
+import { metadataApi, newMetadataRequest } from "../../../src/protocol/messages/metadata.ts";
+import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from "../../../src/protocol/messages/update-features.ts";
+import type { Scenario } from "../scenarios.ts";
+import { ConnectionLost, type SimConnection } from "../workloads/sim-client.ts";
+import { type ClientPlace, insist, RETRIABLE } from "../workloads/sim-clients.ts";
+
+const METADATA_VERSION = 12;
+const TIMEOUT_MS = 4_000;
+/** The target has just died, or was not told to this broker yet. */
+const INVALID_REPLICA_ASSIGNMENT = 39;
+const NO_REASSIGNMENT_IN_PROGRESS = 85;
+const INVALID_UPDATE_VERSION = 95;
+const UPGRADE = 1;
+const DRAIN_PERCENT = 20;
+const CANCEL_PERCENT = 15;
+/** The first release has had its chance to join by then. */
+const RAISE_FROM_MS = 10_000;
+const MAX_MOVES = 4;
+/** After the faults. Brokers that have just started take their shares meanwhile. */
+const SETTLE_BOUND_MS = 60_000;
+
+interface Move {
+  readonly topic: string;
+  readonly partition: number;
+  /** undefined: what is under way is taken back. */
+  readonly to: number | undefined;
+}
+
+interface Cluster {
+  readonly nodeIds: readonly number[];
+  readonly topics: readonly LedTopic[];
+}
+
+export class SimOperator {
+  private readonly place: ClientPlace;
+  private readonly everyMs: number;
+  private readonly brokerCount: number;
+  private readonly raisesFormat: boolean;
+  private controllerId: number | undefined;
+  private isStopping = false;
+
+  constructor(place: ClientPlace, { count, commandEveryMs, earlierFormat }: NonNullable<Scenario["nodes"]>) {
+    this.brokerCount = count;
+    this.place = place;
+    this.everyMs = commandEveryMs;
+    this.raisesFormat = earlierFormat !== undefined;
+  }
+
+  /** Gives no more commands; `run` ends when the last one was answered. */
+  stop(): void {
+    this.isStopping = true;
+  }
+
+  async run(): Promise<void> {
+    const { random, clock } = this.place.process;
+    while (!this.isStopping) {
+      await clock.sleep(random.nextFloat() * 2 * this.everyMs);
+      if (this.isStopping) return;
+      await insist(this.place, async (connection) => this.command(connection, this.plan(await this.look(connection))));
+      if (this.raisesFormat && this.place.history.nowMs > RAISE_FROM_MS)
+        await insist(this.place, (connection) => this.tryRaiseFormat(connection));
+    }
+  }
+
+  /** Nobody else gives commands any more, and whoever was stopped has been started again. */
+  async settle(): Promise<void> {
+    await this.within("a broker is missing", async (connection) => (await this.look(connection)).nodeIds.length === this.brokerCount);
+    if (this.raisesFormat) await this.within("the newest format is refused", (connection) => this.tryRaiseFormat(connection));
+    await this.within("moves are listed still", async (connection) => {
+      const request = newListPartitionReassignmentsRequest({ topics: null, timeoutMs: TIMEOUT_MS });
+      return (await connection.request(listPartitionReassignmentsApi, 0, request)).topics.length === 0;
+    });
+    const { nodeIds } = await insist(this.place, (connection) => this.look(connection));
+    const drained = this.place.process.random.pick(nodeIds);
+    await this.within(`broker ${drained} is drained and has partitions`, async (connection) => {
+      const cluster = await this.look(connection);
+      if (cluster.nodeIds.length < 2) return false;
+      const moves = planDrain(cluster.topics, cluster.nodeIds, drained);
+      await this.command(connection, moves);
+      return moves.length === 0;
+    });
+  }
+
+  private async within(what: string, isDone: (connection: SimConnection) => Promise<boolean>): Promise<void> {
+    const { history, process } = this.place;
+    const endMs = history.nowMs + SETTLE_BOUND_MS;
+    while (!(await insist(this.place, isDone))) {
+      if (history.nowMs > endMs) return history.find("stuck", `${what} ${SETTLE_BOUND_MS} ms after the faults`);
+      await process.clock.sleep(200);
+    }
+  }
+
+  private plan({ nodeIds, topics }: Cluster): readonly Move[] {
+    const { random } = this.place.process;
+    if (nodeIds.length < 2) return [];
+    if (random.chance(DRAIN_PERCENT)) return planDrain(topics, nodeIds, random.pick(nodeIds));
+    const isCancel = random.chance(CANCEL_PERCENT);
+    const all = topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })));
+    const chosen = new Set(Array.from({ length: 1 + random.nextInt(MAX_MOVES) }, () => random.pick(all)));
+    return Array.from(chosen, (each) => ({ ...each, to: isCancel ? undefined : random.pick(nodeIds) }));
+  }
+
+  private async look(connection: SimConnection): Promise<Cluster> {
+    const { history } = this.place;
+    const { brokers, topics, controllerId } = await connection.request(metadataApi, METADATA_VERSION, newMetadataRequest({ topics: null }));
+    for (const { nodeId } of brokers) if (nodeId > this.brokerCount) history.find("uninvited-broker", `Metadata lists broker ${nodeId}`);
+    this.controllerId ??= controllerId;
+    if (history.isCalm && controllerId !== this.controllerId)
+      history.find("needless-election", `broker ${controllerId} is the controller, and nothing has happened to ${this.controllerId}`);
+    return {
+      nodeIds: brokers.map(({ nodeId }) => nodeId),
+      topics: topics.map(({ name, partitions }) => ({
+        name: name ?? "",
+        partitions: partitions.map(({ partitionIndex, leaderId }) => ({ partition: partitionIndex, leaderId })),
+      })),
+    };
+  }
+
+  private async tryRaiseFormat(connection: SimConnection): Promise<boolean> {
+    const featureUpdates = [newFeatureUpdateKey({ feature: FORMAT_FEATURE, maxVersionLevel: NEWEST_FORMAT, upgradeType: UPGRADE })];
+    const { errorCode } = await connection.request(
+      updateFeaturesApi,
+      2,
+      newUpdateFeaturesRequest({ featureUpdates, timeoutMs: TIMEOUT_MS }),
+    );
+    this.place.done("raise-format");
+    if (errorCode !== 0 && errorCode !== INVALID_UPDATE_VERSION && !RETRIABLE.has(errorCode))
+      this.place.history.find("unexpected-error", `UpdateFeatures is answered with error ${errorCode}`);
+    return errorCode === 0;
+  }
+
+  private async command(connection: SimConnection, moves: readonly Move[]): Promise<void> {
+    if (moves.length === 0) return;
+    const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, own]) =>
+      newReassignableTopic({
+        name,
+        partitions: own.map(({ partition, to }) =>
+          newReassignablePartition({ partitionIndex: partition, replicas: to === undefined ? null : [to] }),
+        ),
+      }),
+    );
+    const request = newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS });
+    const { errorCode, responses } = await connection.request(alterPartitionReassignmentsApi, 0, request);
+    this.place.done("reassign");
+    const codes = [errorCode, ...responses.flatMap(({ partitions }) => partitions.map((one) => one.errorCode))];
+    for (const code of codes) {
+      if (code === 0 || RETRIABLE.has(code) || code === INVALID_REPLICA_ASSIGNMENT || code === NO_REASSIGNMENT_IN_PROGRESS) continue;
+      this.place.history.find("unexpected-error", `AlterPartitionReassignments is answered with error ${code}`);
+      throw new ConnectionLost("refused");
+    }
+  }
+}

@@ -1,0 +1,154 @@
+/** A client's connection in the simulated network: encoded Kafka frames out, answers in request order, a deadline for each. */
+
+import type { TransportConnection } from "../../../src/base/transport.ts";
+import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
+import { writeRequestHeader } from "../../../src/protocol/messages/headers.ts";
+import { Writer } from "../../../src/protocol/writer.ts";
+import { decodeResponse } from "../../support/kafka-connection.ts";
+import type { SimProcess } from "../world/process.ts";
+import type { SimNetwork } from "../world/sim-network.ts";
+import { concatShared } from "../world/slab.ts";
+import type { HostAndPort } from "./sim-routes.ts";
+
+export class ConnectionLost extends Error {}
+
+const REQUEST_TIMEOUT_MS = 5_000;
+const CONNECT_TIMEOUT_MS = 1_500;
+const WATCH_EVERY_MS = 700;
+/** Each request is encoded here and then copied. */
+const SCRATCH = Buffer.alloc(16 * 1024);
+
+interface Waiting {
+  readonly sentMs: number;
+  readonly resolve: (body: Buffer) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class SimConnection {
+  private readonly process: SimProcess;
+  private transport: TransportConnection | undefined;
+  private received: Uint8Array[] = [];
+  private receivedBytes = 0;
+  /** A length, then a whole answer. */
+  private neededBytes = 4;
+  private readonly waiting: Waiting[] = [];
+  private unsent: Uint8Array[] = [];
+  private correlationId = 0;
+  private isClosed = false;
+  private isWatched = false;
+  /** By the other side, or by the network. */
+  wasDropped = false;
+  /** Where it leads. */
+  readonly host: string;
+  private readonly timeoutMs: number;
+
+  private constructor(process: SimProcess, host: string, timeoutMs: number) {
+    this.process = process;
+    this.host = host;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** Rejects with ConnectionLost. A request that has waited for `timeoutMs` closes the connection. */
+  static async open(
+    process: SimProcess,
+    network: SimNetwork,
+    { host, port }: HostAndPort,
+    timeoutMs = REQUEST_TIMEOUT_MS,
+  ): Promise<SimConnection> {
+    const connection = new SimConnection(process, host, timeoutMs);
+    const { promise, resolve, reject } = Promise.withResolvers<TransportConnection>();
+    const timer = process.clock.schedule(CONNECT_TIMEOUT_MS, () => reject(new ConnectionLost("no answer to connect")));
+    network
+      .transportOf(process)
+      .connect(host, port, {
+        data: (chunk) => connection.take(chunk),
+        drained: () => connection.flush(),
+        ended: () => {
+          connection.wasDropped = !connection.isClosed;
+          connection.end();
+        },
+      })
+      .then(resolve, () => reject(new ConnectionLost("refused")));
+    connection.transport = await promise;
+    timer.cancel();
+    return connection;
+  }
+
+  get isOpen(): boolean {
+    return !this.isClosed;
+  }
+
+  /** Rejects with ConnectionLost. */
+  async request<Request, Response>(api: ApiDefinition<Request, Response>, version: number, request: Request): Promise<Response> {
+    if (this.isClosed) throw new ConnectionLost("closed");
+    const correlationId = ++this.correlationId;
+    const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
+    this.waiting.push({ sentMs: this.process.scheduler.nowMs, resolve, reject });
+    this.unsent.push(this.encode(api, version, request, correlationId));
+    // What is asked in one go leaves in one go, as a socket's buffer has it.
+    if (this.unsent.length === 1) this.process.clock.defer(() => this.flush());
+    this.watch();
+    return decodeResponse(api, version, await promise, correlationId);
+  }
+
+  close(): void {
+    this.transport?.terminate();
+    this.end();
+  }
+
+  private encode<Request, Response>(
+    api: ApiDefinition<Request, Response>,
+    version: number,
+    request: Request,
+    correlationId: number,
+  ): Buffer {
+    const writer = new Writer(SCRATCH);
+    writer.reserveFrameLength();
+    const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId: this.process.name };
+    writeRequestHeader(writer, header, api.requestHeaderVersion(version));
+    api.writeRequest(writer, request, version);
+    return concatShared([writer.toBytes()]);
+  }
+
+  /** While something is asked. */
+  private watch(): void {
+    if (this.isWatched) return;
+    this.isWatched = true;
+    this.process.clock.schedule(WATCH_EVERY_MS, () => {
+      this.isWatched = false;
+      const oldest = this.waiting[0];
+      if (this.isClosed || oldest === undefined) return;
+      if (this.process.scheduler.nowMs - oldest.sentMs > this.timeoutMs) this.close();
+      else this.watch();
+    });
+  }
+
+  private flush(): void {
+    if (this.unsent.length === 0 || this.isClosed) return;
+    const all = this.unsent.length === 1 ? this.unsent[0]! : concatShared(this.unsent);
+    const written = this.transport!.write(all);
+    this.unsent = written < all.length ? [all.subarray(written)] : [];
+  }
+
+  private take(chunk: Uint8Array): void {
+    this.received.push(chunk);
+    this.receivedBytes += chunk.length;
+    if (this.receivedBytes < this.neededBytes) return;
+    const bytes = concatShared(this.received);
+    let at = 0;
+    for (;;) {
+      this.receivedBytes = bytes.length - at;
+      this.neededBytes = this.receivedBytes < 4 ? 4 : 4 + bytes.readInt32BE(at);
+      if (this.receivedBytes < this.neededBytes) break;
+      this.waiting.shift()?.resolve(bytes.subarray(at + 4, at + this.neededBytes));
+      at += this.neededBytes;
+    }
+    this.received = at === bytes.length ? [] : [bytes.subarray(at)];
+  }
+
+  private end(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    for (const { reject } of this.waiting.splice(0)) reject(new ConnectionLost("closed"));
+  }
+}

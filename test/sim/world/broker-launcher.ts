@@ -1,0 +1,180 @@
+/** Starts brokers of the simulated world and hears what becomes of them: what a supervisor of one node and of several have in common. */
+import { Trouble } from "../../../src/base/trouble.ts";
+import { type Broker, buildBroker } from "../../../src/broker/wire-up.ts";
+import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
+import type { LogFields } from "../../../src/telemetry/telemetry.ts";
+import { SeededRandom } from "../../unit/support/seeded-random.ts";
+import type { History } from "../checkers/history.ts";
+import type { Faults } from "./faults.ts";
+import { SimProcess } from "./process.ts";
+import type { Scheduler } from "./scheduler.ts";
+import type { SimDisk } from "./sim-disk.ts";
+import type { SimNetwork } from "./sim-network.ts";
+import { asRelease } from "./sim-releases.ts";
+import { makeSimConfig, makeSimWorld, type SimMachine, type SimWorld, type Sizes } from "./sim-world.ts";
+
+export const KAFKA_PORT = 9092;
+/** Of 100 processes, so many have a wall clock of their own. With the largest jump of a broker's it stays within the hour that a timestamp may lie ahead. */
+const SKEWED_PERCENT = 50;
+const LARGEST_SKEW_MS = 120_000;
+
+/** Ends of a start that faults explain; after them the supervisor tries again. */
+const EXCUSED: ReadonlySet<string> = new Set([
+  "store-unavailable",
+  "store-timeout",
+  "store-outcome-unknown",
+  "store-conflict",
+  "store-checksum-mismatch",
+  "wal-device-busy",
+  "wal-device-io",
+  "wal-failed",
+  "wal-closed",
+  "broker-alive",
+  "broker-fenced",
+  "closing",
+  "segment-damaged",
+]);
+
+/** Ends of a start that a flipped bit on the volume explains. */
+const DAMAGE: ReadonlySet<string> = new Set(["wal-behind", "wal-header-damaged", "wal-damaged"]);
+
+export interface Incarnation {
+  readonly process: SimProcess;
+  readonly world: SimWorld;
+  broker: Broker | undefined;
+  isDraining: boolean;
+}
+
+export interface LauncherOptions {
+  readonly scheduler: Scheduler;
+  readonly seed: number;
+  readonly faults: Faults;
+  readonly network: SimNetwork;
+  readonly history: History;
+  readonly sizes: Sizes;
+  readonly crashesAreFindings: boolean;
+  /** By how much clocks differ at most. Default: LARGEST_SKEW_MS. */
+  readonly largestSkewMs?: number | undefined;
+}
+
+export interface LaunchStep {
+  readonly process: SimProcess;
+  readonly nodeId: number;
+  readonly bucket: MemoryStore;
+  readonly disk: SimDisk;
+  readonly machine?: SimMachine;
+  /** The newest format that the broker's release reads (`sim-releases.ts`). Default: it is of this release. */
+  readonly readsFormat?: number | undefined;
+  readonly onTrouble: (trouble: Trouble) => void;
+}
+
+export class BrokerLauncher {
+  readonly random: SeededRandom;
+  /** A bit was flipped on purpose where it can be told from a torn write: now damage must be reported, and is no finding. */
+  expectsDamage = false;
+  /** How often a broker has reported it. */
+  damageReports = 0;
+  private readonly options: LauncherOptions;
+  private processCount = 100;
+
+  constructor(options: LauncherOptions) {
+    this.options = options;
+    this.random = new SeededRandom(options.seed);
+  }
+
+  makeProcess(name: string, host: string): SimProcess {
+    const { scheduler, faults } = this.options;
+    const number = this.processCount++;
+    const process = new SimProcess({
+      number,
+      name,
+      host,
+      scheduler,
+      seed: this.random.nextInt(2 ** 31),
+      onBug: (error, process) => this.bugFound(error, process),
+    });
+    if (this.random.chance(SKEWED_PERCENT)) {
+      process.wallOffsetMs = (this.random.nextFloat() * 2 - 1) * (this.options.largestSkewMs ?? LARGEST_SKEW_MS);
+      faults.strikes.hit("clock.skew");
+    }
+    return process;
+  }
+
+  makeWorld({ process, bucket, disk, machine }: Pick<LaunchStep, "process" | "bucket" | "disk" | "machine">): SimWorld {
+    const onEvent = (level: string, event: string, message: string, fields: LogFields): void =>
+      this.logged(process, level, event, message, fields);
+    return makeSimWorld({ ...this.options, process, bucket, disk, onEvent, ...(machine === undefined ? {} : { machine }) });
+  }
+
+  /** The process begins with the next event. When its start fails it ends, after `onTrouble`. */
+  launch(step: LaunchStep): Incarnation {
+    const { scheduler, history, sizes } = this.options;
+    const { process, nodeId, readsFormat, onTrouble } = step;
+    const world = readsFormat === undefined ? this.makeWorld(step) : asRelease(this.makeWorld(step), readsFormat);
+    const incarnation: Incarnation = { process, world, broker: undefined, isDraining: false };
+    scheduler.remember(`${process.name} starts on ${process.host}`);
+    process.post(0, "process.start", () => {
+      buildBroker(makeSimConfig(process.host, KAFKA_PORT, nodeId, sizes), world).then(
+        (broker) => {
+          incarnation.broker = broker;
+          history.disturbedMs = scheduler.nowMs;
+          const device = world.getDevice();
+          if (device !== undefined) device.flipsReads = true;
+          scheduler.remember(`${process.name} serves`);
+          broker.whenFenced.then((reason) => {
+            scheduler.remember(`${process.name} is fenced: ${reason.message}`);
+            process.post(0, "process.exit-70", () => process.kill(`fenced: ${reason.code}`));
+          });
+        },
+        (error: unknown) => this.startFailed(process, error, onTrouble),
+      );
+    });
+    return incarnation;
+  }
+
+  /** SIGTERM: the process ends when it has drained. */
+  drain(incarnation: Incarnation): void {
+    const { broker, process, isDraining } = incarnation;
+    if (broker === undefined || isDraining || process.state !== "running") return;
+    incarnation.isDraining = true;
+    this.options.scheduler.remember(`${process.name} drains`);
+    process.post(0, "process.sigterm", () => {
+      broker.drain("SIGTERM", 25_000).then(
+        () => process.kill("drained"),
+        (error: unknown) => process.bug(error),
+      );
+    });
+  }
+
+  private startFailed(process: SimProcess, error: unknown, onTrouble: (trouble: Trouble) => void): void {
+    const { scheduler, history, crashesAreFindings } = this.options;
+    if (!(error instanceof Trouble)) {
+      process.bug(error);
+      return;
+    }
+    scheduler.remember(`${process.name} could not start: ${error.code}: ${error.message}`);
+    if (this.expectsDamage && DAMAGE.has(error.code)) this.damageReports++;
+    else if (!EXCUSED.has(error.code) && crashesAreFindings) history.find("start-refused", `${error.code}: ${error.message}`);
+    onTrouble(error);
+    process.post(0, "process.exit", () => process.kill(`start failed: ${error.code}`));
+  }
+
+  private bugFound(error: unknown, process: SimProcess): void {
+    const { scheduler, history, crashesAreFindings } = this.options;
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    if (crashesAreFindings) history.find("crash", `${process.name}: ${text}`);
+    else scheduler.remember(`${process.name}: bug: ${text}`);
+    process.kill("bug");
+  }
+
+  private logged(process: SimProcess, level: string, event: string, message: string, fields: LogFields): void {
+    const { scheduler, history, faults, crashesAreFindings } = this.options;
+    scheduler.note(event, process.number, 0);
+    if (level !== "info" || event.startsWith("broker.")) scheduler.remember(`${process.name} ${level} ${event}: ${message}`);
+    if (event === "coordinator.rewritten") faults.strikes.hit(event);
+    if (event === "wal.damaged") this.damageReports++;
+    if (event === "wal.damaged" && crashesAreFindings && !this.expectsDamage)
+      history.find("wal-damaged", `${message} ${JSON.stringify(fields)}`);
+    if (event === "request.failed") history.find("unexpected-error", `${message} ${JSON.stringify(fields)}`);
+  }
+}

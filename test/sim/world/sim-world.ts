@@ -1,0 +1,264 @@
+/**
+ * A broker's world in the simulation: main's wire-up with only clock, random, object store, WAL device, transport and jobs exchanged (and what has no effect
+ * on what is served: logger, metrics). The extra properties are options that the wire-up passes through to the parts it builds, as any world may set them.
+ */
+import type { Jobs } from "../../../src/base/jobs.ts";
+import type { World } from "../../../src/broker/world.ts";
+import type { Config } from "../../../src/config/config.ts";
+import { loadConfig } from "../../../src/config/load-config.ts";
+import type { Neighbours } from "../../../src/machine/neighbours.ts";
+import { loadAddon } from "../../../src/native/load-addon.ts";
+import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
+import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";
+import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
+import { openPeers } from "../../../src/peer/open-peers.ts";
+import { POISON_BYTE } from "../../../src/storage/ring/memory-ring.ts";
+import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
+import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
+import { NO_METRICS } from "../../unit/support/recording-telemetry.ts";
+import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
+import { useCrc } from "../workloads/sim-batch.ts";
+import type { Faults } from "./faults.ts";
+import type { SimProcess } from "./process.ts";
+import type { SimDisk, SimWalDevice } from "./sim-disk.ts";
+import { openForReading } from "./sim-disk-reader.ts";
+import type { SimNetwork } from "./sim-network.ts";
+import { SimPeerTransport } from "./sim-peer-transport.ts";
+import { SimStore } from "./sim-store.ts";
+
+const POISON = Buffer.alloc(64, POISON_BYTE);
+
+/** How this run's brokers are sized: small, so that rings and volumes lap and snapshots are taken within minutes. */
+export interface Sizes {
+  readonly ringBytes: number;
+  readonly diskBytes: number;
+  readonly uploadIntervalMs: number;
+  readonly uploadSizeBytes: number;
+  readonly snapshotEverySlots: number;
+  readonly garbageGraceMs: number;
+  /** Batches between a partition's checkpoints. */
+  readonly checkpointBatches: number;
+  /** Logs of coordinators above it are written anew. Default: the server's, which no run comes near. */
+  readonly rewriteAboveBytes?: number;
+  /** The format in which the cluster begins. Default: the newest. */
+  readonly firstFormat?: number;
+  /** More of the broker's configuration, `key=value`. */
+  readonly settings?: readonly string[];
+}
+
+export interface WorldParts {
+  readonly process: SimProcess;
+  readonly bucket: MemoryStore;
+  readonly disk: SimDisk;
+  readonly network: SimNetwork;
+  readonly faults: Faults;
+  readonly sizes: Sizes;
+  readonly onEvent: (level: string, event: string, message: string, fields: LogFields) => void;
+  /** Default: the process is alone with its volume. */
+  readonly machine?: SimMachine;
+}
+
+/** What brokers of one machine see of each other. */
+export interface SimMachine {
+  readonly machineId: string;
+  /** As `MemberInfo.walPlace`. */
+  readonly walPlace: string;
+  findDisk(walPath: string): SimDisk;
+  readonly neighbours: Neighbours;
+}
+
+const ALONE: Neighbours = {
+  isNear: () => false,
+  look: () => "unknown",
+  countSwitches: () => 0,
+  kill: () => {},
+  standBy: () => {},
+  evacuate: async () => 1,
+};
+
+export interface SimWorld extends World {
+  readonly poisonReused: true;
+  readonly snapshotEverySlots: number;
+  readonly garbageGraceMs: number;
+  readonly checkpointBatches: number;
+  readonly rewriteAboveBytes: number | undefined;
+  readonly firstFormat: number | undefined;
+  /** What of the WAL is neither committed nor free, as the broker's metrics say; undefined before it has opened one. */
+  getUsedWalBlocks(): number | undefined;
+  /** The device that the broker opened. */
+  getDevice(): SimWalDevice | undefined;
+}
+
+const native = tryLoadNative();
+
+function tryLoadNative(): Pick<World, "crc32c" | "blockCodecs" | "keyTables"> {
+  try {
+    const addon = loadAddon();
+    useCrc(addon.crc32c);
+    return { crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon };
+  } catch {
+    return { crc32c: tableCrc32c, blockCodecs, keyTables: { noteKeys: noAddon, siftRecords: noAddon, shiftTimestamps: noAddon } };
+  }
+}
+
+function noAddon(): never {
+  throw new Error("log compaction needs the addon, which is not built");
+}
+
+export function makeSimWorld(parts: WorldParts): SimWorld {
+  const { process, bucket, disk, network, faults, sizes, machine } = parts;
+  let device: SimWalDevice | undefined;
+  let readUsedBlocks: (() => number) | undefined;
+  return {
+    version: "0.1.0-sim",
+    clock: process.clock,
+    random: process.random,
+    jobs: new SimJobs(process),
+    transport: network.transportOf(process),
+    askWeb: async () => {
+      throw new Error("the simulation has no web");
+    },
+    logger: new SimLogger(parts.onEvent),
+    metrics: {
+      ...NO_METRICS,
+      observedGauge: (name, _help, read) => {
+        if (name === "weir_wal_used_blocks") readUsedBlocks = read;
+      },
+    },
+    crc32c: native.crc32c,
+    blockCodecs: native.blockCodecs,
+    keyTables: native.keyTables,
+    // Smaller than configured: the configuration allows no ring that laps within minutes.
+    allocateRing: () => makeRing(process, faults, sizes.ringBytes),
+    openObjectStore: async () => new RetryingStore(new SimStore(bucket, process, faults), process.clock, process.random),
+    hasWal: () => true,
+    openWalDevice: async (existing, options) => {
+      const chosen = existing === undefined || existing.kind === "memory" ? disk : machine?.findDisk(existing.path);
+      if (chosen === undefined) throw new Error("there is no other volume");
+      if (options?.isReadOnly === true) return openForReading(chosen, process, faults);
+      device = chosen.open(process, faults);
+      return device;
+    },
+    getUsedWalBlocks: () => readUsedBlocks?.(),
+    getDevice: () => device,
+    restoreCommand: "weir restore",
+    storeUsage: new StoreUsage(),
+    describeProcess: () => ({
+      machineId: machine?.machineId ?? "sim",
+      walPlace: machine?.walPlace ?? "memory:",
+      processId: process.number,
+      processStart: "",
+    }),
+    neighbours: machine?.neighbours ?? ALONE,
+    findNetworkFileSystem: async () => undefined,
+    makePeerTransport: () => new SimPeerTransport(network.transportOf(process), process.number.toString(16)),
+    openPeers: async (config) =>
+      openPeers(config, {
+        clock: process.clock,
+        random: process.random,
+        logger: new SimLogger(parts.onEvent),
+        metrics: NO_METRICS,
+        onBug: (error) => process.bug(error),
+        // Each start of a process has its own.
+        transport: new SimPeerTransport(network.transportOf(process), process.number.toString(16)),
+      }),
+    startHttpServer: undefined,
+    renderMetrics: async () => "",
+    metricsContentType: "text/plain",
+    onBug: (error) => process.bug(error),
+    poisonReused: true,
+    snapshotEverySlots: sizes.snapshotEverySlots,
+    garbageGraceMs: sizes.garbageGraceMs,
+    checkpointBatches: sizes.checkpointBatches,
+    rewriteAboveBytes: sizes.rewriteAboveBytes,
+    firstFormat: sizes.firstFormat,
+  };
+}
+
+export function makeSimConfig(host: string, port: number, nodeId: number, sizes: Sizes): Config {
+  const overrides = [
+    `node.id=${nodeId}`,
+    `listeners=PLAINTEXT://${host}:${port}`,
+    "http.listener=",
+    "wal=memory:",
+    "object.store=memory:",
+    "message.max.bytes=65536",
+    "ring.capacity.bytes=16MiB",
+    "request.memory.bytes=1MiB",
+    "block.cache.bytes=2097152",
+    "catch.up.memory.bytes=4MiB",
+    `upload.size.bytes=${sizes.uploadSizeBytes}`,
+    `upload.interval.ms=${sizes.uploadIntervalMs}`,
+    // With a look sixty times in each interval, and two small objects are enough at one of them.
+    `merge.interval.ms=${2 * sizes.uploadIntervalMs}`,
+    `replaced.object.retention.ms=${2 * sizes.garbageGraceMs}`,
+    "group.initial.rebalance.delay.ms=200",
+    "offsets.topic.num.partitions=2",
+    ...(sizes.settings ?? []),
+  ];
+  const memoryLimitBytes = 1024 ** 3;
+  return loadConfig({ environment: {}, overrides, inMemory: false, memoryLimitBytes, hostName: host }).config;
+}
+
+/** The ring overwrites what it gives out again (`poisonReused`); whether it did is seen when its process dies. */
+function makeRing(process: SimProcess, faults: Faults, lengthBytes: number): Uint8Array {
+  const ring = Buffer.alloc(lengthBytes);
+  process.deathListeners.add(() => {
+    if (ring.includes(POISON)) faults.strikes.hit("memory.poisoned");
+  });
+  return ring;
+}
+
+/** zstd at once, its completion when the scheduler says. */
+export class SimJobs implements Jobs {
+  private readonly process: SimProcess;
+
+  constructor(process: SimProcess) {
+    this.process = process;
+  }
+
+  zstdCompress(bytes: Uint8Array, level: number): Promise<Uint8Array> {
+    return this.complete(() => Bun.zstdCompressSync(bytes, { level }));
+  }
+
+  zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number> {
+    return this.complete(() => {
+      const content = Bun.zstdDecompressSync(bytes);
+      if (content.length > target.length) throw new Error(`zstd frame of ${content.length} bytes, ${target.length} allowed`);
+      target.set(content);
+      return content.length;
+    });
+  }
+
+  private complete<Result>(work: () => Result): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      // The work is done when it completes: what it reads must have stayed as it was.
+      this.process.post(this.process.random.nextFloat() * 3, "job", () => {
+        try {
+          resolve(work());
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
+}
+
+class SimLogger implements Logger {
+  private readonly onEvent: WorldParts["onEvent"];
+
+  constructor(onEvent: WorldParts["onEvent"]) {
+    this.onEvent = onEvent;
+  }
+
+  info(event: string, message: string, fields: LogFields = {}): void {
+    this.onEvent("info", event, message, fields);
+  }
+  warn(event: string, message: string, fields: LogFields = {}): void {
+    this.onEvent("warn", event, message, fields);
+  }
+  error(event: string, message: string, fields: LogFields = {}): void {
+    this.onEvent("error", event, message, fields);
+  }
+  debug(): void {}
+}
