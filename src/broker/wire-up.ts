@@ -33,6 +33,7 @@ import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from
 import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
 import { Cleaning } from "../maintenance/compaction/cleaning.ts";
 import { Merging } from "../maintenance/merging.ts";
+import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
 import { Retention } from "../maintenance/retention.ts";
 import type { WalState } from "../metadata/entities.ts";
 import { type FoundClusterId, findClusterId } from "../metadata/log/cluster-id.ts";
@@ -40,7 +41,6 @@ import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { findDirectoryBucketTrouble, probeConditionalWrites } from "../objectstore/probe-store.ts";
 import { ScopedStore } from "../objectstore/scoped-store.ts";
-import { trimBatch } from "../partition/batch/batch-trimming.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Compress } from "../partition/batch/record-content.ts";
 import { FetchWaiters } from "../partition/fetch-waiters.ts";

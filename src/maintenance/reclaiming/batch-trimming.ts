@@ -4,7 +4,9 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { emptyBatch, openRecords } from "../../maintenance/compaction/batch-cleaner.ts";
+import { CODEC_NONE, readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
+import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
 import {
   ATTRIBUTES_AT,
   BATCH_HEADER_BYTES,
@@ -14,9 +16,7 @@ import {
   LENGTH_AT,
   RECORD_COUNT_AT,
 } from "../../protocol/record-batch.ts";
-import { CODEC_NONE, readStoredBatch, viewOf } from "./batch-layout.ts";
-import type { Compress, Decompress } from "./record-content.ts";
-import { getWalkPosition, nextRecord, startWalk } from "./record-walk.ts";
+import { emptyBatch, openRecords } from "../compaction/batch-cleaner.ts";
 
 export interface BatchTrimmingOptions {
   readonly compress: Compress;
