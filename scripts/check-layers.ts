@@ -15,16 +15,20 @@ const metadataAndStorage = ["metadata", "storage"];
  * the big parts. `protocol` and `security` serve partition and above; `config` and `telemetry` serve all; `base` imports nothing.
  */
 export const allowedImports: Readonly<Record<string, readonly string[]>> = (() => {
-  const partition = ["controller", "peer", ...metadataAndStorage, ...storageAndBelow, ...serving];
+  const controller = ["peer", ...metadataAndStorage, ...storageAndBelow, ...serving];
+  const partition = ["controller", ...controller];
   const coordinator = ["partition", ...partition];
+  const cluster = ["machine", ...coordinator];
   const group = ["coordinator", ...coordinator];
-  const api = ["group", "transaction", ...group];
+  const api = ["group", "transaction", "cluster", ...group];
   const server = ["api", ...api];
-  const broker = ["server", "console", ...server];
-  const cli = ["client", "audit", "broker", ...broker];
+  const broker = ["server", "console", "maintenance", "machine", ...server];
+  const recovery = ["broker", ...broker];
+  const cli = ["client", "audit", "recovery", ...recovery];
   return {
     main: ["cli", ...cli],
     cli,
+    recovery,
     broker,
     client: serving,
     server: ["console", ...server],
@@ -33,8 +37,11 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
     group,
     transaction: group,
     coordinator,
+    cluster,
+    maintenance: coordinator,
     partition,
-    controller: partition.filter((room) => room !== "controller"),
+    controller,
+    machine: ["metadata", "config", "telemetry", "base"],
     audit: [...metadataAndStorage, ...storageAndBelow, "telemetry", "base"],
     peer: [...storageAndBelow, ...serving],
     metadata: ["storage", ...storageAndBelow, "config", "telemetry", "base"],

@@ -8,7 +8,7 @@ import type { AskWeb } from "../base/web.ts";
 import type { Config, WalConfig } from "../config/config.ts";
 import type { HttpPlace, HttpServer, HttpSources } from "../console/http-server.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
-import type { MemberInfo } from "../metadata/record-parts.ts";
+import type { ProcessPlace } from "../machine/process-place.ts";
 import type { KeyTables } from "../native/addon.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
@@ -17,9 +17,6 @@ import type { PeerTransport } from "../peer/peer-transport.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-
-/** See `MemberInfo`. */
-export type ProcessPlace = Pick<MemberInfo, "machineId" | "walPlace" | "processId" | "processStart">;
 
 export interface World {
   readonly version: string;

@@ -6,8 +6,10 @@
  */
 import type { Subprocess } from "bun";
 import type { Clock } from "../base/clock.ts";
-import type { StandbyOrder } from "../recovery/standby.ts";
 import { listOwnProgram, readProcess, tryRaisePriority } from "./process-place.ts";
+
+/** From the broker that has started the process. */
+export type StandbyOrder = { readonly kind: "follow"; readonly slot: number } | { readonly kind: "evacuate"; readonly nodeId: number };
 
 /** What `weir wal evacuate` sends to the broker that started it. */
 export interface EvacuationNews {

@@ -2,8 +2,11 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
-import type { ProcessPlace } from "../broker/world.ts";
 import type { WalConfig } from "../config/config.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+
+/** See `MemberInfo`. */
+export type ProcessPlace = Pick<MemberInfo, "machineId" | "walPlace" | "processId" | "processStart">;
 
 /** Another one after each boot; containers of one machine share it. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";

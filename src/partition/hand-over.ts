@@ -39,6 +39,11 @@ export interface HandOverResult {
   readonly pauseMs: number;
 }
 
+/**
+ * Those of one batch pause together, for as long as one upload and one slot of the metadata log take. A larger batch pauses hardly longer, and a producer that writes to
+ * partitions of two batches pauses twice.
+ */
+export const BATCH_PARTITIONS = 500;
 /** With less than this left, the rest is uploaded while appends wait. */
 const SMALL_REST_BYTES = 1024 * 1024;
 /** The same when an upload has not halved it, because producers write meanwhile. */

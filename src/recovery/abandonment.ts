@@ -12,7 +12,6 @@ import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partition
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import { listServing } from "../cluster/membership.ts";
-import { BATCH_PARTITIONS } from "../cluster/moves/departure.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
@@ -25,6 +24,7 @@ import { findWalPlace } from "../metadata/wal-places.ts";
 import { patchOffsetAndEpoch, viewOf } from "../partition/batch/batch-layout.ts";
 import { makeMarker } from "../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/batch/empty-batch.ts";
+import { BATCH_PARTITIONS } from "../partition/hand-over.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";

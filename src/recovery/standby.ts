@@ -8,9 +8,6 @@ import type { World } from "../broker/world.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { findCluster, getPatience } from "./existing-cluster.ts";
 
-/** From the broker that has started the process. */
-export type StandbyOrder = { readonly kind: "follow"; readonly slot: number } | { readonly kind: "evacuate"; readonly nodeId: number };
-
 const NOBODY = -1;
 
 export class Standby {

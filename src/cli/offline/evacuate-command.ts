@@ -9,11 +9,11 @@
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
-import type { EvacuationNews } from "../../machine/evacuator-process.ts";
+import type { EvacuationNews, StandbyOrder } from "../../machine/evacuator-process.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
 import { evacuate } from "../../recovery/evacuation.ts";
 import { getPatience, refused } from "../../recovery/existing-cluster.ts";
-import { Standby, type StandbyOrder } from "../../recovery/standby.ts";
+import { Standby } from "../../recovery/standby.ts";
 import { dieWithParent } from "../../server/libc.ts";
 import { LOG_LEVELS, StructuredLogger } from "../../telemetry/logger.ts";
 import { readConfig, type StartOptions } from "../start-command.ts";

@@ -7,9 +7,9 @@
 
 import type { ClusterImage } from "../../metadata/image.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
+import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { listServing } from "../membership.ts";
-import { BATCH_PARTITIONS } from "./departure.ts";
 
 /** A broker that lacks no more than this part of its share has enough: moves cost a pause. */
 const LITTLE = 0.1;

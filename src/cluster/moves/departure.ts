@@ -3,8 +3,9 @@
  * and only after that does it refuse connections.
  */
 import { Trouble } from "../../base/trouble.ts";
-import type { OwnedPartitions } from "../../broker/owned-partitions.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
+import type { Ownership } from "../../partition/ownership.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { listPeers } from "../membership.ts";
@@ -12,16 +13,11 @@ import { listPeers } from "../membership.ts";
 export interface DepartureOptions {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
-  readonly owned: Pick<OwnedPartitions, "ownership" | "handOver">;
+  readonly owned: { readonly ownership: Ownership; readonly handOver: HandOver };
   readonly nodeId: number;
   readonly logger: Logger;
 }
 
-/**
- * Those of one batch pause together, for as long as one upload and one slot of the metadata log take. A larger batch pauses hardly longer, and a producer that writes to
- * partitions of two batches pauses twice.
- */
-export const BATCH_PARTITIONS = 500;
 /** Others may hand partitions to this broker meanwhile, and topics may be created. */
 const MAX_ROUNDS = 10;
 

@@ -10,11 +10,10 @@ import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isServing } from "../../controller/placement.ts";
-import type { HandOver } from "../../partition/hand-over.ts";
+import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { BATCH_PARTITIONS } from "./departure.ts";
 import type { MoveTurns } from "./move-turns.ts";
 
 export interface PartitionMove {
