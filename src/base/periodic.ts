@@ -1,0 +1,119 @@
+/**
+ * The one way to run and stop background work that repeats. Deadlines and the timers of the write path use the clock directly.
+ *
+ * A task never overlaps with itself: its next pause begins when its run has ended. A run handles the troubles that it expects.
+ * Any other error is a bug, which goes to `onBug` and ends the task.
+ */
+import type { Clock, TimerHandle } from "./clock.ts";
+
+export interface PeriodicOptions {
+  readonly clock: Clock;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** The pause before a run. A function is called before each pause. If it returns undefined, the task is idle until `wake` is called. */
+export type PauseMs = number | (() => number | undefined);
+
+/** `signal` aborts when the task's group is closed. A run may then reject with `signal.reason`. */
+export type PeriodicRun = (signal: AbortSignal) => void | Promise<void>;
+
+export interface PeriodicTask {
+  /** Asks an idle task for its pause again. A task that pauses or runs is not affected. */
+  wake(): void;
+  /** Like `wake`, but also replaces a pause that has begun. */
+  reschedule(): void;
+}
+
+/** A group of tasks that stop together. */
+export class PeriodicTasks {
+  readonly #options: PeriodicOptions;
+  readonly #closing = new AbortController();
+
+  constructor(options: PeriodicOptions) {
+    this.#options = options;
+  }
+
+  /** Aborts at `close`. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  /** Pauses, runs, and repeats. The first pause begins within this call. */
+  every(pauseMs: PauseMs, run: PeriodicRun): PeriodicTask {
+    const task = new Task(this.#options, this.signal, pauseMs, run);
+    task.wake();
+    return task;
+  }
+
+  /** Like `every`, but the first run begins within this call. */
+  nowAndEvery(pauseMs: PauseMs, run: PeriodicRun): PeriodicTask {
+    const task = new Task(this.#options, this.signal, pauseMs, run);
+    task.run();
+    return task;
+  }
+
+  /** No run begins after this, even of a task that is added later. It does not wait for runs that have begun. Idempotent. */
+  close(reason?: Error): void {
+    this.#closing.abort(reason);
+  }
+}
+
+class Task implements PeriodicTask {
+  readonly #options: PeriodicOptions;
+  readonly #signal: AbortSignal;
+  readonly #pauseMs: PauseMs;
+  readonly #run: PeriodicRun;
+  #state: "idle" | "pausing" | "running" | "failed" = "idle";
+  #timer: TimerHandle | undefined;
+
+  constructor(options: PeriodicOptions, signal: AbortSignal, pauseMs: PauseMs, run: PeriodicRun) {
+    this.#options = options;
+    this.#signal = signal;
+    this.#pauseMs = pauseMs;
+    this.#run = run;
+    signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
+  }
+
+  wake(): void {
+    if (this.#state !== "idle" || this.#signal.aborted) return;
+    const pauseMs = typeof this.#pauseMs === "number" ? this.#pauseMs : this.#pauseMs();
+    if (pauseMs === undefined) return;
+    this.#state = "pausing";
+    this.#timer = this.#options.clock.schedule(pauseMs, () => this.run());
+  }
+
+  reschedule(): void {
+    if (this.#state === "pausing") {
+      this.#timer?.cancel();
+      this.#state = "idle";
+    }
+    this.wake();
+  }
+
+  run(): void {
+    if (this.#signal.aborted) return;
+    this.#state = "running";
+    try {
+      const running = this.#run(this.#signal);
+      if (running instanceof Promise) running.then(() => this.#endRun()).catch((error: unknown) => this.#fail(error));
+      else this.#endRun();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #endRun(): void {
+    this.#state = "idle";
+    this.wake();
+  }
+
+  #fail(error: unknown): void {
+    this.#state = "failed";
+    const wasAborted = this.#signal.aborted && error === this.#signal.reason;
+    if (!wasAborted) this.#options.onBug(error);
+  }
+}
