@@ -19,7 +19,7 @@ const START_EXAMPLES = `
 Examples:
   weir start                                        one broker on 127.0.0.1:9092, everything under ./weir-data
   weir start --memory                               keep nothing on disk
-  weir start --config /etc/weir/server.properties
+  weir start --config /etc/weir/weir.properties
   weir start --override brokers=3                   three brokers, from 127.0.0.1:9092 on
   weir start --override listeners=PLAINTEXT://:9092 --override advertised.listeners=PLAINTEXT://broker1:9092
   WEIR_WAL=block:/dev/nvme1n1 WEIR_OBJECT_STORE='s3://bucket/prefix?region=eu-west-1' weir start
@@ -32,7 +32,7 @@ Examples:
   weir wal inspect /dev/nvme1n1
   weir wal verify ./weir-data/wal --output json
   weir wal bench /dev/nvme1n1           measure durable writes before the device is formatted
-  weir wal abandon WAL-ID               show what is lost when a write-ahead log is`;
+  weir wal abandon WAL-ID               show which records are lost with a write-ahead log`;
 
 const WAL_BENCH_EXAMPLES = `
 Examples:
@@ -47,22 +47,22 @@ weir_wal_write_seconds shows the writes of a running broker.`;
 const DOCTOR_EXAMPLES = `
 Examples:
   weir doctor                                       check the configuration that weir start uses here
-  weir doctor --config /etc/weir/server.properties
-  weir doctor --config /etc/weir/server.properties --output json | jq '.[] | select(.verdict != "ok")'
+  weir doctor --config /etc/weir/weir.properties
+  weir doctor --config /etc/weir/weir.properties --output json | jq '.[] | select(.verdict != "ok")'
 
 The exit code is 1 if a check failed. Warnings do not change it.`;
 
 const RESTORE_EXAMPLES = `
 Examples:
-  weir restore --config /etc/weir/server.properties                       show what is lost; nothing is changed
-  weir restore --config /etc/weir/server.properties --accept-data-loss
+  weir restore --config /etc/weir/weir.properties    show what is lost; nothing is changed
+  weir restore --config /etc/weir/weir.properties --accept-data-loss
 
 Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
 
 const AUDIT_EXAMPLES = `
 Examples:
   weir audit                                        the bucket that weir start uses here
-  weir audit --config /etc/weir/server.properties --scrub --rate 200MiB
+  weir audit --config /etc/weir/weir.properties --scrub --rate 200MiB
   weir audit --output json | jq 'select(.finding == "missing")'
 
 One line for each finding, and a summary as the last line. The exit code is 1 if there are findings. Brokers may run meanwhile. Nothing is written to the bucket.`;
@@ -199,7 +199,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
   wal
     .command("abandon <id>")
     .description("open the partitions of a lost write-ahead log again, without the records that only it had")
-    .option("--accept-data-loss", "do it; without this, only what is lost is shown", false)
+    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
@@ -260,8 +260,8 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     });
   program
     .command("restore")
-    .description("give a cluster back from its bucket after its machines were lost")
-    .option("--accept-data-loss", "do it; without this, only what is lost is shown", false)
+    .description("restore a cluster from its bucket after its machines were lost")
+    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
     .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
     .option("--config <file>", "the properties file of the new broker")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
@@ -277,10 +277,10 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
   program
     .command("audit")
     .description("compare the bucket with the metadata: missing, orphaned and corrupt objects")
-    .option("--scrub", "read all objects and verify their checksums; continues where the last run was ended", false)
+    .option("--scrub", "read all objects and verify their checksums; continues where the last run ended", false)
     .option("--skip-live-bytes", "do not count live bytes, which takes a request for each object", false)
-    .option("--rate <bytes>", "what --scrub reads in a second", "50MiB")
-    .option("--state <file>", "where --scrub keeps its place (default: weir-scrub-CLUSTER.json in the current folder)")
+    .option("--rate <bytes>", "how many bytes --scrub reads a second", "50MiB")
+    .option("--state <file>", "where --scrub saves its progress (default: weir-scrub-CLUSTER.json in the current folder)")
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table")

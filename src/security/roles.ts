@@ -23,13 +23,13 @@ const SEES = [DESCRIBE, DESCRIBE_CONFIGS] as const;
 /** From much to little: of two roles that explain the same ACLs, the first is shown. */
 export const ROLES = {
   admin: {
-    summary: "everything, also users and their rights",
+    summary: "everything, also users and ACLs",
     rights: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
     needs: [],
   },
   // Kafka asks for READ on a topic to reset offsets. ALTER on the cluster would let it give rights.
   operator: {
-    summary: "create, change and delete topics and groups, reset offsets; no users, no rights, no writing of records",
+    summary: "create, change and delete topics and groups, reset offsets; no users, no ACLs, no writing of records",
     rights: new Map<number, readonly Operation[]>([
       [TOPIC, [...SEES, READ, CREATE, DELETE, ALTER, ALTER_CONFIGS]],
       [GROUP, [...SEES, READ, DELETE, ALTER_CONFIGS]],

@@ -27,7 +27,7 @@ const collect = (value: string, previous: readonly string[]): readonly string[] 
 export function withBrokerOptions(command: Command): Command {
   return command
     .option("--bootstrap-server <host:port,...>", "brokers to connect to first (default: 127.0.0.1:9092, or bootstrap.servers of the file)")
-    .option("--command-config <file>", "a properties file for the client: request.timeout.ms, retries, client.id, ...")
+    .option("--command-config <file>", "a properties file for the client: security.protocol, ssl.*, sasl.*, request.timeout.ms, ...")
     .option("--command-property <key=value>", "one setting of that file; can be repeated", collect, [])
     .option("--output <form>", "table or json", "table");
 }
@@ -403,10 +403,10 @@ function withResourceOptions(command: Command): Command {
 
 function withRuleOptions(command: Command): Command {
   return withResourceOptions(command)
-    .option("--allow-principal <principal>", "who may, as User:NAME; User:* is everybody", collect, [])
-    .option("--deny-principal <principal>", "who may not, whatever else allows it", collect, [])
-    .option("--allow-host <address>", "only from this IP address (default: from everywhere)", collect, [])
-    .option("--deny-host <address>", "only from this IP address (default: from everywhere)", collect, [])
+    .option("--allow-principal <principal>", "the user to allow, as User:NAME; User:* is everybody", collect, [])
+    .option("--deny-principal <principal>", "the user to deny; this overrides every ACL that allows", collect, [])
+    .option("--allow-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
+    .option("--deny-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
     .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
     .option("--producer", "what a producer needs, instead of --operation", false)
     .option("--consumer", "what a consumer needs, instead of --operation", false)
@@ -435,16 +435,15 @@ function withScopeOptions(command: Command): Command {
 
 function addAclVerbs(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
-  const acl = program.command("acl").description("add, list, remove rights of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
-  withScopeOptions(acl.command("grant <role>").description("give a user what a role needs"))
+  const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
+  withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
     .addHelpText("after", ROLES_HELP)
     .action((role: string, flags: BrokerFlags & RoleWords) =>
       run(flags, async (session) => (await import("./role-command.ts")).grantRole(session, role, flags)),
     );
-  withScopeOptions(
-    acl.command("revoke <role>").description("take a role from a user: on what is named, or wherever the user has it"),
-  ).action((role: string, flags: BrokerFlags & RoleWords) =>
-    run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
+  withScopeOptions(acl.command("revoke <role>").description("remove a role from a user, on the named resources or on all")).action(
+    (role: string, flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
   );
   withBrokerOptions(acl.command("roles").description("list the roles of users"))
     .option("--user <name>", "only those of this user; can be repeated", collect, [])
@@ -459,7 +458,7 @@ function addAclVerbs(program: Command, finish: Finish): void {
     .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
       run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
     );
-  withRuleOptions(acl.command("remove").description("remove ACLs: those that are described, or all of the resources")).action(
+  withRuleOptions(acl.command("remove").description("remove the matching ACLs, or all ACLs of the named resources")).action(
     (flags: BrokerFlags & AclWords) => run(flags, async (session) => (await import("./acl-command.ts")).removeAcls(session, flags)),
   );
 }
@@ -489,24 +488,24 @@ function addTokenVerbs(program: Command, finish: Finish): void {
     .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])
     .option(
       "--max-life-time-period <ms>",
-      "its longest life with all renewals (default: that of the broker)",
+      "its maximum lifetime, including renewals (default: that of the broker)",
       parsePeriod("--max-life-time-period"),
     )
     .action((flags: BrokerFlags & TokenWish) =>
       run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
     );
-  withBrokerOptions(token.command("list").description("list tokens that you own, have asked for, can renew, or have a right to see"))
+  withBrokerOptions(token.command("list").description("list tokens that you own, have requested, can renew, or may describe"))
     .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
     .action((flags: BrokerFlags & TokenWish) =>
       run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
     );
-  withBrokerOptions(token.command("renew <id>").description("move the time at which a token expires"))
+  withBrokerOptions(token.command("renew <id>").description("set a new expiry time for a token"))
     .option("--renew-time-period <ms>", "how long from now (default: that of the broker)", parsePeriod("--renew-time-period"))
     .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
       run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
     );
-  withBrokerOptions(token.command("remove <id>").description("end a token and its connections")).action((id: string, flags: BrokerFlags) =>
-    run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
+  withBrokerOptions(token.command("remove <id>").description("remove a token and close its connections")).action(
+    (id: string, flags: BrokerFlags) => run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
   );
 }
 
