@@ -120,7 +120,7 @@ const INTRODUCTION = `# Metrics
 - The number of series is fixed, except for the lag of consumer groups. It has one series for each committed offset, up to a limit. \`weir_group_lags_omitted\` counts the offsets above the limit.
 - Names that begin with \`weir_client_\` are [metrics of clients](operations.md#metrics-of-clients), which are shown only if \`client.metrics.enable\` is set.
 - The last column names the MBean of Apache Kafka for the same or the nearest figure. Units and windows may differ: Kafka's rates are counters here, to be used with \`rate()\`.
-- Alert rules: \`packaging/prometheus/weir-alerts.yaml\`. Grafana dashboard: \`packaging/grafana/weir.json\`. What to do about each alert: [operations.md](operations.md).
+- Alert rules: \`packaging/prometheus/weir-alerts.yaml\`. Grafana dashboard: \`packaging/grafana/weir.json\`. What to do about each alert: [alerts.md](alerts.md).
 `;
 
 const code = (text: string): string => `\`${text}\``;

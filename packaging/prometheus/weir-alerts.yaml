@@ -1,4 +1,4 @@
-# Prometheus alert rules for Weir: states that need an operator. Each names the section of docs/operations.md that says what to do.
+# Prometheus alert rules for Weir: states that need an operator. Each names the section of docs/alerts.md that says what to do.
 # The scrape job is expected to be called "weir". Every metric is described in docs/metrics.md.
 groups:
   - name: weir
@@ -9,7 +9,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: the WAL is {{ $value | humanizePercentage }} full; producers wait when it is full"
-          runbook: docs/operations.md#wal-full
+          runbook: docs/alerts.md#wal-full
 
       - alert: WeirStoreUnavailable
         expr: >-
@@ -19,21 +19,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: most requests to the object store fail"
-          runbook: docs/operations.md#store-unavailable
+          runbook: docs/alerts.md#store-unavailable
 
       - alert: WeirDeviceFailing
         expr: increase(weir_wal_failed_writes_total[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: writes to the WAL device fail and are retried"
-          runbook: docs/operations.md#device-failing
+          runbook: docs/alerts.md#device-failing
 
       - alert: WeirDeviceHung
         expr: weir_wal_oldest_write_seconds > 5 or weir_wal_oldest_read_seconds > 5
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: the WAL device has not finished an operation for {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#device-hung
+          runbook: docs/alerts.md#device-hung
 
       - alert: WeirVolumeLimited
         expr: weir_wal_volume_limited > 0
@@ -41,14 +41,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: the WAL's volume limits the broker"
-          runbook: docs/operations.md#volume-limited
+          runbook: docs/alerts.md#volume-limited
 
       - alert: WeirHeldPartitions
         expr: weir_held_partitions > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} partitions are offline because the WAL is damaged"
-          runbook: docs/operations.md#held-partitions
+          runbook: docs/alerts.md#held-partitions
 
       - alert: WeirFenced
         expr: >-
@@ -58,7 +58,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: the broker is down or restarts repeatedly (fenced, or its device fails)"
-          runbook: docs/operations.md#fenced
+          runbook: docs/alerts.md#fenced
 
       - alert: WeirBrokerSilent
         expr: weir_peer_connected == 0 or weir_peer_silent_seconds > 10
@@ -66,7 +66,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: broker {{ $labels.node_id }} does not answer and has not left the cluster; its partitions may be offline"
-          runbook: docs/operations.md#lose-a-broker
+          runbook: docs/alerts.md#broker-silent
 
       - alert: WeirDescriptors
         expr: >-
@@ -76,7 +76,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: file descriptors run out, or new connections are not accepted"
-          runbook: docs/operations.md#descriptors
+          runbook: docs/alerts.md#descriptors
 
       - alert: WeirMemoryBudgetWaiting
         expr: weir_request_memory_waiting > 0
@@ -84,7 +84,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} connections wait for request memory"
-          runbook: docs/operations.md#memory-budget-waiting
+          runbook: docs/alerts.md#memory-budget-waiting
 
       - alert: WeirUploadBacklog
         expr: weir_upload_waiting_bytes > 0 and increase(weir_upload_objects_total[10m]) == 0
@@ -92,7 +92,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: records wait for upload and nothing has been uploaded for ten minutes"
-          runbook: docs/operations.md#upload-backlog
+          runbook: docs/alerts.md#upload-backlog
 
       - alert: WeirRequestErrors
         expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!="idle"}[5m])) > 0.1
@@ -100,7 +100,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: connections are closed because of {{ $labels.reason }}"
-          runbook: docs/operations.md#request-errors
+          runbook: docs/alerts.md#request-errors
 
       - alert: WeirCertificateExpires
         expr: weir_certificate_expiry_seconds < 14 * 86400
@@ -108,7 +108,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: the certificate of listener {{ $labels.listener }} expires in {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#certificates
+          runbook: docs/alerts.md#certificates
 
       - alert: WeirCertificateNotRenewed
         expr: weir_certificate_renewal_failed > 0
@@ -116,7 +116,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: the new certificate of listener {{ $labels.listener }} cannot be used"
-          runbook: docs/operations.md#certificates
+          runbook: docs/alerts.md#certificates
 
       - alert: WeirTokenKeysUnreadable
         expr: weir_oauth_keys_failed > 0
@@ -124,7 +124,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: the keys for tokens of listener {{ $labels.listener }} cannot be read"
-          runbook: docs/operations.md#keys-for-tokens
+          runbook: docs/alerts.md#keys-for-tokens
 
       - alert: WeirClock
         expr: abs(weir_store_clock_skew_seconds) > 60
@@ -132,4 +132,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: this machine's clock and the object store's are {{ $value | humanizeDuration }} apart"
-          runbook: docs/operations.md#clock
+          runbook: docs/alerts.md#clock

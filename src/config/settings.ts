@@ -23,7 +23,7 @@ const kraft: Meaning = { meaning: "kraft", note: "Part of Kafka's KRaft quorum. 
 export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   listeners: usedWithDefault(
     "PLAINTEXT://127.0.0.1:9092",
-    "PLAINTEXT and SSL listeners are served in this version. Without any configuration Weir is reachable from its own machine only. Bound at start.",
+    "The protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL. Without any configuration Weir is reachable from its own machine only. Bound at start.",
   ),
   "advertised.listeners": used("Defaults to `listeners`. A wildcard address is an error."),
   "listener.security.protocol.map": used("Names of listeners and their protocols."),
@@ -70,13 +70,15 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "transaction.state.log.num.partitions": used("Partitions of __transaction_state when it is created."),
   "transaction.state.log.replication.factor": used("How many running brokers __transaction_state lists as replicas."),
   "transaction.state.log.min.isr": used("Reported as min.insync.replicas of __transaction_state, up to its number of replicas."),
-  "transaction.state.log.segment.bytes": used("Answered as segment.bytes of __transaction_state; acts on nothing."),
+  "transaction.state.log.segment.bytes": used("Reported as segment.bytes of __transaction_state, without effect."),
   "transaction.two.phase.commit.enable": used("Whether producers may ask for transactions that never time out (InitProducerId 6)."),
   "unstable.api.versions.enable": used("Serves InitProducerId 6, which 4.4 does not count as stable."),
   "add.partitions.to.txn.retry.backoff.ms": used(
-    "Pause between questions to a coordinator that is just ending the producer's last transaction.",
+    "Pause between attempts to add a partition to a transaction while the coordinator is still ending the producer's previous one.",
   ),
-  "add.partitions.to.txn.retry.backoff.max.ms": used("How long such questions go on before the producer is told CONCURRENT_TRANSACTIONS."),
+  "add.partitions.to.txn.retry.backoff.max.ms": used(
+    "How long a broker retries adding a partition to a transaction before the producer receives CONCURRENT_TRANSACTIONS.",
+  ),
   "group.initial.rebalance.delay.ms": used("How long a new classic group waits for more members before its first rebalance."),
   "group.max.size": used("Most members of a classic group."),
   "group.max.session.timeout.ms": used("Longest session that a member of a classic group may ask for."),
@@ -84,7 +86,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "group.coordinator.rebalance.protocols": used("Protocols that groups may use; without `consumer` its requests are refused."),
   "group.consumer.assignors": used("Assignors that members may ask for (uniform, range); the first serves those who ask for none."),
   "group.consumer.assignment.interval.ms": used("Least time between two target assignments of a consumer group."),
-  "group.consumer.heartbeat.interval.ms": used("Told to the members of consumer groups."),
+  "group.consumer.heartbeat.interval.ms": used("The heartbeat interval that members of consumer groups receive."),
   "group.consumer.session.timeout.ms": used("A member of a consumer group that is silent for longer is fenced."),
   "group.consumer.max.size": used("Most members of a consumer group."),
   "group.consumer.migration.policy": used(
@@ -134,7 +136,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "sasl.oauthbearer.jwks.endpoint.url": used(
     "Where the keys are that sign the tokens of OAUTHBEARER (JWKS): `https:`, `file:`, or `http:` on this machine. Must be set for listeners with OAUTHBEARER. This and the other settings of OAUTHBEARER also for one listener: `listener.name.NAME.oauthbearer.KEY`.",
   ),
-  "sasl.oauthbearer.scope.claim.name": used("Accepted, without effect: scopes give no rights, in Kafka neither."),
+  "sasl.oauthbearer.scope.claim.name": used("Accepted, without effect: as in Kafka, scopes give no permissions."),
   "sasl.oauthbearer.sub.claim.name": used("The claim of a token that names the user."),
   "sasl.server.callback.handler.class": used(
     "Only Kafka's `OAuthBearerValidatorCallbackHandler` and `PlainServerCallbackHandler` are accepted, which do what Weir does.",
@@ -207,7 +209,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Memory for the keys of the compacted partitions that are worked on, 24 bytes each. At most `catch.up.memory.bytes`. Keys that do not fit wait for the next run.",
   ),
   "log.cleaner.threads": used(
-    "So many partitions are compacted at the same time. More help where the object store takes long to answer. They share `log.cleaner.dedupe.buffer.size`.",
+    "Number of partitions that are compacted at the same time. More help where the object store takes long to answer. They share `log.cleaner.dedupe.buffer.size`.",
   ),
   "log.cleaner.delete.retention.ms": used("The default of delete.retention.ms."),
   "log.cleaner.max.compaction.lag.ms": used("The default of max.compaction.lag.ms."),

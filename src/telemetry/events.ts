@@ -43,7 +43,7 @@ export const EVENTS = {
   "acl.would-refuse":
     "ACLs would refuse an operation to a client, and did not because of `authorizer.log.only`. Logged once for each principal, operation and resource. Belongs to the audit log.",
   "admin.action":
-    "A client has changed topics, groups, settings, users, rights or the cluster, or tried to. The line says who, from where, what and with which result. Logged where there is an authorizer, or with `audit.log`, to which it belongs.",
+    "A client has changed topics, groups, settings, users, ACLs or the cluster, or tried to. The line says who, from where, what and with which result. Logged where there is an authorizer, or with `audit.log`, to which it belongs.",
   "audit.log-failed": "The file of `audit.log` cannot be written. Its lines are in the ordinary log until it can.",
   "acl.invalid-host": "A stored ACL applies to no client, because its host is neither an IP address nor a valid network.",
   "acl.created": "A client created ACLs.",

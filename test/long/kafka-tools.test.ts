@@ -20,7 +20,7 @@ testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
   600_000,
 );
 
-test("the page about the tools names every difference", async () => {
-  const page = await Bun.file(join(repositoryRoot, "docs", "kafka-tools.md")).text();
+test("docs/differences.md names every difference", async () => {
+  const page = await Bun.file(join(repositoryRoot, "docs", "differences.md")).text();
   for (const { text } of TOOL_DIFFERENCES) expect(page).toContain(`- ${text}\n`);
 });

@@ -51,7 +51,7 @@ export class DamageHold {
       code: "stream-damaged",
       message: `partition ${key} is offline: the WAL cannot be read at LSN ${this.gaps}, and acknowledged records of the partition may be lost there`,
       retryable: false,
-      remedy: "restore the WAL's volume from a snapshot, or delete the topic; see wal.damaged in docs/operations.md",
+      remedy: "restore the WAL's volume from a snapshot, or delete the topic; see docs/alerts.md#held-partitions",
     });
   }
 }

@@ -127,6 +127,6 @@ function streamDamaged(key: StreamKey, expectedOffset: number, entry: RecoveredE
     code: "stream-damaged",
     message: `stream ${key}: the WAL holds offsets ${entry.baseOffset}-${entry.lastOffset} at LSN ${entry.location.lsn} where ${expectedOffset} must follow; the records between are lost or damaged`,
     retryable: false,
-    remedy: "the partition is offline and nothing was changed: run `weir wal verify` on the device, and see docs/operations.md",
+    remedy: "the partition is offline and nothing was changed: run `weir wal verify` on the device, and see docs/alerts.md#held-partitions",
   });
 }

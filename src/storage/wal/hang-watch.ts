@@ -12,7 +12,7 @@ import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { WalDevice } from "./wal-device.ts";
 
 /**
- * Far above what a healthy volume needs, and well below a producer's patience. The alert rule and docs/operations.md
+ * Far above what a healthy volume needs, and well below a producer's patience. The alert rule and docs/alerts.md
  * use the same number.
  */
 export const HANG_MS = 5_000;

@@ -20,7 +20,7 @@ import type { ServedVersions } from "./differential/model.ts";
 import { missingPeer, Peers, type RunningPeers, readServedVersions, warmUpBoth } from "./differential/peers.ts";
 import { playBoth, runSeed, type SeedResult, shrink, signatureOf } from "./differential/seed-run.ts";
 import { show } from "./differential/show.ts";
-import { describeVersions, summarize } from "./differential/summary.ts";
+import { describeVersions, replaceSummary } from "./differential/summary.ts";
 
 export interface DifferentialOptions {
   readonly first: number;
@@ -169,7 +169,8 @@ function writeSummary(statePath: string, path: string): void {
   const state = readState(statePath, 0);
   const diverged = Object.keys(state.found).length;
   const { seeds, compared, apiCounts: apis } = state;
-  writeFileSync(path, summarize({ seeds, compared, apis, diverged }));
+  const page = existsSync(path) ? readFileSync(path, "utf8") : "";
+  writeFileSync(path, replaceSummary(page, { seeds, compared, apis, diverged }));
 }
 
 function showSeed(result: SeedResult): void {

@@ -1,6 +1,6 @@
 /**
  * Every method of Java's admin client, except for those about share groups and streams groups, beside what it answers with Apache Kafka 4.4 (test/fixtures/admin-methods.txt).
- * docs/compatibility.md explains the differences. Passes on a fresh broker of Apache Kafka too, with CONFORMANCE_PORT=PORT CONFORMANCE_LOGIN_PORT=PORT+2:
+ * docs/differences.md explains the differences. Passes on a fresh broker of Apache Kafka too, with CONFORMANCE_PORT=PORT CONFORMANCE_LOGIN_PORT=PORT+2:
  * `start-acl-peer.sh DIR PORT authorizer.class.name= delegation.token.secret.key=x`.
  */
 import { expect } from "bun:test";

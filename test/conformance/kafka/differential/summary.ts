@@ -1,4 +1,4 @@
-/** What a full run writes to docs/differences.md: how much was compared, and every way in which the answers may differ, first what a client can notice. */
+/** The last section of docs/differences.md, which a full run writes: how the responses may differ, and how much was compared. */
 import { allowed, partings, readings } from "./allowed.ts";
 
 export interface Counts {
@@ -10,6 +10,7 @@ export interface Counts {
   readonly diverged: number;
 }
 
+const HEADING = "## Responses, field by field";
 const number = new Intl.NumberFormat("en-US");
 
 /** "4-18"; "0-6, 99" where versions in between were never sent. */
@@ -25,30 +26,35 @@ export function describeVersions(counts: Readonly<Record<string, number>>): stri
   return ranges.map(([low, high]) => (low === high ? `${low}` : `${low}-${high}`)).join(", ");
 }
 
+/** Replaces the summary at the end of `page`, or adds one. The sections before it are kept. */
+export function replaceSummary(page: string, counts: Counts): string {
+  return `${page.split(HEADING)[0]}${summarize(counts)}`;
+}
+
 export function summarize(counts: Counts): string {
   const differences = [...allowed, ...partings, ...readings];
   const rowsOf = (shown: "noticeable" | undefined): string =>
     differences.flatMap((each) => (each.shown === shown ? [`| ${each.reason} | \`${each.id}\` |`] : [])).join("\n");
   const chosen = differences.flatMap(({ shown, reason }) => (shown === "chosen" ? [reason] : []));
   const versions = Object.values(counts.apis).flatMap((each) => Object.values(each));
-  return `# Where Weir's answers differ from Kafka's
+  return `${HEADING}
 
-*Written by \`bun test/conformance/kafka/differential.ts --summary\`; do not edit.*
+*\`bun test/conformance/kafka/differential.ts --summary\` writes the rest of this page. Do not edit it.*
 
-A test sends the same random requests to Weir and to Apache Kafka 4.4 and compares every field of every response. Every difference that it permits is on this
-page. Any other difference fails the test.
+A test sends the same random requests to Weir and to Apache Kafka 4.4 and compares every field of every response. Every difference that it permits is
+listed below. Any other difference fails the test.
 
-## What a client can notice
+### What a client can notice
 
 | Difference | Id in the test |
 | --- | --- |
 ${rowsOf("noticeable")}
 
-## What depends on the server
+### What depends on the server
 
 These values always differ between two servers: ${chosen.join("; ")}.
 
-## Rare differences
+### Rare differences
 
 They occur with requests that clients do not send, or have no effect on clients.
 
@@ -56,7 +62,7 @@ They occur with requests that clients do not send, or have no effect on clients.
 | --- | --- |
 ${rowsOf(undefined)}
 
-## What was compared
+### What was compared
 
 The last full run compared **${number.format(counts.compared)} responses** over ${number.format(counts.seeds)} seeds: ${Object.keys(counts.apis).length} APIs in ${versions.length} versions, each at least ${Math.min(...versions)} times.
 ${counts.diverged === 0 ? "It found no other difference." : `It found ${counts.diverged} kinds of other differences.`}
