@@ -5,13 +5,13 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readNoticed, SIM_MUTANTS } from "../test/mutants/sim/broker.ts";
+import { MUTANTS } from "../test/mutants/unit/wal.ts";
 import { CASES } from "../test/sim/cases.ts";
 import { CLUSTER_FAILURES, type Failure } from "../test/sim/cluster-failures.ts";
 import { SIMULATOR_BUGS } from "../test/sim/regressions.ts";
 import { STORAGE_FAILURES } from "../test/sim/storage-failures.ts";
 import { repositoryRoot } from "./lib/process.ts";
-import { MUTANTS } from "./mutants-list.ts";
-import { readNoticed, SIM_MUTANTS } from "./sim-mutants-list.ts";
 
 export const CASES_DOCUMENT = join(repositoryRoot, "test", "sim", "cases.md");
 const FOLDERS = ["test/unit", "test/conformance", "test/chaos", "test/long"];

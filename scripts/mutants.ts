@@ -6,7 +6,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { MUTANTS, type Mutant } from "./mutants-list.ts";
+import { MUTANTS, type Mutant } from "../test/mutants/unit/wal.ts";
 
 const ROOT = dirname(import.meta.dir);
 const COPIED = ["src", "scripts", "test/unit", "test/sim", "test/support", "test/fixtures", "package.json", "tsconfig.json", "bunfig.toml"];

@@ -4,14 +4,14 @@
  *
  * Plants each bug of `sim-mutants-list.ts` in a copy of the tree, and runs seeds (sim-hunt.ts, crashes of a broker are no findings there) until the clients notice. The
  * seed that shows the bug must pass without it. Resumable: what was tried is appended to the state file (default build/sim/mutants.jsonl); a bug whose edit has
- * changed begins anew, from the seed `--from`. `--report` runs nothing; `--record` writes what was noticed to test/sim/mutants-noticed.json, from which test/sim/cases.md tells it.
+ * changed begins anew, from the seed `--from`. `--report` runs nothing; `--record` writes what was noticed to test/mutants/noticed.json, from which test/sim/cases.md tells it.
  * Exit code 1 when one survives its seeds, 2 when the budget ended first.
  */
 import { appendFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { editsOf, NOTICED_FILE, type Noticed, readNoticed, SIM_MUTANTS, type SimMutant } from "./sim-mutants-list.ts";
+import { editsOf, NOTICED_FILE, type Noticed, readNoticed, SIM_MUTANTS, type SimMutant } from "../test/mutants/sim/broker.ts";
 
 const ROOT = dirname(import.meta.dir);
 const COPIED = ["src", "scripts", "test/unit", "test/sim", "test/support", "test/fixtures", "package.json", "tsconfig.json", "bunfig.toml"];

@@ -2,7 +2,7 @@
  * npm test: every suite, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- SUITE|PATH...]     SUITE: native unit sim conformance chaos (default: these), long; a PATH is handed to `bun test`
+ *   npm test [-- SUITE|PATH...]     SUITE: native unit sim mutants conformance chaos (default: these), long; a PATH is handed to `bun test`
  *
  * Also writes the line to build/test/summary.txt, which .ci/run adds up.
  */
@@ -66,7 +66,7 @@ async function runBun(name: string, paths: readonly string[]): Promise<Outcome> 
 
 function plan(args: readonly string[]): readonly { readonly name: string; readonly run: () => Promise<Outcome> }[] {
   const suite = (name: string) => ({ name, run: () => (name === "native" ? runNative() : runBun(name, [`./test/${name}`])) });
-  const suites = ["native", "unit", "sim", "conformance", "chaos"];
+  const suites = ["native", "unit", "sim", "mutants", "conformance", "chaos"];
   if (args.length === 0) return suites.map(suite);
   // What takes minutes and seldom breaks alone: CI runs it too.
   const all = [...suites, "long"];

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { CASES_DOCUMENT, renderCases } from "../../scripts/generate-cases.ts";
-import { MUTANTS } from "../../scripts/mutants-list.ts";
-import { readNoticed } from "../../scripts/sim-mutants-list.ts";
+import { readNoticed } from "../mutants/sim/broker.ts";
+import { MUTANTS } from "../mutants/unit/wal.ts";
 import { CASES } from "./cases.ts";
 import { CLUSTER_FAILURES } from "./cluster-failures.ts";
 import { STORAGE_FAILURES } from "./storage-failures.ts";

@@ -1,4 +1,4 @@
-/** Ways in which a cluster of several brokers could fail, each with what closes it and the bug that opens it again (`scripts/sim-mutants-cluster.ts`, `mutants-cluster.ts`). */
+/** Ways in which a cluster of several brokers could fail, each with what closes it and the bug that opens it again (`test/mutants/sim/cluster.ts`, `mutants-cluster.ts`). */
 export interface Failure {
   readonly failure: string;
   readonly closedBy: string;

@@ -1,4 +1,4 @@
-/** Ways in which merging, log compaction, audits and forks could fail, each with what closes it and the bugs that open it again (`scripts/sim-mutants-compaction.ts`). */
+/** Ways in which merging, log compaction, audits and forks could fail, each with what closes it and the bugs that open it again (`test/mutants/sim/compaction.ts`). */
 import type { Failure } from "./cluster-failures.ts";
 
 export const STORAGE_FAILURES: readonly Failure[] = [

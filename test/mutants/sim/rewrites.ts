@@ -1,5 +1,5 @@
 /** Planted bugs of the rewriting of coordinators' logs that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 const REWRITE = "src/coordinator/log-rewrite.ts";
 

@@ -1,5 +1,5 @@
 /** Planted bugs of several brokers: how partitions change hands. */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 const STORAGE = "src/storage/local-storage.ts";
 const REGISTRATION = "src/controller/registration.ts";

@@ -1,5 +1,5 @@
 /** Planted bugs of consumer groups that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 const GROUPS = "src/group/consumer/shard-consumer-groups.ts";
 const HEARTBEAT = "src/group/consumer/consumer-heartbeat.ts";

@@ -4,13 +4,13 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Mutant } from "./mutants-list.ts";
-import { CLUSTER_MUTANTS } from "./sim-mutants-cluster.ts";
-import { COMPACTION_MUTANTS } from "./sim-mutants-compaction.ts";
-import { CONSUMER_MUTANTS } from "./sim-mutants-consumers.ts";
-import { RECOVERY_MUTANTS } from "./sim-mutants-recovery.ts";
-import { REWRITE_MUTANTS } from "./sim-mutants-rewrites.ts";
-import { TRANSACTION_MUTANTS } from "./sim-mutants-transactions.ts";
+import type { Mutant } from "../unit/wal.ts";
+import { CLUSTER_MUTANTS } from "./cluster.ts";
+import { COMPACTION_MUTANTS } from "./compaction.ts";
+import { CONSUMER_MUTANTS } from "./consumers.ts";
+import { RECOVERY_MUTANTS } from "./recovery.ts";
+import { REWRITE_MUTANTS } from "./rewrites.ts";
+import { TRANSACTION_MUTANTS } from "./transactions.ts";
 
 export interface SimMutant extends Omit<Mutant, "tests"> {
   /** More edits, of the same file unless it is named: assertions that the bug would leave undone beside it, or the second check that stands behind it. */
@@ -30,7 +30,7 @@ export interface Noticed {
   readonly anomaly: string;
 }
 
-export const NOTICED_FILE = join(import.meta.dir, "../test/sim/mutants-noticed.json");
+export const NOTICED_FILE = join(import.meta.dir, "../noticed.json");
 
 export function readNoticed(): Readonly<Record<string, Noticed>> {
   return existsSync(NOTICED_FILE) ? (JSON.parse(readFileSync(NOTICED_FILE, "utf8")) as Record<string, Noticed>) : {};

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MUTANTS } from "../../scripts/mutants-list.ts";
-import { editsOf, SIM_MUTANTS } from "../../scripts/sim-mutants-list.ts";
-import { SCENARIOS } from "./scenarios.ts";
+import { SCENARIOS } from "../sim/scenarios.ts";
+import { editsOf, SIM_MUTANTS } from "./sim/broker.ts";
+import { MUTANTS } from "./unit/wal.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 

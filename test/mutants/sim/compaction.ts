@@ -2,7 +2,7 @@
  * Planted bugs of log compaction, merging and forks, most of them ways to fail that other systems have met, that the clients of compacted topics must notice; part of
  * `sim-mutants-list.ts`. Which ways there are: `test/sim/storage-failures.ts`.
  */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 const BATCH_CLEANER = "src/maintenance/compaction/batch-cleaner.ts";
 const PARTITION_CLEANER = "src/maintenance/compaction/partition-cleaner.ts";

@@ -2,7 +2,7 @@
  * Planted bugs. Each one is a textual patch that must make one of the named tests fail; `scripts/mutants.ts` proves it. A room adds its own here when it has a
  * rule that no test may be allowed to lose. `find` occurs exactly once in the file.
  */
-import { CLUSTER_RULES } from "./mutants-cluster.ts";
+import { CLUSTER_RULES } from "./cluster.ts";
 
 export interface Mutant {
   readonly name: string;

@@ -1,7 +1,7 @@
 /**
  * Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator must notice; part of `sim-mutants-list.ts`.
  */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 const ABANDONMENT = "src/recovery/abandonment.ts";
 const WHERE = { scenario: "cluster-recovery", minutes: 2 };

@@ -1,5 +1,5 @@
 /** Planted bugs of transactions that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./sim-mutants-list.ts";
+import type { SimMutant } from "./broker.ts";
 
 export const TRANSACTION_MUTANTS: readonly SimMutant[] = [
   {
