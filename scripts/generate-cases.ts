@@ -5,8 +5,8 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readNoticed, SIM_MUTANTS } from "../test/mutants/sim/broker.ts";
-import { MUTANTS } from "../test/mutants/unit/wal.ts";
+import { SIM_MUTANTS, UNIT_MUTANTS } from "../test/mutants/all.ts";
+import { readNoticed } from "../test/mutants/noticed.ts";
 import { CASES } from "../test/sim/cases.ts";
 import { CLUSTER_FAILURES, type Failure } from "../test/sim/cluster-failures.ts";
 import { SIMULATOR_BUGS } from "../test/sim/regressions.ts";
@@ -54,7 +54,7 @@ export function renderCases(): string {
   const findPlace = (name: string): string => {
     const found = noticed[name];
     if (found !== undefined) return `seed ${found.seed} (${found.scenario}): ${found.anomaly}`;
-    const tests = MUTANTS.find((mutant) => mutant.name === name)?.tests;
+    const tests = UNIT_MUTANTS.find((mutant) => mutant.name === name)?.tests;
     return tests === undefined ? "not yet" : tests.map((path) => `\`${path}\``).join(", ");
   };
   const renderFailure = ({ failure, closedBy, bugs, unseen }: Failure): string => {
@@ -84,7 +84,7 @@ ${bugs.length === 0 ? "None in the code that it has run so far." : `| Seed | Bug
 
 ## How several brokers could fail
 
-Each rule has a planted bug that breaks it. Either a client of the simulator notices the bug, or a test fails (\`bun scripts/mutants.ts\`).
+Each rule has a planted bug that breaks it. Either a client of the simulator notices the bug, or a test fails (\`bun test/mutants/run.ts\`).
 
 | What could happen | What prevents it | Planted bug and what notices it |
 | --- | --- | --- |
@@ -98,7 +98,7 @@ ${STORAGE_FAILURES.map(renderFailure).join("\n")}
 
 ## Planted bugs
 
-\`bun scripts/sim-mutants.ts\` plants each of these bugs in a copy of the tree and runs seeds until a client observes an anomaly. Crashes and failed assertions do not count. The
+\`bun test/mutants/run.ts\` plants each of these bugs in a copy of the tree and runs seeds until a client observes an anomaly. Crashes and failed assertions do not count. The
 last column is from its last full run.
 
 | Bug | What it does | Noticed |

@@ -1,15 +1,15 @@
-/** The list of planted bugs follows the code: each edit finds its place once, and what is said to hide names what it hides behind. */
+/** The lists of planted bugs follow the code. This test plants nothing: `run.ts` does. */
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { SCENARIOS } from "../sim/scenarios.ts";
-import { editsOf, SIM_MUTANTS } from "./sim/broker.ts";
-import { MUTANTS } from "./unit/wal.ts";
+import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
+import { editsOf } from "./mutant.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
 test("every planted bug has a place in the code", () => {
-  const lost = [...SIM_MUTANTS, ...MUTANTS].flatMap((mutant) =>
+  const lost = MUTANTS.flatMap((mutant) =>
     editsOf(mutant)
       .filter(({ file, find }) => readFileSync(join(ROOT, file), "utf8").split(find).length !== 2)
       .map(({ file, find }) => `${mutant.name}: ${file}: ${find}`),
@@ -26,4 +26,9 @@ test("names are unique, scenarios exist, and what hides has an entry in which it
     if (hiddenBy === undefined || hiddenBy.includes("(later: ")) continue;
     expect(names.has(hiddenBy.split(": ").at(-1) ?? "")).toBe(true);
   }
+});
+
+test("the tests that must notice a planted bug exist", () => {
+  const paths = new Set(UNIT_MUTANTS.flatMap(({ tests = [] }) => tests));
+  expect([...paths].filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });

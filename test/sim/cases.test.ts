@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { CASES_DOCUMENT, renderCases } from "../../scripts/generate-cases.ts";
-import { readNoticed } from "../mutants/sim/broker.ts";
-import { MUTANTS } from "../mutants/unit/wal.ts";
+import { UNIT_MUTANTS } from "../mutants/all.ts";
+import { readNoticed } from "../mutants/noticed.ts";
 import { CASES } from "./cases.ts";
 import { CLUSTER_FAILURES } from "./cluster-failures.ts";
 import { STORAGE_FAILURES } from "./storage-failures.ts";
@@ -14,7 +14,7 @@ test("test/sim/cases.md is what the tests say", () => {
 
 test("every way in which several brokers could fail has a planted bug that something notices", () => {
   const bugs = CLUSTER_FAILURES.flatMap((each) => each.bugs);
-  const noticed = new Set([...Object.keys(readNoticed()), ...MUTANTS.map(({ name }) => name)]);
+  const noticed = new Set([...Object.keys(readNoticed()), ...UNIT_MUTANTS.map(({ name }) => name)]);
   expect(bugs.filter((name) => !noticed.has(name))).toEqual([]);
   expect(new Set(bugs).size).toBe(bugs.length);
 });

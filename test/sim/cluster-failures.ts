@@ -1,4 +1,7 @@
-/** Ways in which a cluster of several brokers could fail, each with what closes it and the bug that opens it again (`test/mutants/sim/cluster.ts`, `mutants-cluster.ts`). */
+/**
+ * Ways in which a cluster of several brokers could fail. Each names what prevents it, and the planted bugs that bring it back
+ * (`test/mutants/sim/cluster.ts`, `test/mutants/unit/cluster.ts`).
+ */
 export interface Failure {
   readonly failure: string;
   readonly closedBy: string;

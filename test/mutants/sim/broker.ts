@@ -1,51 +1,10 @@
-/**
- * Planted bugs that the simulator's clients must notice: `bun scripts/sim-mutants.ts [NAME-PART]...`. What notices them is never an assertion beside the
- * planted line: a crash counts as nothing but a crash.
- */
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import type { Mutant } from "../unit/wal.ts";
-import { CLUSTER_MUTANTS } from "./cluster.ts";
-import { COMPACTION_MUTANTS } from "./compaction.ts";
-import { CONSUMER_MUTANTS } from "./consumers.ts";
-import { RECOVERY_MUTANTS } from "./recovery.ts";
-import { REWRITE_MUTANTS } from "./rewrites.ts";
-import { TRANSACTION_MUTANTS } from "./transactions.ts";
+/** Planted bugs of one broker that the simulator's clients must notice. */
+import type { Edit, Mutant } from "../mutant.ts";
 
-export interface SimMutant extends Omit<Mutant, "tests"> {
-  /** More edits, of the same file unless it is named: assertions that the bug would leave undone beside it, or the second check that stands behind it. */
-  readonly also?: readonly { readonly file?: string; readonly find: string; readonly replace: string }[];
-  /** Clients cannot see it alone: what stands behind it, and the entry of this list in which both are gone. It is run only when it is named. */
-  readonly hiddenBy?: string;
-  /** Where to look first: the scenario, and virtual minutes a seed. Default: all in turn, one minute. */
-  readonly scenario?: string;
-  readonly minutes?: number;
-}
-
-/** By name of the bug: where clients noticed it when it was last run. */
-export interface Noticed {
-  readonly edit: string;
-  readonly seed: number;
-  readonly scenario: string;
-  readonly anomaly: string;
-}
-
-export const NOTICED_FILE = join(import.meta.dir, "../noticed.json");
-
-export function readNoticed(): Readonly<Record<string, Noticed>> {
-  return existsSync(NOTICED_FILE) ? (JSON.parse(readFileSync(NOTICED_FILE, "utf8")) as Record<string, Noticed>) : {};
-}
-
-/** All of a bug's edits, each with its file. */
-export function editsOf(mutant: SimMutant): { file: string; find: string; replace: string }[] {
-  return [mutant, ...(mutant.also ?? [])].map(({ file = mutant.file, find, replace }) => ({ file, find, replace }));
-}
-
-type Edits = NonNullable<SimMutant["also"]>;
 const CONTROLLER = "src/controller/controller.ts";
 
 /** The log does not tell a change that it holds from one that is asked for again. */
-const EACH_CHANGE_IS_NEW: Edits = [
+const EACH_CHANGE_IS_NEW: readonly Edit[] = [
   { file: CONTROLLER, find: "  if (sequence === asker.lastSequence) return", replace: "  if (sequence < 0) return" },
   { file: CONTROLLER, find: "  if (sequence !== asker.lastSequence + 1) return", replace: "  if (sequence < 0) return" },
   {
@@ -56,7 +15,7 @@ const EACH_CHANGE_IS_NEW: Edits = [
 ];
 
 /** A broker does not notice that it was replaced, and the controller does not mind. */
-const NO_FENCE: Edits = [
+const NO_FENCE: readonly Edit[] = [
   {
     file: "src/controller/log-keeper.ts",
     find: "    if (current !== brokerEpoch) {",
@@ -70,7 +29,7 @@ const NO_FENCE: Edits = [
   },
 ];
 
-export const SIM_MUTANTS: readonly SimMutant[] = [
+export const BROKER_MUTANTS: readonly Mutant[] = [
   {
     name: "ack-before-flush",
     harm: "acks before the device has the record",
@@ -475,10 +434,4 @@ export const SIM_MUTANTS: readonly SimMutant[] = [
     find: "      if (!waiter.isReadCommitted || followsReleases) waiter.addBytes(released);",
     replace: "      if (!waiter.isReadCommitted || followsReleases) waiter.addBytes(released * 0);",
   },
-  ...TRANSACTION_MUTANTS,
-  ...CONSUMER_MUTANTS,
-  ...REWRITE_MUTANTS,
-  ...COMPACTION_MUTANTS,
-  ...CLUSTER_MUTANTS,
-  ...RECOVERY_MUTANTS,
 ];

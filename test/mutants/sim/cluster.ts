@@ -1,11 +1,11 @@
 /** Planted bugs of several brokers: how partitions change hands. */
-import type { SimMutant } from "./broker.ts";
+import type { Mutant } from "../mutant.ts";
 
 const STORAGE = "src/storage/local-storage.ts";
 const REGISTRATION = "src/controller/registration.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
 
-export const CLUSTER_MUTANTS: readonly SimMutant[] = [
+export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: "new-topic-unknown",
     scenario: "cluster",

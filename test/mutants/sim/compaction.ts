@@ -1,8 +1,8 @@
 /**
- * Planted bugs of log compaction, merging and forks, most of them ways to fail that other systems have met, that the clients of compacted topics must notice; part of
- * `sim-mutants-list.ts`. Which ways there are: `test/sim/storage-failures.ts`.
+ * Planted bugs of log compaction, merging and forks that the clients of compacted topics must notice. Most of them are failures that other
+ * systems have had. `test/sim/storage-failures.ts` lists those.
  */
-import type { SimMutant } from "./broker.ts";
+import type { Mutant } from "../mutant.ts";
 
 const BATCH_CLEANER = "src/maintenance/compaction/batch-cleaner.ts";
 const PARTITION_CLEANER = "src/maintenance/compaction/partition-cleaner.ts";
@@ -33,7 +33,7 @@ function shortenHashes(table: Uint8Array): void {
 }
 `;
 
-export const COMPACTION_MUTANTS: readonly SimMutant[] = [
+export const COMPACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "compaction-drops-markers",
     scenario: "compaction",

@@ -1,5 +1,5 @@
-/** Planted bugs of consumer groups that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./broker.ts";
+/** Planted bugs of consumer groups that the simulator's clients must notice. */
+import type { Mutant } from "../mutant.ts";
 
 const GROUPS = "src/group/consumer/shard-consumer-groups.ts";
 const HEARTBEAT = "src/group/consumer/consumer-heartbeat.ts";
@@ -14,7 +14,7 @@ const WRITTEN = "    const all = [...records, ...changes.map((change) => encodeC
 const notWritten = (isLost: string): string =>
   `    const all = [...records, ...changes.filter((change) => !(${isLost})).map((change) => encodeChange(group.groupId, change))];`;
 
-export const CONSUMER_MUTANTS: readonly SimMutant[] = [
+export const CONSUMER_MUTANTS: readonly Mutant[] = [
   {
     name: "partition-given-before-let-go",
     scenario: "rebalances",

@@ -1,12 +1,10 @@
-/**
- * Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator must notice; part of `sim-mutants-list.ts`.
- */
-import type { SimMutant } from "./broker.ts";
+/** Planted bugs of `weir restore`, `weir wal abandon` and what follows them, which the simulator's clients must notice. */
+import type { Mutant } from "../mutant.ts";
 
 const ABANDONMENT = "src/recovery/abandonment.ts";
 const WHERE = { scenario: "cluster-recovery", minutes: 2 };
 
-export const RECOVERY_MUTANTS: readonly SimMutant[] = [
+export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     ...WHERE,
     name: "abandon-log-start-in-tail",

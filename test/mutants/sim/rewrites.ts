@@ -1,9 +1,9 @@
-/** Planted bugs of the rewriting of coordinators' logs that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./broker.ts";
+/** Planted bugs of the rewriting of coordinators' logs that the simulator's clients must notice. */
+import type { Mutant } from "../mutant.ts";
 
 const REWRITE = "src/coordinator/log-rewrite.ts";
 
-export const REWRITE_MUTANTS: readonly SimMutant[] = [
+export const REWRITE_MUTANTS: readonly Mutant[] = [
   {
     name: "log-cut-before-rewrite",
     scenario: "groups",

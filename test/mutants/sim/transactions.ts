@@ -1,7 +1,7 @@
-/** Planted bugs of transactions that the simulator's clients must notice; part of `sim-mutants-list.ts`. */
-import type { SimMutant } from "./broker.ts";
+/** Planted bugs of transactions that the simulator's clients must notice. */
+import type { Mutant } from "../mutant.ts";
 
-export const TRANSACTION_MUTANTS: readonly SimMutant[] = [
+export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "markers-before-decision",
     hiddenBy:

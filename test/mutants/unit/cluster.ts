@@ -1,5 +1,5 @@
-/** Planted bugs of several brokers that unit tests must notice. Those for the simulator's clients are in `sim-mutants-cluster.ts`. */
-import type { Mutant } from "./wal.ts";
+/** Planted bugs of several brokers that unit tests must notice. Those for the simulator's clients are in `../sim/cluster.ts`. */
+import type { Mutant } from "../mutant.ts";
 
 const CONTROLLER_TESTS = ["test/unit/controller/membership.test.ts"];
 const WATCH_TESTS = ["test/unit/cluster/takeover/peer-watch.test.ts"];

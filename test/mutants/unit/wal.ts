@@ -1,19 +1,5 @@
-/**
- * Planted bugs. Each one is a textual patch that must make one of the named tests fail; `scripts/mutants.ts` proves it. A room adds its own here when it has a
- * rule that no test may be allowed to lose. `find` occurs exactly once in the file.
- */
-import { CLUSTER_RULES } from "./cluster.ts";
-
-export interface Mutant {
-  readonly name: string;
-  /** What a user would see if this bug were real. */
-  readonly harm: string;
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
-  /** Test files or folders of which at least one test must fail. */
-  readonly tests: readonly string[];
-}
+/** Planted bugs of the WAL that unit tests must notice. */
+import type { Mutant } from "../mutant.ts";
 
 const WAL_TESTS = [
   "test/unit/storage/wal/open-wal.test.ts",
@@ -23,7 +9,7 @@ const WAL_TESTS = [
 
 const READ_WATCH_TESTS = ["test/unit/storage/wal/read-watch.test.ts"];
 
-export const MUTANTS: readonly Mutant[] = [
+export const WAL_RULES: readonly Mutant[] = [
   {
     name: "wal-zeros-land-on-a-commit",
     harm: "zeros that are written ahead of the head overwrite acknowledged records",
@@ -136,5 +122,4 @@ export const MUTANTS: readonly Mutant[] = [
     replace: "    return 0 * this.#trimLsn;",
     tests: WAL_TESTS,
   },
-  ...CLUSTER_RULES,
 ];

@@ -1,0 +1,26 @@
+/** Every planted bug. A new list is added here. */
+import type { Mutant } from "./mutant.ts";
+import { BROKER_MUTANTS } from "./sim/broker.ts";
+import { CLUSTER_MUTANTS } from "./sim/cluster.ts";
+import { COMPACTION_MUTANTS } from "./sim/compaction.ts";
+import { CONSUMER_MUTANTS } from "./sim/consumers.ts";
+import { RECOVERY_MUTANTS } from "./sim/recovery.ts";
+import { REWRITE_MUTANTS } from "./sim/rewrites.ts";
+import { TRANSACTION_MUTANTS } from "./sim/transactions.ts";
+import { CLUSTER_RULES } from "./unit/cluster.ts";
+import { WAL_RULES } from "./unit/wal.ts";
+
+export const MUTANTS: readonly Mutant[] = [
+  ...WAL_RULES,
+  ...CLUSTER_RULES,
+  ...BROKER_MUTANTS,
+  ...TRANSACTION_MUTANTS,
+  ...CONSUMER_MUTANTS,
+  ...REWRITE_MUTANTS,
+  ...COMPACTION_MUTANTS,
+  ...CLUSTER_MUTANTS,
+  ...RECOVERY_MUTANTS,
+];
+
+export const UNIT_MUTANTS = MUTANTS.filter(({ tests }) => tests !== undefined);
+export const SIM_MUTANTS = MUTANTS.filter(({ tests }) => tests === undefined);

@@ -1,0 +1,123 @@
+/**
+ * Proves that planted bugs are noticed. Each one is planted in a copy of the tree. Then its tests run, or seeds of the simulator.
+ *
+ *   bun test/mutants/run.ts [OPTION]... [NAME-PART]...
+ *
+ *   --only unit|sim    only the bugs that tests must notice, or only those for the simulator's clients
+ *   --from N           the first seed (default 1)
+ *   --seeds N          a bug has survived after this many seeds (default 2000)
+ *   --budget SECONDS   begins nothing after this time (default 3600)
+ *   --state FILE       the seeds that have run, from which a later run continues (default build/sim/mutants.jsonl)
+ *   --report           runs nothing, and prints what the state file says
+ *   --record           writes the seeds to noticed.json. Run scripts/generate-cases.ts afterwards
+ *
+ * Exit code 1: a bug has survived. Exit code 2: the budget ended first.
+ */
+import { parseArgs } from "node:util";
+import { runMain, ScriptFailure } from "../../scripts/lib/process.ts";
+import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
+import { fingerprintOf, type Mutant } from "./mutant.ts";
+import { type Noticed, readNoticed, writeNoticed } from "./noticed.ts";
+import { SeedSearch } from "./seed-search.ts";
+import { TreeCopy } from "./tree-copy.ts";
+
+/** A bug that makes a test run for ever is noticed too. */
+const TESTS_TIMEOUT_MS = 120_000;
+
+interface Result {
+  readonly name: string;
+  readonly verdict: "noticed" | "hidden" | "not yet" | "SURVIVED";
+  readonly detail: string;
+}
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    only: { type: "string" },
+    from: { type: "string", default: "1" },
+    seeds: { type: "string", default: "2000" },
+    budget: { type: "string", default: "3600" },
+    state: { type: "string", default: "build/sim/mutants.jsonl" },
+    report: { type: "boolean", default: false },
+    record: { type: "boolean", default: false },
+  },
+});
+const firstSeed = Number(values.from);
+const lastSeed = firstSeed - 1 + Number(values.seeds);
+const endMs = performance.now() + Number(values.budget) * 1000;
+/** Lists of tests that have passed without a bug. */
+const passingTests = new Set<string>();
+
+function selectMutants(): readonly Mutant[] {
+  const only = values.only ?? (values.report ? "sim" : undefined);
+  if (only !== undefined && only !== "unit" && only !== "sim") throw new ScriptFailure(`--only takes unit or sim, not "${only}"`);
+  const mutants = only === undefined ? MUTANTS : { unit: UNIT_MUTANTS, sim: SIM_MUTANTS }[only];
+  const unknown = positionals.find((part) => !mutants.some(({ name }) => name.includes(part)));
+  if (unknown !== undefined) throw new ScriptFailure(`no planted bug has "${unknown}" in its name`);
+  return mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
+}
+
+function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]): Result {
+  const { name, harm: detail } = mutant;
+  if (values.report || performance.now() > endMs) return { name, verdict: "not yet", detail };
+  // Bun's default of 5 s for one test is too short on a busy machine, and a test that times out would count as noticing the bug.
+  const args = ["test", "--bail", "--timeout=60000", ...tests.map((path) => `./${path}`)];
+  const passes = (): boolean => tree.runBun(args, TESTS_TIMEOUT_MS).exitCode === 0;
+  const key = tests.join(" ");
+  if (!passingTests.has(key) && !passes()) throw new ScriptFailure(`the tests fail without any planted bug: ${key}`);
+  passingTests.add(key);
+  return { name, verdict: tree.withBug(mutant, passes) ? "SURVIVED" : "noticed", detail };
+}
+
+function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Result {
+  const { name, harm, hiddenBy } = mutant;
+  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant);
+  const { found, tried, hungSteps } = search.getProgress(mutant);
+  if (found !== undefined) {
+    return { name, verdict: "noticed", detail: `seed ${found.seed} (${found.scenario}): ${found.anomaly}: ${found.detail.slice(0, 140)}` };
+  }
+  if (hiddenBy !== undefined) return { name, verdict: "hidden", detail: hiddenBy };
+  const note = hungSteps === 0 ? "" : ` (${hungSteps} steps did not end)`;
+  return { name, verdict: tried >= lastSeed ? "SURVIVED" : "not yet", detail: `${tried} seeds${note}: ${harm}` };
+}
+
+/** A selected bug loses its earlier seed if the bug has changed since. The seeds of the other bugs stay. */
+function record(selected: readonly Mutant[], search: SeedSearch): void {
+  const before = readNoticed();
+  const noticed: Record<string, Noticed> = {};
+  for (const mutant of SIM_MUTANTS) {
+    const { found } = search.getProgress(mutant);
+    const known = before[mutant.name];
+    const edit = fingerprintOf(mutant);
+    if (found !== undefined) noticed[mutant.name] = { edit, seed: found.seed, scenario: found.scenario, anomaly: found.anomaly };
+    else if (known !== undefined && (known.edit === edit || !selected.includes(mutant))) noticed[mutant.name] = known;
+  }
+  writeNoticed(noticed);
+}
+
+/** Returns the exit code. */
+function summarize(results: readonly Result[]): number {
+  const namesOf = (wanted: Result["verdict"]): string[] => results.filter(({ verdict }) => verdict === wanted).map(({ name }) => name);
+  const survivors = namesOf("SURVIVED");
+  const noticed = namesOf("noticed").length;
+  const hidden = namesOf("hidden").length;
+  const due = results.length - hidden;
+  if (survivors.length > 0) console.log(`survivors: ${survivors.join(", ")}`);
+  console.log(`${noticed} of ${due} planted bugs noticed; ${hidden} more hide behind a second check`);
+  if (due === 0 || survivors.length > 0) return 1;
+  return noticed === due ? 0 : 2;
+}
+
+await runMain(() => {
+  const selected = selectMutants();
+  const search = new SeedSearch({ statePath: values.state, firstSeed, lastSeed, endMs });
+  using tree = new TreeCopy();
+  const results: Result[] = [];
+  for (const mutant of selected) {
+    const result = mutant.tests === undefined ? tryWithSeeds(tree, mutant, search) : tryWithTests(tree, mutant, mutant.tests);
+    console.log(`${result.verdict.padEnd(9)} ${result.name.padEnd(30)} ${result.detail}`);
+    results.push(result);
+  }
+  if (values.record) record(selected, search);
+  return summarize(results);
+});

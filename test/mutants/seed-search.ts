@@ -1,0 +1,103 @@
+/**
+ * Runs seeds of the simulator until its clients notice a planted bug. The seed that shows the bug must pass without it.
+ * Each step is appended to a state file, so a search can be resumed. The search for a bug starts again when its fingerprint changes.
+ */
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { fingerprintOf, type Mutant } from "./mutant.ts";
+import type { TreeCopy } from "./tree-copy.ts";
+
+const SEEDS_PER_STEP = 10;
+const STEP_TIMEOUT_MS = 170_000;
+
+interface Found {
+  readonly seed: number;
+  readonly scenario: string;
+  readonly anomaly: string;
+  readonly detail: string;
+}
+
+/** One line of the state file: the seeds [from, end) of one bug have run. */
+interface Step {
+  readonly name: string;
+  /** The bug's fingerprint. */
+  readonly edit: string;
+  readonly from: number;
+  readonly end: number;
+  readonly found?: Found;
+  /** The step did not end in real time. */
+  readonly hung?: boolean;
+}
+
+export interface Progress {
+  readonly found: Found | undefined;
+  /** The highest seed that has run. */
+  readonly tried: number;
+  readonly hungSteps: number;
+}
+
+export interface SearchOptions {
+  readonly statePath: string;
+  readonly firstSeed: number;
+  readonly lastSeed: number;
+  /** No step begins after this time of `performance.now()`. */
+  readonly endMs: number;
+}
+
+export class SeedSearch {
+  readonly #options: SearchOptions;
+  readonly #steps: Step[];
+
+  constructor(options: SearchOptions) {
+    this.#options = options;
+    const lines = existsSync(options.statePath) ? readFileSync(options.statePath, "utf8").split("\n") : [];
+    this.#steps = lines.filter((line) => line !== "").map((line) => JSON.parse(line) as Step);
+  }
+
+  getProgress(mutant: Mutant): Progress {
+    const edit = fingerprintOf(mutant);
+    const own = this.#steps.filter((step) => step.name === mutant.name && step.edit === edit);
+    return {
+      found: own.find((step) => step.found !== undefined)?.found,
+      tried: own.reduce((highest, step) => Math.max(highest, step.end - 1), 0),
+      hungSteps: own.filter((step) => step.hung === true).length,
+    };
+  }
+
+  /** Returns when the bug is noticed, has survived the last seed, or the time is over. */
+  run(tree: TreeCopy, mutant: Mutant): void {
+    const { firstSeed, lastSeed, endMs } = this.#options;
+    for (;;) {
+      const { found, tried } = this.getProgress(mutant);
+      if (found !== undefined || tried >= lastSeed || performance.now() > endMs) return;
+      const from = Math.max(tried + 1, firstSeed);
+      const seeds = Math.min(SEEDS_PER_STEP, lastSeed - from + 1);
+      const outcome = tree.withBug(mutant, () => hunt(tree, mutant, from, seeds));
+      const step = { name: mutant.name, edit: fingerprintOf(mutant), from, end: from + seeds };
+      if (typeof outcome === "object") {
+        const without = hunt(tree, mutant, outcome.seed, 1);
+        if (without !== "nothing") throw new Error(`the seed fails without the bug ${mutant.name} too: ${JSON.stringify(without)}`);
+        this.#append({ ...step, found: outcome });
+      } else this.#append(outcome === "hung" ? { ...step, hung: true } : step);
+    }
+  }
+
+  #append(step: Step): void {
+    this.#steps.push(step);
+    mkdirSync(dirname(this.#options.statePath), { recursive: true });
+    appendFileSync(this.#options.statePath, `${JSON.stringify(step)}\n`);
+  }
+}
+
+function hunt(tree: TreeCopy, mutant: Mutant, from: number, seeds: number): Found | "nothing" | "hung" {
+  const args = ["scripts/sim-hunt.ts", "--from", String(from), "--seeds", String(seeds)];
+  if (mutant.scenario !== undefined) args.push("--scenario", mutant.scenario);
+  if (mutant.minutes !== undefined) args.push("--minutes", String(mutant.minutes));
+  const run = tree.runBun(args, STEP_TIMEOUT_MS);
+  if (run.exitCode === 0) return "nothing";
+  const last = run.stdout.toString().trim().split("\n").at(-1) ?? "";
+  const [, seed = "", scenario = "", anomaly = "", detail = ""] = /^seed (\d+) \(([^)]*)\): ([^:]*): (.*)$/.exec(last) ?? [];
+  if (seed !== "") return { seed: Number(seed), scenario, anomaly, detail: detail.slice(0, 300) };
+  if (run.exitedDueToTimeout) return "hung";
+  throw new Error(`the hunt for ${mutant.name} failed (exit ${run.exitCode}): ${run.stderr.toString().slice(0, 800)}`);
+}
