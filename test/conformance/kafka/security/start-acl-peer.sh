@@ -6,7 +6,7 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 dir=$1; port=$2
 jaas='org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_alice="alice" user_bob="bob" user_carol="carol" user_dave="dave";'
-exec "$here/../support/kafka-peer/start-kafka.sh" "$dir" "$port" \
+exec "$here/../../../support/kafka-peer/start-kafka.sh" "$dir" "$port" \
   "listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$((port + 1)),ADMIN://127.0.0.1:$((port + 2))" \
   "advertised.listeners=PLAINTEXT://127.0.0.1:$port,ADMIN://127.0.0.1:$((port + 2))" \
   "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,ADMIN:SASL_PLAINTEXT" \
