@@ -14,7 +14,7 @@ const START = [
 ].join("\n");
 
 testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
-  "a topic is forked and restored with the commands of the page",
+  "a topic is forked with the commands of the page",
   async () => {
     const page = await Bun.file(join(repositoryRoot, "docs", "topics.md")).text();
     expect(await typePage(`${START}\n${page}`)).toEqual([]);
