@@ -7,7 +7,8 @@
 export const OPERATION_BYTES = 256 * 1024;
 
 /** A burst covers timers that fire late. */
-const BURST_MS = 5;
+const BYTES_BURST_MS = 5;
+const OPERATIONS_BURST_MS = 10;
 /** It also covers the writes of one transaction, which follow each other closely. */
 const BURST_OPERATIONS = 8;
 
@@ -36,17 +37,17 @@ export class Allowance {
 
   /** How long the next operation must wait. 0: it may begin now. */
   getWaitMs(nowMs: number): number {
-    return Math.max(0, this.#operationsPaidMs - this.#operationsBurstMs - nowMs, this.#bytesPaidMs - BURST_MS - nowMs);
+    return Math.max(0, this.#operationsPaidMs - this.#operationsBurstMs - nowMs, this.#bytesPaidMs - BYTES_BURST_MS - nowMs);
   }
 
   charge(nowMs: number, bytes: number): void {
     const latestMs = nowMs + this.#longestWaitMs;
     const operationsMs = (countOperations(bytes) * 1000) / this.rates.operations;
     this.#operationsPaidMs = Math.min(Math.max(this.#operationsPaidMs, nowMs) + operationsMs, latestMs + this.#operationsBurstMs);
-    this.#bytesPaidMs = Math.min(Math.max(this.#bytesPaidMs, nowMs) + (bytes * 1000) / this.rates.bytes, latestMs + BURST_MS);
+    this.#bytesPaidMs = Math.min(Math.max(this.#bytesPaidMs, nowMs) + (bytes * 1000) / this.rates.bytes, latestMs + BYTES_BURST_MS);
   }
 
   get #operationsBurstMs(): number {
-    return Math.max(BURST_MS, (BURST_OPERATIONS * 1000) / this.rates.operations);
+    return Math.max(OPERATIONS_BURST_MS, (BURST_OPERATIONS * 1000) / this.rates.operations);
   }
 }

@@ -24,6 +24,11 @@ describe("without any setting", () => {
     });
   }
 
+  test("load that catches up after pauses of the process is not taken for clients that wait", async () => {
+    const rig = await VolumeRig.open({ pausesPerSecond: 5 });
+    expect((await rig.run(20, { bytes: 1000, perSecond: 1300, isRandom: true })).peakIops).toBeLessThan(950);
+  });
+
   test("light load is acknowledged after one write", async () => {
     const load = { bytes: 1000, perSecond: 100, isRandom: true };
     const [paced, unpaced] = [await (await VolumeRig.open(GP3)).run(10, load), await (await VolumeRig.open(GP3, null)).run(10, load)];
@@ -42,6 +47,14 @@ describe("without any setting", () => {
     const rig = await VolumeRig.open({});
     await rig.run(1, ONE_AT_A_TIME);
     expect((await rig.run(2, SMALL)).peakIops).toBeLessThan(1200);
+  });
+
+  test("it also returns when the load changes without a pause", async () => {
+    const rig = await VolumeRig.open({});
+    const steady = { bytes: 1000, perSecond: 3000 };
+    await rig.run(1, ONE_AT_A_TIME, 0);
+    expect((await rig.run(10, steady, 0)).peakIops).toBeGreaterThan(2500);
+    expect((await rig.run(2, steady)).peakIops).toBeLessThan(950);
   });
 
   test("slow writes that have another cause are not taken for a limit", async () => {

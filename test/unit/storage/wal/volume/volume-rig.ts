@@ -22,6 +22,8 @@ export interface VolumeModel {
   readonly bytesPerSecond?: number;
   /** Share of the writes that take 3 to 12 ms more, whatever the load is. */
   readonly noise?: number;
+  /** The whole process stands still so often each second, for up to 40 ms. */
+  readonly pausesPerSecond?: number;
 }
 
 export const GP3 = { iops: 3000, bytesPerSecond: 125e6 };
@@ -83,7 +85,7 @@ export class VolumeRig {
     return Number(new RegExp(`^${name} (.+)$`, "m").exec(await this.#metrics.render())?.[1]);
   }
 
-  async run(seconds: number, load: Load): Promise<Result> {
+  async run(seconds: number, load: Load, pauseMs = 300): Promise<Result> {
     const { time } = this;
     const endMs = time.monotonicMs() + seconds * 1000;
     const isRunning = (): boolean => time.monotonicMs() < endMs;
@@ -103,9 +105,12 @@ export class VolumeRig {
       const next = (): void => void time.schedule(0.1 + 0.1 * this.#draw(), () => send(next));
       for (let request = 0; request < load.inFlight; request++) next();
     } else {
+      let dueMs = time.monotonicMs();
       const next = (): void => {
+        if (this.#draw() < (this.model.pausesPerSecond ?? 0) / load.perSecond) time.standStill(40 * this.#draw());
         send();
-        if (isRunning()) time.schedule(((load.isRandom ? -Math.log(1 - this.#draw()) : 1) * 1000) / load.perSecond, next);
+        dueMs += ((load.isRandom ? -Math.log(1 - this.#draw()) : 1) * 1000) / load.perSecond;
+        if (isRunning()) time.schedule(Math.max(0, dueMs - time.monotonicMs()), next);
       };
       next();
     }
@@ -120,7 +125,7 @@ export class VolumeRig {
       }
     };
     if (load.reader !== undefined) for (let reader = 0; reader < 2; reader++) void read(load.reader);
-    await time.advance(seconds * 1000 + 300);
+    await time.advance(seconds * 1000 + pauseMs);
     waits.sort((left, right) => left - right);
     const peak = (name: "operations" | "bytes"): number => Math.max(...[...this.#seconds.values()].map((second) => second[name]));
     return {
