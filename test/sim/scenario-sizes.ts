@@ -77,7 +77,10 @@ export function pickRecoverySizes(random: SeededRandom): Sizes {
     "log.retention.check.interval.ms=5000",
     "merge.interval.ms=45000",
   ];
-  return { ...sizes, uploadIntervalMs: random.pick([4_000, 8_000]), snapshotEverySlots: random.pick([20, 100]), settings };
+  const [uploadIntervalMs, snapshotEverySlots] = [random.pick([4_000, 8_000]), random.pick([20, 100])];
+  // In a quarter of the seeds, commits and reads wait for the volume.
+  if (uploadIntervalMs === 8_000 && snapshotEverySlots === 100) settings.push("wal.volume.iops=100");
+  return { ...sizes, uploadIntervalMs, snapshotEverySlots, settings };
 }
 
 /** Sessions are short, so that members are expelled within seconds, and there are few coordinators' partitions. */
