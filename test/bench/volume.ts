@@ -1,9 +1,9 @@
 /**
  * Acknowledgement latency and full speed on volumes with limits, under the light load program `rawload/`. Needs root and Go.
  *
- *   bun test/bench/volume.ts [--rows REGEX] [--runs 3] [--seconds 10] [--against EXECUTABLE] [--override KEY=VALUE]...
+ *   bun test/bench/volume.ts [--rows REGEX] [--runs 3] [--seconds 10] [--warm-up 10] [--against EXECUTABLE] [--override KEY=VALUE]...
  *
- * Every run has a new broker with default settings, which knows nothing of its volume. It first gets 2 s of the same load, so that its code is
+ * Every run has a new broker with default settings, which knows nothing of its volume. It first warms up under the same load, so that its code is
  * compiled. With --against, the two executables alternate. Run it on a quiet machine.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -34,6 +34,8 @@ const ROWS: readonly (readonly [name: string, limits: VolumeLimits | undefined, 
   ["file, 100 requests/s of 1 kB", undefined, "-conns 4 -rate 100"],
   ["file, full speed, batches of 16 kB", undefined, "-conns 8 -records 16"],
   ["file, full speed, batches of 1 MB", undefined, "-conns 2 -records 1000"],
+  ["no limit, 10,000 requests/s of 1 kB", UNLIMITED, SMALL],
+  ["no limit, 50 MB/s in batches of 16 kB", UNLIMITED, BATCHES],
   ["no limit, 100 requests/s of 1 kB", UNLIMITED, "-conns 4 -rate 100"],
   ["no limit, one request of 1 kB at a time", UNLIMITED, "-conns 1 -in-flight 1"],
   ["no limit, full speed, one connection, batches of 16 kB", UNLIMITED, "-conns 1 -records 16"],
@@ -50,6 +52,7 @@ const { values } = parseArgs({
     rows: { type: "string", default: "." },
     runs: { type: "string", default: "3" },
     seconds: { type: "string", default: "10" },
+    "warm-up": { type: "string", default: "10" },
     against: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
   },
@@ -60,7 +63,7 @@ async function measure(executable: string, limits: VolumeLimits | undefined, loa
   // Beside a volume in memory the bucket is in memory too, so that the machine's disk has no part in the figures.
   const folder = mkdtempSync(join(limits === undefined ? tmpdir() : "/dev/shm", "weir-bench-"));
   using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) };
-  using volume = limits === undefined ? undefined : new LimitedVolume(2 ** 30);
+  using volume = limits === undefined ? undefined : new LimitedVolume(2 ** 29);
   if (volume !== undefined) await mustRunTool([executable, "wal", "format", volume.path]);
   volume?.limit(limits ?? UNLIMITED);
   const args = values.override.flatMap((setting) => ["--override", setting]);
@@ -73,7 +76,7 @@ async function measure(executable: string, limits: VolumeLimits | undefined, loa
   const run = (seconds: string): Promise<string> =>
     mustRunTool([rawload, "-addr", weir.bootstrap, "-pid", String(weir.pid), "-partitions", "6", "-seconds", seconds, ...load.split(" ")]);
   const countWrites = async (): Promise<number> => (await weir.readMetric("weir_wal_write_seconds_count")) ?? 0;
-  await run("2");
+  await run(values["warm-up"]);
   const before = await countWrites();
   const figures = JSON.parse(await run(values.seconds)) as Figures;
   for (const line of weir.log().split("\n")) if (line.includes("wal.volume")) console.error(line);

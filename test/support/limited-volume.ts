@@ -3,6 +3,7 @@
  * Needs root. The kernel limits reads and writes separately, where EBS has one budget for both. It also holds requests until the next
  * period of 100 ms begins.
  */
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { canUseLoopDevices, LoopDevice, setWriteCache } from "./loop-device.ts";
@@ -31,6 +32,8 @@ export class LimitedVolume {
     if (device === undefined) throw new Error(noLimitedVolumes);
     this.#device = device;
     setWriteCache(device.path, "write through");
+    // The first write into a hole of the file below waits for memory, which a volume does not.
+    spawnSync("dd", ["if=/dev/zero", `of=${device.path}`, "bs=1M", "oflag=direct", "status=none", `count=${sizeBytes / 2 ** 20}`]);
     mkdirSync(this.#group);
   }
 
