@@ -6,8 +6,8 @@ import { type Acl, type AclFilter, PatternType, Permission } from "../security/a
 import { readAcls, STORED_VALUE, storedEntryName, storedResourceName } from "../security/acl-store.ts";
 import { AclResource, Operation } from "../security/authorizer.ts";
 import { invalidRequest } from "./config-alteration.ts";
-import { isEverywhere } from "./everywhere.ts";
 import type { RequestContext } from "./handler.ts";
+import { isEverywhere } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";

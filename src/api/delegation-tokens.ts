@@ -1,8 +1,8 @@
 /** What the four APIs about delegation tokens share. Checks and their order are those of Kafka's KafkaApis and DelegationTokenControlManager. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { DelegationToken, TokenStore } from "../security/token-store.ts";
-import { awaitGiven, isEverywhere } from "./everywhere.ts";
 import type { ConnectionView } from "./handler.ts";
+import { awaitGiven, isEverywhere } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 import { TIMED_OUT } from "./topics/topic-creation.ts";

@@ -11,7 +11,7 @@ import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
-import type { Cleaning } from "../maintenance/compaction/cleaning.ts";
+import type { Cleaning } from "../maintenance/compaction/compaction.ts";
 import type { Merging } from "../maintenance/merging.ts";
 import type { Retention } from "../maintenance/retention.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";

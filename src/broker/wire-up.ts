@@ -1,6 +1,6 @@
 /**
  * Constructs a broker's big parts in the order that safety asks for, and nothing else does. Each step fails with a Trouble and then gives back what
- * the steps before it took. An object store that is away is no mistake: steps 2 and 4 wait for it (`store-patience.ts`), the later ones by themselves:
+ * the steps before it took. An object store that is away is no mistake: steps 2 and 4 wait for it (`start-retry.ts`), the later ones by themselves:
  *
  *   1. listeners can be opened (checked), HTTP listener open, an existing WAL locked: whether it belongs to a cluster decides how long step 2 waits
  *   2. object store open, the cluster's id read (or thought of), conditional writes proven in the cluster's folder; nothing was created until here
@@ -26,12 +26,12 @@ import type { Config, ListenerConfig } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
+import type { Visitors } from "../console/http-authenticator.ts";
 import type { HttpServer } from "../console/http-server.ts";
-import type { Visitors } from "../console/visitors.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
-import { Cleaning } from "../maintenance/compaction/cleaning.ts";
+import { Cleaning } from "../maintenance/compaction/compaction.ts";
 import { Merging } from "../maintenance/merging.ts";
 import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
 import { Retention } from "../maintenance/retention.ts";
@@ -75,8 +75,8 @@ import { Broker, type BrokerParts } from "./broker.ts";
 import { letVisitorsIn, makeVisitors, startHttp } from "./http-side.ts";
 import { hashText, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import { refuseLivingPeer } from "./peer-check.ts";
+import { StorePatience } from "./start-retry.ts";
 import { StepTimes } from "./step-times.ts";
-import { StorePatience } from "./store-patience.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
 

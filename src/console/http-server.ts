@@ -5,13 +5,13 @@
  *   /readyz    200 when clients are served well, with what operators should know; 503 with one reason a line otherwise
  *   /metrics   Prometheus exposition text
  *
- * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `visitors.ts` says who may read them.
+ * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `http-authenticator.ts` says who may read them.
  */
 import { formatRemote } from "../base/ip-address.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
+import type { Access, Visitor } from "./http-authenticator.ts";
 import { type HttpWorld, serveHttps } from "./https-server.ts";
-import type { Access, Visitor } from "./visitors.ts";
 
 export interface HttpSources {
   /** Why the process should be restarted; empty when it is healthy. */

@@ -6,8 +6,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { Duplex } from "node:stream";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } from "../base/transport.ts";
+import type { Visitor } from "./http-authenticator.ts";
 import type { HttpServer } from "./http-server.ts";
-import type { Visitor } from "./visitors.ts";
 
 const BACKLOG = 128;
 const MAX_CONNECTIONS = 1000;

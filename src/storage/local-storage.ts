@@ -14,7 +14,7 @@ import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
-import { Rewriter } from "./clean/rewriter.ts";
+import { Rewriter } from "./compaction/rewriter.ts";
 import type { TrimBatch } from "./merge/block-joiner.ts";
 import { Merger } from "./merge/merger.ts";
 import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { apiVersionsApi, newApiVersionsRequest } from "../../src/protocol/messages/api-versions.ts";
 import { setConfigs } from "../conformance/kafka/admin/config-requests.ts";
-import { listWeirRuns, readKafkaCleanedEnd } from "../support/cleaned-ends.ts";
+import { listWeirRuns, readKafkaCleanedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { startKafkaPeer } from "../support/kafka-peer.ts";
 import { createTopicRaw, listOffset, produceBatch } from "../support/raw-client.ts";

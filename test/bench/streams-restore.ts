@@ -20,7 +20,7 @@ import {
   produceInputs,
   restoreTable,
 } from "../conformance/kafka/applications/streams-restore.ts";
-import { readKafkaCleanedEnd } from "../support/cleaned-ends.ts";
+import { readKafkaCleanedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { type KafkaPeer, startKafkaPeer } from "../support/kafka-peer.ts";
 import { createTopicRaw } from "../support/raw-client.ts";

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasMirrorMaker, startConnect } from "../conformance/kafka/applications/mirror-maker.ts";
 import { noKafkaTools } from "../conformance/support/clients.ts";
-import { readWeirCleanedEnd } from "../support/cleaned-ends.ts";
+import { readWeirCleanedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { createTopicRaw, fetchAll, listOffset, produceValues } from "../support/raw-client.ts";

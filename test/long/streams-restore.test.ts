@@ -10,7 +10,7 @@ import {
   produceInputs,
   restoreTable,
 } from "../conformance/kafka/applications/streams-restore.ts";
-import { readWeirCleanedEnd } from "../support/cleaned-ends.ts";
+import { readWeirCleanedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";

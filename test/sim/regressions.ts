@@ -161,7 +161,7 @@ export const SIMULATOR_BUGS: readonly SimulatorBug[] = [
     seed: 23,
     scenario: "forks",
     bug: "A fork that ended within a transaction aborted it. Log compaction had removed the values that this transaction had superseded, so that the fork had neither",
-    fix: "A fork ends behind all transactions that log compaction has counted as committed (`src/maintenance/compaction/partition-cleaner.ts`)",
+    fix: "A fork ends behind all transactions that log compaction has counted as committed (`src/maintenance/compaction/partition-compaction.ts`)",
   },
   {
     seed: 200,

@@ -16,8 +16,8 @@ import {
 } from "../../protocol/messages/create-delegation-token.ts";
 import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
-import { awaitGiven } from "../everywhere.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
+import { awaitGiven } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";

@@ -16,8 +16,8 @@ import {
 } from "../../protocol/messages/alter-user-scram-credentials.ts";
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
-import { isEverywhere } from "../everywhere.ts";
 import type { SerialHandler } from "../handler.ts";
+import { isEverywhere } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 import { type ApiError, TIMED_OUT } from "../topics/topic-creation.ts";

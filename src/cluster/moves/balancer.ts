@@ -1,5 +1,5 @@
 /**
- * A broker that joins or comes back takes its share of the partitions from the others (`share-plan.ts`), one batch at a time in the cluster.
+ * A broker that joins or comes back takes its share of the partitions from the others (`balance-plan.ts`), one batch at a time in the cluster.
  *
  * It waits until the same brokers have served for a while. So a rolling restart moves each partition about twice however many brokers there are, and a broker that
  * is about to leave gives its partitions away once. It happens once in the life of a process: what operators move after that stays where they want it.

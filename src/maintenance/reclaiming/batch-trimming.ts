@@ -16,7 +16,7 @@ import {
   LENGTH_AT,
   RECORD_COUNT_AT,
 } from "../../protocol/record-batch.ts";
-import { emptyBatch, openRecords } from "../compaction/batch-cleaner.ts";
+import { emptyBatch, openRecords } from "../compaction/batch-compaction.ts";
 
 export interface BatchTrimmingOptions {
   readonly compress: Compress;

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Codec, compress, decompress } from "../../../src/protocol/compression.ts";
 import { buildBatch, iterateRecords, type RecordInput } from "../../../src/protocol/records.ts";
-import { readKafkaCleanedEnd, readWeirCleanedEnd } from "../../support/cleaned-ends.ts";
+import { readKafkaCleanedEnd, readWeirCleanedEnd } from "../../support/compacted-ends.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { type KafkaPeer, startKafkaPeer } from "../../support/kafka-peer.ts";
 import { createTopicRaw, initProducerId, listOffset, produceBatch } from "../../support/raw-client.ts";

@@ -1,6 +1,6 @@
 /** Transactions on partition 0 of a compacted topic. */
 import { buildBatch } from "../../../src/protocol/records.ts";
-import { readWeirCleanedEnd } from "../../support/cleaned-ends.ts";
+import { readWeirCleanedEnd } from "../../support/compacted-ends.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { listOffset } from "../../support/raw-client.ts";
 import type { WeirProcess } from "../../support/weir-process.ts";

@@ -4,10 +4,10 @@
  */
 import type { Mutant } from "../mutant.ts";
 
-const BATCH_CLEANER = "src/maintenance/compaction/batch-cleaner.ts";
-const PARTITION_CLEANER = "src/maintenance/compaction/partition-cleaner.ts";
-const CLEANING = "src/maintenance/compaction/cleaning.ts";
-const REWRITER = "src/storage/clean/rewriter.ts";
+const BATCH_CLEANER = "src/maintenance/compaction/batch-compaction.ts";
+const PARTITION_CLEANER = "src/maintenance/compaction/partition-compaction.ts";
+const CLEANING = "src/maintenance/compaction/compaction.ts";
+const REWRITER = "src/storage/compaction/rewriter.ts";
 const MERGER = "src/storage/merge/merger.ts";
 const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
 const EVALUATE = "src/controller/evaluate.ts";

@@ -56,7 +56,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     scenario: "cluster-disasters",
     minutes: 2,
     harm: "compaction trusts a commit marker that is only in the WAL, and the key has no value when that is lost",
-    file: "src/maintenance/compaction/cleaning.ts",
+    file: "src/maintenance/compaction/compaction.ts",
     find: "const limit = log.uploadedStableOffset;",
     replace: "const limit = log.lastStableOffset;",
     // So that it is met within minutes.

@@ -1,8 +1,8 @@
 /** The HTTP paths that orchestrators and Prometheus use. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
+import type { Access, Visitor } from "../../../src/console/http-authenticator.ts";
 import { type HttpServer, type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
-import type { Access, Visitor } from "../../../src/console/visitors.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 

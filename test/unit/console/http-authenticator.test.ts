@@ -1,6 +1,6 @@
 /** Who may read /metrics where ACLs protect names. */
 import { beforeEach, expect, test } from "bun:test";
-import { type Visitor, Visitors } from "../../../src/console/visitors.ts";
+import { type Visitor, Visitors } from "../../../src/console/http-authenticator.ts";
 import type { Who } from "../../../src/security/authorizer.ts";
 import type { SaslStep } from "../../../src/security/sasl/exchange.ts";
 import { OAuthExchange } from "../../../src/security/sasl/oauth-exchange.ts";

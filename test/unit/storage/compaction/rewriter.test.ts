@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import type { GetOptions } from "../../../../src/objectstore/object-store.ts";
-import type { RewriteRules } from "../../../../src/storage/clean/rewriter.ts";
+import type { RewriteRules } from "../../../../src/storage/compaction/rewriter.ts";
 import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { GateStore } from "../gate-store.ts";

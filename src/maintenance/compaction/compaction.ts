@@ -2,7 +2,7 @@
  * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A partition is due when the part that no run has seen is at least
  * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
  *
- * Tombstones that have expired get a run of their own if no other one comes (`cleaning-notes.ts`).
+ * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
  *
  * The coordinators write their topics anew by themselves (decision 0008): these are left alone.
  */
@@ -15,13 +15,13 @@ import type { Ownership } from "../../partition/ownership.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { TopicRules, TopicRulesCache } from "../../partition/topic-rules.ts";
-import type { RewriteResult } from "../../storage/clean/rewriter.ts";
+import type { RewriteResult } from "../../storage/compaction/rewriter.ts";
 import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from "../../storage/ports.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
-import { CleaningNotes } from "./cleaning-notes.ts";
-import { type CleaningPlan, cleanPartition, type PartitionCleanerOptions, scanHorizons } from "./partition-cleaner.ts";
+import { CleaningNotes } from "./compaction-notes.ts";
+import { type CleaningPlan, cleanPartition, type PartitionCleanerOptions, scanHorizons } from "./partition-compaction.ts";
 
 export interface CleaningOptions extends PartitionCleanerOptions {
   readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;

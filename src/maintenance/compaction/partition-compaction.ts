@@ -24,11 +24,11 @@ import type { Compress, Decompress } from "../../partition/batch/record-content.
 import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
 import { type AbortedTransaction, findMarkerFrom } from "../../partition/transaction-state.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
-import type { NewBatch, RewriteResult, RewriteRules, Rewriter } from "../../storage/clean/rewriter.ts";
+import type { NewBatch, RewriteResult, RewriteRules, Rewriter } from "../../storage/compaction/rewriter.ts";
 import type { RangeLimits } from "../../storage/merge/merge-plan.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
 import type { StreamId } from "../../storage/types.ts";
-import { type BatchCleanerOptions, cleanBatch, emptyBatch, findHorizon, openRecords } from "./batch-cleaner.ts";
+import { type BatchCleanerOptions, cleanBatch, emptyBatch, findHorizon, openRecords } from "./batch-compaction.ts";
 import { KeyMap } from "./key-map.ts";
 
 export interface PartitionCleanerOptions {

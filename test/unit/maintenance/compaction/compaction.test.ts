@@ -1,6 +1,6 @@
 /** When a partition is due for log compaction. */
 import { expect, test } from "bun:test";
-import { findCleanable, judge, leaveToMerging } from "../../../../src/maintenance/compaction/cleaning.ts";
+import { findCleanable, judge, leaveToMerging } from "../../../../src/maintenance/compaction/compaction.ts";
 import type { CommittedRange } from "../../../../src/storage/ports.ts";
 
 const NOW_MS = 1_800_000_000_000;

@@ -1,7 +1,7 @@
 /** What a start waits out, and what ends it: an outage, a wrong endpoint, a refusal. */
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
-import { StorePatience } from "../../../src/broker/store-patience.ts";
+import { StorePatience } from "../../../src/broker/start-retry.ts";
 import { ManualClock, settle } from "../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";

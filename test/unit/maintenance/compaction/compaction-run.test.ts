@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { Cleaning, type CleaningOptions } from "../../../../src/maintenance/compaction/cleaning.ts";
+import { Cleaning, type CleaningOptions } from "../../../../src/maintenance/compaction/compaction.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { buildBatch } from "../../../../src/protocol/records.ts";
-import type { Rewriter } from "../../../../src/storage/clean/rewriter.ts";
+import type { Rewriter } from "../../../../src/storage/compaction/rewriter.ts";
 import type { CommittedRange, CommittedRangesPort } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { ApiHarnessOver } from "../../support/api-harness.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { CleaningNotes } from "../../../../src/maintenance/compaction/cleaning-notes.ts";
+import { CleaningNotes } from "../../../../src/maintenance/compaction/compaction-notes.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

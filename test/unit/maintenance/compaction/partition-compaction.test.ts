@@ -1,8 +1,8 @@
 /** Log compaction against a model: whoever reads a compacted partition, from wherever, ends with the newest value of each key. */
 import { expect, test } from "bun:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { findCleanable } from "../../../../src/maintenance/compaction/cleaning.ts";
-import { cleanPartition } from "../../../../src/maintenance/compaction/partition-cleaner.ts";
+import { findCleanable } from "../../../../src/maintenance/compaction/compaction.ts";
+import { cleanPartition } from "../../../../src/maintenance/compaction/partition-compaction.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
