@@ -7,7 +7,7 @@ import { readAcls, STORED_VALUE, storedEntryName, storedResourceName } from "../
 import { AclResource, Operation } from "../security/authorizer.ts";
 import { invalidRequest } from "./config-alteration.ts";
 import type { RequestContext } from "./handler.ts";
-import { isEverywhere } from "./propagation.ts";
+import { awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";
@@ -70,7 +70,7 @@ export async function changeAcls(
     if (changed === 0) return undefined;
     const event = isDeletion ? "acl.deleted" : "acl.created";
     logger.info(event, `${JSON.stringify(connection.principal)} ${isDeletion ? "deleted" : "created"} ACLs`, { count: changed });
-    return isDeletion && !(await isEverywhere(services, endMs)) ? TIMED_OUT : undefined;
+    return isDeletion && !(await awaitPropagation(services, endMs)) ? TIMED_OUT : undefined;
   });
 }
 

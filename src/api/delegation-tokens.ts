@@ -2,7 +2,7 @@
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { DelegationToken, TokenStore } from "../security/token-store.ts";
 import type { ConnectionView } from "./handler.ts";
-import { awaitGiven, isEverywhere } from "./propagation.ts";
+import { awaitGrant, awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 import { TIMED_OUT } from "./topics/topic-creation.ts";
@@ -61,8 +61,8 @@ export async function changeExpiry(
     const what = expiresMs === undefined ? "removed a delegation token" : "changed the expiry of a delegation token";
     logger.info(event, `${JSON.stringify(connection.principal)} ${what}`, { token: tokenId, owner: token.owner });
     const isLonger = expiresMs !== undefined && expiresMs >= token.expiresMs;
-    if (isLonger) await awaitGiven(services, endMs);
-    else if (!(await isEverywhere(services, endMs))) return TIMED_OUT;
+    if (isLonger) await awaitGrant(services, endMs);
+    else if (!(await awaitPropagation(services, endMs))) return TIMED_OUT;
     return { errorCode: ErrorCodes.NONE, expiryTimestampMs: BigInt(expiresMs ?? nowMs) };
   });
   return "code" in outcome ? refuse(outcome.code) : outcome;

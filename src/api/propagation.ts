@@ -1,12 +1,15 @@
-/** A right or a login that was taken away is answered when it is gone on every broker. One that was given is answered when it is there on all that reply. */
+/**
+ * Delays the answer to a change of permissions or logins until the other brokers have applied it.
+ * A revocation waits for every running broker. A grant waits only for the brokers that respond.
+ */
 import type { ApiServices } from "./services.ts";
 
 const PAUSE_MS = 50;
-/** How long what was given waits for a broker that may be dead. */
-const GIVEN_WITHIN_MS = 2_000;
+/** How long a grant waits for an unresponsive broker. */
+const GRANT_WITHIN_MS = 2_000;
 
-/** Whether every broker that runs has read the metadata log up to here in time. */
-export async function isEverywhere({ metadata, admin, clock }: ApiServices, endMs: number): Promise<boolean> {
+/** Resolves with true when every running broker has read the metadata log up to here, and with false at `endMs`. */
+export async function awaitPropagation({ metadata, admin, clock }: ApiServices, endMs: number): Promise<boolean> {
   const { slot: wanted } = metadata.image;
   if (metadata.image.brokers().length < 2) return true;
   for (;;) {
@@ -19,6 +22,6 @@ export async function isEverywhere({ metadata, admin, clock }: ApiServices, endM
   }
 }
 
-export async function awaitGiven(services: ApiServices, endMs: number): Promise<void> {
-  await isEverywhere(services, Math.min(endMs, services.clock.monotonicMs() + GIVEN_WITHIN_MS));
+export async function awaitGrant(services: ApiServices, endMs: number): Promise<void> {
+  await awaitPropagation(services, Math.min(endMs, services.clock.monotonicMs() + GRANT_WITHIN_MS));
 }

@@ -2,7 +2,7 @@
 import type { ApiHandler } from "../api/handler.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { AccessWatch } from "../cluster/access-watch.ts";
-import type { ShareTaker } from "../cluster/moves/balancer.ts";
+import type { Balancer } from "../cluster/moves/balancer.ts";
 import { depart } from "../cluster/moves/departure.ts";
 import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { MoveTurns } from "../cluster/moves/move-turns.ts";
@@ -36,7 +36,7 @@ export interface BrokerParts {
   readonly moves: MoveQueue;
   readonly turns: MoveTurns;
   /** Undefined: partitions are moved by command only. */
-  readonly shares: ShareTaker | undefined;
+  readonly balancer: Balancer | undefined;
   readonly access: AccessWatch | undefined;
   readonly recovered: RecoveredOpening;
   readonly groups: GroupCoordinator;
@@ -122,7 +122,7 @@ export class Broker {
       ...facts.steps,
     });
     this.parts.reconciliation.start();
-    this.parts.shares?.start();
+    this.parts.balancer?.start();
     this.parts.access?.start();
     // Groups and transactions of which nothing but a tail was there are found once that is open.
     recovered.run(storage.getRecoveredStreams()).then(() => {
@@ -166,7 +166,7 @@ export class Broker {
   async drain(reason: string, deadlineMs: number): Promise<boolean> {
     this.isDraining = true;
     this.parts.watch?.close();
-    this.parts.shares?.close();
+    this.parts.balancer?.close();
     this.parts.access?.close();
     this.parts.moves.close();
     this.parts.tokenExpiry.close();
@@ -234,7 +234,7 @@ export class Broker {
   private fenceOff(reason: Trouble): void {
     this.parts.server.abort();
     this.parts.watch?.close();
-    this.parts.shares?.close();
+    this.parts.balancer?.close();
     this.parts.access?.close();
     this.parts.moves.close();
     this.parts.tokenExpiry.close();

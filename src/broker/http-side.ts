@@ -2,7 +2,7 @@
 
 import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
-import { Visitors } from "../console/http-authenticator.ts";
+import { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
@@ -16,15 +16,19 @@ import type { KafkaServer } from "../server/kafka-server.ts";
 import type { World } from "./world.ts";
 
 /** Undefined: there is no authorizer, and everybody may read everything. */
-export function makeVisitors(config: Config, world: World, { failures }: Pick<KafkaServer, "failures">): Visitors | undefined {
+export function makeHttpAuthenticator(
+  config: Config,
+  world: World,
+  { failures }: Pick<KafkaServer, "failures">,
+): HttpAuthenticator | undefined {
   if (readAuthorizerSettings(config) === undefined) return undefined;
-  return new Visitors({ ...world, failures, toName: parsePrincipalRules(config.httpListener?.principalRules ?? "DEFAULT") });
+  return new HttpAuthenticator({ ...world, failures, toName: parsePrincipalRules(config.httpListener?.principalRules ?? "DEFAULT") });
 }
 
 export function startHttp(
   { httpListener }: Config,
   world: World,
-  { certificates, visitors }: Pick<KafkaServer, "certificates"> & { readonly visitors: Visitors | undefined },
+  { certificates, authenticator }: Pick<KafkaServer, "certificates"> & { readonly authenticator: HttpAuthenticator | undefined },
   getReadinessProblems: () => readonly string[],
   getWarnings: () => readonly string[],
 ): HttpServer | undefined {
@@ -33,7 +37,7 @@ export function startHttp(
   const http = world.startHttpServer?.(
     { ...httpListener, tls: loaded?.tls },
     {
-      visitors,
+      authenticator,
       getHealthProblems: () => [],
       getReadinessProblems,
       getWarnings,
@@ -45,7 +49,7 @@ export function startHttp(
   return http;
 }
 
-export interface VisitorParts {
+export interface HttpLoginParts {
   readonly config: Config;
   readonly metadata: BrokerMetadata;
   readonly credentials: CredentialStore;
@@ -53,11 +57,14 @@ export interface VisitorParts {
   readonly mechanisms: Mechanisms;
 }
 
-export function letVisitorsIn(visitors: Visitors, { config, metadata, credentials, authorizer, mechanisms }: VisitorParts): void {
+export function enableHttpLogins(
+  authenticator: HttpAuthenticator,
+  { config, metadata, credentials, authorizer, mechanisms }: HttpLoginParts,
+): void {
   const settings = readAuthorizerSettings(config);
   const hasher = new PasswordHasher();
   const takingTokens = config.listeners.filter(({ security }) => security?.sasl?.oauth !== undefined);
-  visitors.follow({
+  authenticator.follow({
     authorizer,
     // `allow.everyone.if.no.acl.found` is for those who have passed a listener's login. Here nobody has.
     takesAnonymous: settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false,

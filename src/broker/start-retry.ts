@@ -15,7 +15,7 @@ import type { StoreTroubleCode } from "../objectstore/troubles.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 /** How long a store that has never answered may be unreachable before its endpoint is taken for a mistake. */
-const UNREACHABLE_PATIENCE_MS = 5_000;
+const MAX_UNREACHABLE_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
 const START_EVENTS: RetryEvents = { failing: "start.waiting", working: "start.resumed", effect: "the broker has not started yet" };
 
@@ -38,7 +38,7 @@ const NOT_READY: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-refused",
 ]);
 
-export interface PatienceOptions {
+export interface StartRetryOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -48,14 +48,14 @@ export interface PatienceOptions {
   readonly events?: RetryEvents;
 }
 
-export class StorePatience {
+export class StartRetry {
   private readonly clock: Clock;
   private readonly isWalClaimed: boolean;
   private readonly retry: EndlessRetry;
   private readonly startedMs: number;
   private hasAnswered = false;
 
-  constructor({ clock, random, logger, isWalClaimed, events = START_EVENTS }: PatienceOptions) {
+  constructor({ clock, random, logger, isWalClaimed, events = START_EVENTS }: StartRetryOptions) {
     this.clock = clock;
     this.isWalClaimed = isWalClaimed;
     this.retry = new EndlessRetry(clock, random, logger, { ...events, repeatEveryMs: LOG_EVERY_MS });
@@ -78,6 +78,6 @@ export class StorePatience {
     if (this.isWalClaimed) return OUTAGES.has(code) || NOT_READY.has(code);
     if (!OUTAGES.has(code)) return false;
     if (code !== UNREACHABLE) this.hasAnswered = true;
-    return this.hasAnswered || this.clock.monotonicMs() - this.startedMs < UNREACHABLE_PATIENCE_MS;
+    return this.hasAnswered || this.clock.monotonicMs() - this.startedMs < MAX_UNREACHABLE_MS;
   }
 }

@@ -13,9 +13,9 @@
 import { createApiHandlers } from "../api/registry.ts";
 import type { ApiServices } from "../api/services.ts";
 import { Trouble } from "../base/trouble.ts";
-import { AccessWatch, readStance } from "../cluster/access-watch.ts";
+import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
 import { followMembers, isWalMissing, passOnSlots } from "../cluster/membership.ts";
-import { ShareTaker } from "../cluster/moves/balancer.ts";
+import { Balancer } from "../cluster/moves/balancer.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { MoveTurns } from "../cluster/moves/move-turns.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
@@ -26,7 +26,7 @@ import type { Config, ListenerConfig } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
-import type { Visitors } from "../console/http-authenticator.ts";
+import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
@@ -72,10 +72,10 @@ import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
 import { Reconciliation } from "../transaction/reconciliation.ts";
 import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
-import { letVisitorsIn, makeVisitors, startHttp } from "./http-side.ts";
+import { enableHttpLogins, makeHttpAuthenticator, startHttp } from "./http-side.ts";
 import { hashText, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import { refuseLivingPeer } from "./peer-check.ts";
-import { StorePatience } from "./start-retry.ts";
+import { StartRetry } from "./start-retry.ts";
 import { StepTimes } from "./step-times.ts";
 import { Undo } from "./undo.ts";
 import type { World } from "./world.ts";
@@ -98,22 +98,22 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const undo = new Undo();
   const steps = new StepTimes(world.clock, startedMs);
   const isShared = config.get("cluster.brokers") === "many";
-  let patience: StorePatience | undefined;
+  let startRetry: StartRetry | undefined;
   let started: Broker | undefined;
   let asked: ObjectStore | undefined;
   const getStartProblems = (): readonly string[] => {
-    const trouble = asked?.outage ?? patience?.trouble;
+    const trouble = asked?.outage ?? startRetry?.trouble;
     return trouble === undefined ? ["the broker is starting"] : [`the broker is starting and waits: ${trouble.message}`];
   };
   try {
     const server = makeServer(config, world);
     server.check(config.listeners);
     const hangs = new HangWatch(world);
-    const visitors = makeVisitors(config, world, server);
+    const authenticator = makeHttpAuthenticator(config, world, server);
     const http = startHttp(
       config,
       world,
-      { certificates: server.certificates, visitors },
+      { certificates: server.certificates, authenticator },
       () => {
         const problems = started?.getReadinessProblems() ?? getStartProblems();
         return hangs.problem === undefined ? problems : [...problems, hangs.problem];
@@ -127,21 +127,21 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     let device = world.hasWal() ? await openDevice() : undefined;
     const deviceUndo = undo.push(async () => device?.close());
     steps.done("openMs");
-    patience = new StorePatience({ ...world, isWalClaimed: device !== undefined && (await isClaimed(device, world)) });
+    startRetry = new StartRetry({ ...world, isWalClaimed: device !== undefined && (await isClaimed(device, world)) });
 
     const store = await world.openObjectStore();
     asked = store;
     undo.push(() => store.close());
-    const found = await patience.run("reading the cluster's id", () => findClusterId({ ...world, store }));
+    const found = await startRetry.run("reading the cluster's id", () => findClusterId({ ...world, store }));
     const unfit = found.exists ? undefined : findDirectoryBucketTrouble(config.objectStore);
     if (unfit !== undefined) throw unfit;
-    await patience.run("probing conditional writes", () => probeConditionalWrites(new ScopedStore(store, found.clusterId), world.random));
+    await startRetry.run("probing conditional writes", () => probeConditionalWrites(new ScopedStore(store, found.clusterId), world.random));
 
     steps.done("findStoreMs");
     device ??= await openDevice();
     const header = await readOrFormatHeader(config, world, device);
     limitSizes(config, world, header);
-    const cluster = await patience.run("opening the metadata log", () => openCluster({ config, world, store, header, found }));
+    const cluster = await startRetry.run("opening the metadata log", () => openCluster({ config, world, store, header, found }));
     const { nodeId } = cluster;
     config.assignNodeId(nodeId);
     steps.done("readLogMs");
@@ -182,7 +182,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const { clusterStore } = cluster;
     const owned = ownPartitions({ config, world, nodeId, metadata, wasKnown, clusterStore, opened });
     const broker = new Broker(
-      assemble({ config, world, store, metadata, peers, watch, owned, server, credentials, tokens, tokenExpiry, visitors, http }),
+      assemble({ config, world, store, metadata, peers, watch, owned, server, credentials, tokens, tokenExpiry, authenticator, http }),
     );
     started = broker;
     const { version } = world;
@@ -416,12 +416,12 @@ interface AssembleStep {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
   readonly tokenExpiry: TokenExpiry;
-  readonly visitors: Visitors | undefined;
+  readonly authenticator: HttpAuthenticator | undefined;
   readonly http: HttpServer | undefined;
 }
 
 function assemble(step: AssembleStep): BrokerParts {
-  const { config, world, store, metadata, peers, watch, owned, server, credentials, tokens, tokenExpiry, visitors, http } = step;
+  const { config, world, store, metadata, peers, watch, owned, server, credentials, tokens, tokenExpiry, authenticator, http } = step;
   const { wal, storage, partitions } = owned;
   const shared = {
     ...world,
@@ -471,13 +471,14 @@ function assemble(step: AssembleStep): BrokerParts {
   });
   const turns = new MoveTurns({ ...shared, peers, nodeId: config.nodeId });
   const moves = new MoveQueue({ ...shared, turns, nodeId: config.nodeId });
-  const admin = new PeerClusterAdmin({ ...shared, peers, moves, nodeId: config.nodeId, stance: readStance(config) });
-  const access = watch && new AccessWatch({ ...world, askStances: (deadlineMs) => admin.listStances(deadlineMs) });
-  const takesShare = watch !== undefined && config.getBoolean("auto.leader.rebalance.enable");
-  const shares = takesShare ? new ShareTaker({ ...shared, admin, peers, moves, nodeId: config.nodeId }) : undefined;
+  const admin = new PeerClusterAdmin({ ...shared, peers, moves, nodeId: config.nodeId, stance: readAuthorizerMode(config) });
+  const access = watch && new AccessWatch({ ...world, askAuthorizerModes: (deadlineMs) => admin.listStances(deadlineMs) });
+  const isBalancing = watch !== undefined && config.getBoolean("auto.leader.rebalance.enable");
+  const balancer = isBalancing ? new Balancer({ ...shared, admin, peers, moves, nodeId: config.nodeId }) : undefined;
   const authorizerSettings = readAuthorizerSettings(config);
   const authorizer = authorizerSettings === undefined ? ALLOW_ALL : new AclAuthorizer({ ...shared, settings: authorizerSettings });
-  if (visitors !== undefined) letVisitorsIn(visitors, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
+  if (authenticator !== undefined)
+    enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
   const quotas = new Quotas(shared);
   server.limitAddresses((host) => quotas.countConnection(host));
   const services: ApiServices = {
@@ -508,7 +509,7 @@ function assemble(step: AssembleStep): BrokerParts {
     owned,
     moves,
     turns,
-    shares,
+    balancer,
     access,
     recovered: recoveredOpening,
     groups,

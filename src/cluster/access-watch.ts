@@ -12,16 +12,16 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 const LOOK_MS = 10_000;
 const ASK_WITHIN_MS = 2_000;
 
-const STANCES = {
+const MODES = {
   open: "has no authorizer",
   "log-only": "only logs what ACLs would refuse",
   acls: "obeys ACLs",
   "acls-or-everybody": "obeys ACLs, and lets everybody use what has none",
 } as const;
 /** Brokers tell each other this word. */
-export type AccessStance = keyof typeof STANCES;
+export type AuthorizerMode = keyof typeof MODES;
 
-export function readStance(config: Pick<Config, "get" | "getBoolean">): AccessStance {
+export function readAuthorizerMode(config: Pick<Config, "get" | "getBoolean">): AuthorizerMode {
   const settings: AuthorizerSettings | undefined = readAuthorizerSettings(config);
   if (settings === undefined) return "open";
   if (settings.isLogOnly) return "log-only";
@@ -34,7 +34,7 @@ export interface AccessWatchOptions {
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
   /** By node id, this broker included. Brokers that do not answer are missing, and older releases say nothing. */
-  readonly askStances: (deadlineMs: number) => Promise<ReadonlyMap<number, string | undefined>>;
+  readonly askAuthorizerModes: (deadlineMs: number) => Promise<ReadonlyMap<number, string | undefined>>;
 }
 
 export class AccessWatch {
@@ -69,11 +69,11 @@ export class AccessWatch {
   }
 
   async #look(): Promise<void> {
-    const { askStances, logger } = this.#options;
-    const stances = await askStances(ASK_WITHIN_MS);
+    const { askAuthorizerModes, logger } = this.#options;
+    const modes = await askAuthorizerModes(ASK_WITHIN_MS);
     if (this.#isClosed) return;
     const before = this.#difference;
-    this.#difference = describeDifference(stances);
+    this.#difference = describeDifference(modes);
     if (this.#difference === before) return;
     if (this.#difference === undefined) logger.info("authorizer.agrees", "all living brokers check their clients alike again");
     else
@@ -83,13 +83,13 @@ export class AccessWatch {
   }
 }
 
-function describeDifference(stances: ReadonlyMap<number, string | undefined>): string | undefined {
-  const known = [...stances].filter(([, stance]) => stance !== undefined).sort(([left], [right]) => left - right);
-  const byStance = [...Map.groupBy(known, ([, stance]) => stance ?? "")];
-  if (byStance.length < 2) return undefined;
-  return byStance
-    .map(([stance, same]) => {
-      const text = STANCES[stance as AccessStance] ?? `says ${JSON.stringify(stance)}`;
+function describeDifference(modes: ReadonlyMap<number, string | undefined>): string | undefined {
+  const known = [...modes].filter(([, mode]) => mode !== undefined).sort(([left], [right]) => left - right);
+  const byMode = [...Map.groupBy(known, ([, mode]) => mode ?? "")];
+  if (byMode.length < 2) return undefined;
+  return byMode
+    .map(([mode, same]) => {
+      const text = MODES[mode as AuthorizerMode] ?? `says ${JSON.stringify(mode)}`;
       return same.map(([nodeId]) => `broker ${nodeId} ${text}`).join(", ");
     })
     .join("; ");

@@ -10,7 +10,7 @@ import { hasSignedOff } from "../controller/registration.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
 import { isAnswering, type PeerNetwork, type PeerRequestKind } from "../peer/peer-network.ts";
-import type { AccessStance } from "./access-watch.ts";
+import type { AuthorizerMode } from "./access-watch.ts";
 import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
@@ -22,7 +22,7 @@ export interface ClusterAdminOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   /** How this broker checks its clients. */
-  readonly stance: AccessStance;
+  readonly stance: AuthorizerMode;
 }
 
 interface Status {

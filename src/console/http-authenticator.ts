@@ -21,7 +21,7 @@ const MAX_PENDING = 20;
 const LISTENER = "http";
 const ANONYMOUS = "User:ANONYMOUS";
 
-export interface Visitor {
+export interface HttpCaller {
   /** "127.0.0.1:51234" */
   readonly remote: string;
   /** The header of that name. */
@@ -37,7 +37,7 @@ export type Access = { readonly kind: "allowed" } | { readonly kind: "refused"; 
 const refuse = (status: number, message: string): Access => ({ kind: "refused", status, message });
 const BANNED = refuse(429, "too many logins from this address have failed; try again in a second");
 
-export interface VisitorsOptions {
+export interface HttpAuthenticatorOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Of `ssl.principal.mapping.rules`. */
@@ -55,7 +55,7 @@ export interface VisitorsOptions {
 }
 
 /** What there is once the broker serves. */
-export interface VisitorRules {
+export interface HttpAccessRules {
   readonly authorizer: Authorizer;
   /** False: without a login nobody is let in, whatever is allowed to those without one. */
   readonly takesAnonymous: boolean;
@@ -69,30 +69,30 @@ export interface VisitorRules {
 
 type Login = SaslStep & { readonly kind: "done" };
 
-export class Visitors {
-  readonly #options: VisitorsOptions;
+export class HttpAuthenticator {
+  readonly #options: HttpAuthenticatorOptions;
   readonly #key: Uint8Array;
   readonly #remembered = new Map<string, { readonly login: Login; readonly endsMs: number }>();
   readonly #pending = new Map<string, Promise<Login | undefined>>();
-  #rules: VisitorRules | undefined;
+  #rules: HttpAccessRules | undefined;
   #usersToken: object | undefined;
 
-  constructor(options: VisitorsOptions) {
+  constructor(options: HttpAuthenticatorOptions) {
     this.#options = options;
     this.#key = options.random.fillBytes(new Uint8Array(32));
   }
 
-  follow(rules: VisitorRules): void {
+  follow(rules: HttpAccessRules): void {
     this.#rules = rules;
   }
 
-  async check(visitor: Visitor): Promise<Access> {
+  async check(caller: HttpCaller): Promise<Access> {
     const rules = this.#rules;
     if (rules === undefined) return refuse(503, "the broker is starting, and cannot check logins yet");
-    const principal = await this.#identify(visitor, rules);
+    const principal = await this.#identify(caller, rules);
     if (typeof principal !== "string") return principal;
     const isAnonymous = principal === ANONYMOUS;
-    const host = hostOf(visitor.remote);
+    const host = hostOf(caller.remote);
     const isAllowed = (): boolean => rules.authorizer.isAllowed({ principal, host }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
     if ((!isAnonymous || rules.takesAnonymous) && isAllowed()) return { kind: "allowed" };
     if (isAnonymous)
@@ -104,7 +104,7 @@ export class Visitors {
     return refuse(403, `${name} may not describe the cluster. An administrator can allow it: weir acl grant viewer --user ${name}`);
   }
 
-  async #identify({ remote, authorization, peerSubject }: Visitor, rules: VisitorRules): Promise<string | Access> {
+  async #identify({ remote, authorization, peerSubject }: HttpCaller, rules: HttpAccessRules): Promise<string | Access> {
     if (authorization === undefined) {
       const name = peerSubject === undefined ? undefined : this.#options.toName(peerSubject);
       return name === undefined ? ANONYMOUS : `User:${name}`;
@@ -122,7 +122,7 @@ export class Visitors {
   }
 
   /** Checking a signature costs little, so that no token is remembered longer than it is valid. */
-  async #checkToken(remote: string, authorization: string, rules: VisitorRules): Promise<string | Access> {
+  async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<string | Access> {
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
     let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener takes tokens (OAUTHBEARER)" };
@@ -135,7 +135,7 @@ export class Visitors {
     return refuse(401, `the token was refused: ${refusal.reason}`);
   }
 
-  async #verify(key: string, remote: string, authorization: string, rules: VisitorRules): Promise<Login | undefined> {
+  async #verify(key: string, remote: string, authorization: string, rules: HttpAccessRules): Promise<Login | undefined> {
     const usersToken = rules.getUsersToken();
     const [, encoded] = /^Basic +([A-Za-z0-9+/=_-]+) *$/i.exec(authorization) ?? [];
     const text = Buffer.from(encoded ?? "", "base64").toString();
@@ -154,7 +154,7 @@ export class Visitors {
     return step;
   }
 
-  #forgetOld({ getUsersToken }: VisitorRules): void {
+  #forgetOld({ getUsersToken }: HttpAccessRules): void {
     const usersToken = getUsersToken();
     if (usersToken !== this.#usersToken) this.#remembered.clear();
     this.#usersToken = usersToken;

@@ -10,7 +10,7 @@
 import { formatRemote } from "../base/ip-address.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
-import type { Access, Visitor } from "./http-authenticator.ts";
+import type { Access, HttpCaller } from "./http-authenticator.ts";
 import { type HttpWorld, serveHttps } from "./https-server.ts";
 
 export interface HttpSources {
@@ -23,7 +23,7 @@ export interface HttpSources {
   renderMetrics(): Promise<string>;
   readonly metricsContentType: string;
   /** Who may read what names topics and groups. Undefined: everybody. */
-  readonly visitors?: { check(visitor: Visitor): Promise<Access> } | undefined;
+  readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
 
 export interface HttpServer {
@@ -50,30 +50,30 @@ function answerProblems(problems: readonly string[], warnings: readonly string[]
   return new Response(`${problems.join("\n")}\n`, { status: 503, headers: TEXT });
 }
 
-async function answerReadiness({ visitors, ...sources }: HttpSources, visitor: Visitor): Promise<Response> {
+async function answerReadiness({ authenticator, ...sources }: HttpSources, caller: HttpCaller): Promise<Response> {
   const [problems, warnings] = [sources.getReadinessProblems(), sources.getWarnings()];
-  if (problems.length + warnings.length === 0 || visitors === undefined) return answerProblems(problems, warnings);
-  const isShown = visitor.isNamed && (await visitors.check(visitor)).kind === "allowed";
+  if (problems.length + warnings.length === 0 || authenticator === undefined) return answerProblems(problems, warnings);
+  const isShown = caller.isNamed && (await authenticator.check(caller)).kind === "allowed";
   return isShown ? answerProblems(problems, warnings) : answerProblems(problems.length === 0 ? [] : [HIDDEN]);
 }
 
-async function answerMetrics({ visitors, renderMetrics, metricsContentType }: HttpSources, visitor: Visitor): Promise<Response> {
-  const access = (await visitors?.check(visitor)) ?? { kind: "allowed" };
+async function answerMetrics({ authenticator, renderMetrics, metricsContentType }: HttpSources, caller: HttpCaller): Promise<Response> {
+  const access = (await authenticator?.check(caller)) ?? { kind: "allowed" };
   if (access.kind === "allowed") return new Response(await renderMetrics(), { headers: { "content-type": metricsContentType } });
   const { status, message } = access;
   const headers = { ...TEXT, ...(status === 401 ? { "www-authenticate": 'Basic realm="weir", charset="UTF-8"' } : {}) };
   return new Response(`${message}\n`, { status, headers });
 }
 
-async function answer({ method, url }: Pick<Request, "method" | "url">, visitor: Visitor, sources: HttpSources): Promise<Response> {
+async function answer({ method, url }: Pick<Request, "method" | "url">, caller: HttpCaller, sources: HttpSources): Promise<Response> {
   if (method !== "GET" && method !== "HEAD") return new Response("only GET\n", { status: 405, headers: { ...TEXT, allow: "GET, HEAD" } });
   switch (new URL(url, "http://localhost").pathname) {
     case "/healthz":
       return answerProblems(sources.getHealthProblems());
     case "/readyz":
-      return answerReadiness(sources, visitor);
+      return answerReadiness(sources, caller);
     case "/metrics":
-      return answerMetrics(sources, visitor);
+      return answerMetrics(sources, caller);
     default:
       return new Response("there is /healthz, /readyz and /metrics\n", { status: 404, headers: TEXT });
   }
@@ -83,14 +83,14 @@ async function answer({ method, url }: Pick<Request, "method" | "url">, visitor:
 export function startHttpServer(place: HttpPlace, sources: HttpSources, world: HttpWorld): HttpServer {
   try {
     if (place.tls !== undefined) {
-      return serveHttps({ ...place, tls: place.tls }, world, (request, visitor) => answer(request, visitor, sources));
+      return serveHttps({ ...place, tls: place.tls }, world, (request, caller) => answer(request, caller, sources));
     }
     const server = Bun.serve({
       hostname: place.host === "" ? "::" : place.host,
       port: place.port,
       reusePort: false,
       fetch: (request: Request, server: Bun.Server<undefined>) =>
-        answer(request, describeVisitor(request, server.requestIP(request)), sources),
+        answer(request, describeCaller(request, server.requestIP(request)), sources),
       error: () => new Response("this request failed\n", { status: 500, headers: TEXT }),
       development: false,
     });
@@ -109,7 +109,7 @@ export function startHttpServer(place: HttpPlace, sources: HttpSources, world: H
   }
 }
 
-function describeVisitor({ headers }: Request, address: { readonly address: string; readonly port: number } | null): Visitor {
+function describeCaller({ headers }: Request, address: { readonly address: string; readonly port: number } | null): HttpCaller {
   const authorization = headers.get("authorization") ?? undefined;
   return { remote: formatRemote(address?.address ?? "gone", address?.port ?? 0), authorization, isNamed: authorization !== undefined };
 }

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { Duplex } from "node:stream";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } from "../base/transport.ts";
-import type { Visitor } from "./http-authenticator.ts";
+import type { HttpCaller } from "./http-authenticator.ts";
 import type { HttpServer } from "./http-server.ts";
 
 const BACKLOG = 128;
@@ -19,7 +19,7 @@ export interface HttpWorld {
   readonly clock: Clock;
 }
 
-export type Answer = (request: Pick<Request, "method" | "url">, visitor: Visitor) => Promise<Response>;
+export type Answer = (request: Pick<Request, "method" | "url">, caller: HttpCaller) => Promise<Response>;
 
 /** A connection as the parser takes it. */
 class SocketStream extends Duplex implements ConnectionEvents {
@@ -137,8 +137,8 @@ export function serveHttps(
 async function respond(request: IncomingMessage, response: ServerResponse, answer: Answer): Promise<void> {
   const { remoteAddress, peerSubject } = request.socket as unknown as SocketStream;
   const { authorization } = request.headers;
-  const visitor = { remote: remoteAddress, authorization, peerSubject, isNamed: (authorization ?? peerSubject) !== undefined };
-  const answered = await answer({ method: request.method ?? "", url: request.url ?? "/" }, visitor);
+  const caller = { remote: remoteAddress, authorization, peerSubject, isNamed: (authorization ?? peerSubject) !== undefined };
+  const answered = await answer({ method: request.method ?? "", url: request.url ?? "/" }, caller);
   const body = Buffer.from(await answered.arrayBuffer());
   response.writeHead(answered.status, { ...Object.fromEntries(answered.headers), "content-length": body.length });
   response.end(request.method === "HEAD" ? undefined : body);

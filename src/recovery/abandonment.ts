@@ -30,7 +30,7 @@ import type { LocalStorage } from "../storage/local-storage.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
-import { findCluster, getPatience, refused, watchFence } from "./existing-cluster.ts";
+import { findCluster, getStartRetry, refused, watchFence } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
 
@@ -74,7 +74,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     await liveness.refuseWriting();
     const expectedEpoch = broker?.brokerEpoch;
     const step = { config, world, walIds, transactions, expectedEpoch, isClusterLost: false };
-    const current = await getPatience(world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
+    const current = await getStartRetry(world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
     await continueWithout({ ...step, cluster: current });
   } finally {
     await undo.run();

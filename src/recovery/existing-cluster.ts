@@ -1,6 +1,6 @@
 /** The cluster in the object store, for processes that act in the name of a broker that does not run (`evacuation.ts`, `abandonment.ts`). */
 import { Trouble } from "../base/trouble.ts";
-import { StorePatience } from "../broker/start-retry.ts";
+import { StartRetry } from "../broker/start-retry.ts";
 import type { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -9,27 +9,27 @@ import { findClusterId } from "../metadata/log/cluster-id.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 
 /** One for each process, because a store that has answered once is no mistake in the configuration when it is opened again. */
-const patiences = new WeakMap<World, StorePatience>();
+const startRetries = new WeakMap<World, StartRetry>();
 
 /** How this process waits out an outage of the object store. `isStoreKnown`, at the first call: a running broker has the same settings. */
-export function getPatience(world: World, isStoreKnown = false): StorePatience {
+export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
   const events = { failing: "recovery.waiting", working: "recovery.resumed" };
-  const patience = patiences.get(world) ?? new StorePatience({ ...world, isWalClaimed: isStoreKnown, events });
-  patiences.set(world, patience);
-  return patience;
+  const startRetry = startRetries.get(world) ?? new StartRetry({ ...world, isWalClaimed: isStoreKnown, events });
+  startRetries.set(world, startRetry);
+  return startRetry;
 }
 
 /** Opens it as the broker that is asked for. Never makes a cluster: rejects with Trouble "cluster-missing". `undo` closes the store. */
 export async function findCluster(world: World, undo: Undo): Promise<(nodeId: number) => Promise<OpenedCluster>> {
   const store = await world.openObjectStore();
   undo.push(() => store.close());
-  const patience = getPatience(world);
-  const found = await patience.run("reading the cluster's id", () => findClusterId({ ...world, store }));
+  const startRetry = getStartRetry(world);
+  const found = await startRetry.run("reading the cluster's id", () => findClusterId({ ...world, store }));
   if (!found.exists) throw refused("cluster-missing", `${store.description} holds no cluster`, "check object.store");
   // This process may not have the brokers' replaced.object.retention.ms, so it leaves all replaced objects to them.
   const replacedRetentionMs = Number.POSITIVE_INFINITY;
   const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };
-  return (nodeId) => patience.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));
+  return (nodeId) => startRetry.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));
 }
 
 /** Rejects when the broker itself has started meanwhile, which may be before anybody waits for it. */

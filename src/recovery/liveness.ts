@@ -18,7 +18,7 @@ import { hasSignedOff } from "../controller/registration.ts";
 import { readMemberNote } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { getPatience, refused } from "./existing-cluster.ts";
+import { getStartRetry, refused } from "./existing-cluster.ts";
 import { WalSearch } from "./wal-search.ts";
 
 export interface LivenessOptions {
@@ -110,7 +110,7 @@ export class Liveness {
     for (let step = 0; step < steps; step++) {
       await world.clock.sleep(WATCH_STEP_MS);
       let attempts = 0;
-      await getPatience(world).run("reading the metadata log", () => {
+      await getStartRetry(world).run("reading the metadata log", () => {
         attempts++;
         return cluster.reach(cluster.image.slot + 1);
       });

@@ -6,7 +6,7 @@ import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
-import { findCluster, getPatience } from "./existing-cluster.ts";
+import { findCluster, getStartRetry } from "./existing-cluster.ts";
 
 const NOBODY = -1;
 
@@ -33,7 +33,7 @@ export class Standby {
     await this.#reading;
     const cluster = this.#cluster;
     if (cluster === undefined) return this.#open(nodeId);
-    return getPatience(this.#world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
+    return getStartRetry(this.#world).run("reading the metadata log", () => cluster.reopenAs(nodeId));
   }
 
   close(): Promise<void> {

@@ -45,7 +45,7 @@ export interface ScriptedOptions {
   /** The machine of each broker, by node id from 1. */
   readonly machines: readonly string[];
   /** Default false: partitions stay where they are put. */
-  readonly takesShares?: boolean;
+  readonly isBalancing?: boolean;
 }
 
 /** A command of the executable in a process of its own. */
@@ -64,9 +64,9 @@ export class ScriptedCluster {
   /** Those that brokers have started for takeovers. */
   readonly evacuators: SimProcess[] = [];
 
-  constructor({ machines, takesShares = false }: ScriptedOptions) {
+  constructor({ machines, isBalancing = false }: ScriptedOptions) {
     const { scheduler, faults, network, history } = this;
-    const sizes = { ...SIZES, settings: [`auto.leader.rebalance.enable=${takesShares}`] };
+    const sizes = { ...SIZES, settings: [`auto.leader.rebalance.enable=${isBalancing}`] };
     const options = { scheduler, seed: SEED, faults, network, history, sizes, crashesAreFindings: true };
     const brokers = new SimNodes(options, { count: machines.length });
     this.brokers = brokers;

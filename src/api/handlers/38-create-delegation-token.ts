@@ -17,7 +17,7 @@ import {
 import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, mayUseTokens, parsePrincipal, UNKNOWN_MS } from "../delegation-tokens.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
-import { awaitGiven } from "../propagation.ts";
+import { awaitGrant } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
@@ -77,7 +77,7 @@ export class CreateDelegationTokenHandler implements SerialHandler<CreateDelegat
     const error = await retryConflicts(this.#services, attempts, async ({ deadlineMs, endMs }) => {
       if ((await tokens.change([tokenId], token, deadlineMs)) === "conflict") return "conflict";
       logger.info("token.created", `${JSON.stringify(requester)} created a delegation token`, { token: tokenId, owner });
-      await awaitGiven(this.#services, endMs);
+      await awaitGrant(this.#services, endMs);
       return undefined;
     });
     if (error !== undefined) return error.code;

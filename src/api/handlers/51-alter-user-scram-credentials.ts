@@ -17,7 +17,7 @@ import {
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
 import type { SerialHandler } from "../handler.ts";
-import { isEverywhere } from "../propagation.ts";
+import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 import { type ApiError, TIMED_OUT } from "../topics/topic-creation.ts";
@@ -90,7 +90,7 @@ export class AlterUserScramCredentialsHandler
       const tokenIds = owned.map(([tokenId]) => tokenId);
       if (owned.length > 0 && (await tokens.change(tokenIds, undefined, deadlineMs)) === "conflict") return "conflict";
       logger.info("user.altered", credential === undefined ? "a credential was deleted" : "a credential was set", fields);
-      return (await isEverywhere(this.#services, endMs)) ? undefined : TIMED_OUT;
+      return (await awaitPropagation(this.#services, endMs)) ? undefined : TIMED_OUT;
     });
   }
 }

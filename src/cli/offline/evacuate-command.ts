@@ -12,7 +12,7 @@ import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { EvacuationNews, StandbyOrder } from "../../machine/evacuator-process.ts";
 import { WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
 import { evacuate } from "../../recovery/evacuation.ts";
-import { getPatience, refused } from "../../recovery/existing-cluster.ts";
+import { getStartRetry, refused } from "../../recovery/existing-cluster.ts";
 import { Standby } from "../../recovery/standby.ts";
 import { dieWithParent } from "../../server/libc.ts";
 import { LOG_LEVELS, StructuredLogger } from "../../telemetry/logger.ts";
@@ -50,7 +50,7 @@ export async function runEvacuation({ node, isStandby }: EvacuationFlags, option
     writeLine(2, renderEnd(error).line);
     process.exit(1);
   });
-  getPatience(world, isChild);
+  getStartRetry(world, isChild);
   const standby = new Standby(world);
   const nodeId = isStandby ? await awaitOrder(standby, world.onBug) : Number(node);
   commonFields.broker = nodeId;

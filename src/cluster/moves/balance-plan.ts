@@ -21,7 +21,7 @@ type Holding = Map<string, number[]>;
  * The next batch, all of it from one broker. Empty: the newcomer has its share. A partition of a coordinator comes alone, since its groups or transactions have to
  * be loaded again. `hasBegun`: the share is filled up, however little is left. `silent`: brokers that neither give nor count.
  */
-export function planShare(image: ClusterImage, nodeId: number, hasBegun: boolean, silent: readonly number[] = []): readonly StreamId[] {
+export function planBalance(image: ClusterImage, nodeId: number, hasBegun: boolean, silent: readonly number[] = []): readonly StreamId[] {
   const answering = listServing(image).filter((broker) => !silent.includes(broker.nodeId));
   const holdings = new Map<number, Holding>(answering.map((broker) => [broker.nodeId, new Map()]));
   const own = holdings.get(nodeId);

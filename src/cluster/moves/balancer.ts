@@ -10,10 +10,10 @@ import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listServing } from "../membership.ts";
 import type { PeerClusterAdmin } from "../peer-cluster-admin.ts";
-import { planShare } from "./balance-plan.ts";
+import { planBalance } from "./balance-plan.ts";
 import type { MoveQueue } from "./move-queue.ts";
 
-export interface ShareTakerOptions {
+export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly admin: Pick<PeerClusterAdmin, "claimMoves" | "releaseMoves" | "move">;
   readonly peers: Pick<PeerNetwork, "getState">;
@@ -30,8 +30,8 @@ const TICK_MS = 250;
 const STEADY_MS = 5_000;
 const ASK_WITHIN_MS = 5_000;
 
-export class ShareTaker {
-  readonly #options: ShareTakerOptions;
+export class Balancer {
+  readonly #options: BalancerOptions;
   readonly #received: { add(value: number): void };
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -39,7 +39,7 @@ export class ShareTaker {
   #steadySinceMs = 0;
   #asked = 0;
 
-  constructor(options: ShareTakerOptions) {
+  constructor(options: BalancerOptions) {
     this.#options = options;
     this.#received = options.metrics.counter(
       "weir_share_partitions_total",
@@ -75,8 +75,8 @@ export class ShareTaker {
     const silent = listServing(metadata.image)
       .map((broker) => broker.nodeId)
       .filter((other) => other !== nodeId && !isAnswering(peers.getState(other)));
-    const batch = this.#isClosed ? [] : planShare(metadata.image, nodeId, this.#asked > 0, silent);
-    if (batch.length === 0 && silent.length > 0 && !this.#isClosed && planShare(metadata.image, nodeId, this.#asked > 0).length > 0) {
+    const batch = this.#isClosed ? [] : planBalance(metadata.image, nodeId, this.#asked > 0, silent);
+    if (batch.length === 0 && silent.length > 0 && !this.#isClosed && planBalance(metadata.image, nodeId, this.#asked > 0).length > 0) {
       // The rest of the share has to come from a broker that does not answer now.
       this.#steadySinceMs = clock.monotonicMs();
       return false;

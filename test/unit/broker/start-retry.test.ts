@@ -1,7 +1,7 @@
 /** What a start waits out, and what ends it: an outage, a wrong endpoint, a refusal. */
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
-import { StorePatience } from "../../../src/broker/start-retry.ts";
+import { StartRetry } from "../../../src/broker/start-retry.ts";
 import { ManualClock, settle } from "../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -12,11 +12,11 @@ const refusing = (code: string) => new Trouble({ code, message: `the store says 
 async function runThrough(codes: readonly string[], advanceMs: number, isWalClaimed = false) {
   const clock = new ManualClock();
   const logger = new RecordingLogger();
-  const patience = new StorePatience({ clock, random: new SeededRandom(1), logger, isWalClaimed });
+  const startRetry = new StartRetry({ clock, random: new SeededRandom(1), logger, isWalClaimed });
   const left = [...codes];
   const waiting: (string | undefined)[] = [];
   let ended: string | undefined;
-  const running = patience
+  const running = startRetry
     .run("asking", async () => {
       const code = left.shift();
       if (code !== undefined) throw refusing(code);
@@ -33,7 +33,7 @@ async function runThrough(codes: readonly string[], advanceMs: number, isWalClai
   while (ended === undefined) {
     await settle();
     if (ended !== undefined) break;
-    waiting.push(patience.trouble?.code);
+    waiting.push(startRetry.trouble?.code);
     await clock.advance(advanceMs);
   }
   await running;

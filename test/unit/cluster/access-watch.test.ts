@@ -1,6 +1,6 @@
 /** Brokers that check their clients differently are told of, and agree again. */
 import { expect, test } from "bun:test";
-import { AccessWatch, readStance } from "../../../src/cluster/access-watch.ts";
+import { AccessWatch, readAuthorizerMode } from "../../../src/cluster/access-watch.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/config/security/authorizer-settings.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
@@ -8,7 +8,7 @@ import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 test("a difference is logged once, and its end", async () => {
   const [clock, logger] = [new ManualClock(), new RecordingLogger()];
   // Broker 4 runs an older release.
-  let stances: [number, string | undefined][] = [
+  let modes: [number, string | undefined][] = [
     [1, "acls"],
     [3, "open"],
     [2, "open"],
@@ -17,12 +17,12 @@ test("a difference is logged once, and its end", async () => {
   const onBug = (error: unknown): never => {
     throw error;
   };
-  const watch = new AccessWatch({ clock, logger, metrics: NO_METRICS, onBug, askStances: async () => new Map(stances) });
+  const watch = new AccessWatch({ clock, logger, metrics: NO_METRICS, onBug, askAuthorizerModes: async () => new Map(modes) });
   watch.start();
   await clock.advance(0);
   expect(watch.difference).toBe("broker 1 obeys ACLs; broker 2 has no authorizer, broker 3 has no authorizer");
   await clock.advance(10_000);
-  stances = [
+  modes = [
     [1, "acls"],
     [2, "acls"],
     [4, undefined],
@@ -38,6 +38,6 @@ test.each([
   [{ "authorizer.class.name": STANDARD_AUTHORIZER }, "acls"],
   [{ "authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true" }, "acls-or-everybody"],
   [{ "authorizer.class.name": STANDARD_AUTHORIZER, "authorizer.log.only": "true" }, "log-only"],
-] as const)("%j is the stance %s", (settings: Readonly<Record<string, string>>, stance) => {
-  expect(readStance({ get: (name) => settings[name] ?? "", getBoolean: (name) => settings[name] === "true" })).toBe(stance);
+] as const)("%j is the mode %s", (settings: Readonly<Record<string, string>>, mode) => {
+  expect(readAuthorizerMode({ get: (name) => settings[name] ?? "", getBoolean: (name) => settings[name] === "true" })).toBe(mode);
 });

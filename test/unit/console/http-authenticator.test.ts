@@ -1,6 +1,6 @@
 /** Who may read /metrics where ACLs protect names. */
 import { beforeEach, expect, test } from "bun:test";
-import { type Visitor, Visitors } from "../../../src/console/http-authenticator.ts";
+import { HttpAuthenticator, type HttpCaller } from "../../../src/console/http-authenticator.ts";
 import type { Who } from "../../../src/security/authorizer.ts";
 import type { SaslStep } from "../../../src/security/sasl/exchange.ts";
 import { OAuthExchange } from "../../../src/security/sasl/oauth-exchange.ts";
@@ -9,10 +9,10 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
 const LOGIN = { remote: "10.0.0.9:1", isNamed: true };
-const basic = (text: string): Visitor => ({ ...LOGIN, authorization: `Basic ${Buffer.from(text).toString("base64")}` });
+const basic = (text: string): HttpCaller => ({ ...LOGIN, authorization: `Basic ${Buffer.from(text).toString("base64")}` });
 
 let clock: ManualClock;
-let visitors: Visitors;
+let authenticator: HttpAuthenticator;
 let passwords: Map<string, string>;
 let usersToken: object;
 let hashed: number;
@@ -26,7 +26,7 @@ beforeEach(() => {
   clock = new ManualClock();
   [passwords, usersToken, hashed, noted, isBanned, takesAnonymous] = [new Map([["vera", "a:b"]]), {}, 0, [], false, true];
   issuers = [];
-  visitors = new Visitors({
+  authenticator = new HttpAuthenticator({
     clock,
     random: new SeededRandom(1),
     toName: (subject) => (subject === "CN=vera" ? "vera" : undefined),
@@ -35,7 +35,7 @@ beforeEach(() => {
 });
 
 const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera"): void =>
-  visitors.follow({
+  authenticator.follow({
     authorizer: { isEnabled: true, isAllowed: mayDescribe, isAllowedOnAny: () => false },
     takesAnonymous,
     getUsersToken: () => usersToken,
@@ -51,8 +51,8 @@ const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera
     }),
   });
 
-const statusOf = async (visitor: Visitor): Promise<number> => {
-  const access = await visitors.check(visitor);
+const statusOf = async (caller: HttpCaller): Promise<number> => {
+  const access = await authenticator.check(caller);
   return access.kind === "allowed" ? 200 : access.status;
 };
 
@@ -61,7 +61,7 @@ test("users need DESCRIBE on the cluster", async () => {
   expect(await statusOf(basic("vera:a:b"))).toBe(503);
   serve();
   expect(await statusOf(basic("vera:a:b"))).toBe(200);
-  expect(await visitors.check(basic("bob:b"))).toEqual({
+  expect(await authenticator.check(basic("bob:b"))).toEqual({
     kind: "refused",
     status: 403,
     message: expect.stringContaining("weir acl grant viewer"),
@@ -102,9 +102,9 @@ test("failures are noted, and an address that fails too often is not hashed for"
 });
 
 test("a token is good when one of the listeners takes it, and is checked each time", async () => {
-  const bearer = (token: string): Visitor => ({ ...LOGIN, authorization: `Bearer ${token}` });
+  const bearer = (token: string): HttpCaller => ({ ...LOGIN, authorization: `Bearer ${token}` });
   serve();
-  expect(await visitors.check(bearer("a.b.c"))).toMatchObject({
+  expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({
     status: 401,
     message: expect.stringContaining("no listener takes tokens"),
   });
@@ -116,7 +116,7 @@ test("a token is good when one of the listeners takes it, and is checked each ti
   issuers = [issue("a.b.c", "vera"), issue("d.e.f", "bob")];
   expect([await statusOf(bearer("a.b.c")), await statusOf(bearer("d.e.f"))]).toEqual([200, 403]);
   isExpired = true;
-  expect(await visitors.check(bearer("a.b.c"))).toMatchObject({ status: 401, message: "the token was refused: not of bob's issuer" });
+  expect(await authenticator.check(bearer("a.b.c"))).toMatchObject({ status: 401, message: "the token was refused: not of bob's issuer" });
   isBanned = true;
   expect(await statusOf(bearer("a.b.c"))).toBe(429);
 });

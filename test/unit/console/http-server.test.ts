@@ -1,7 +1,7 @@
 /** The HTTP paths that orchestrators and Prometheus use. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
-import type { Access, Visitor } from "../../../src/console/http-authenticator.ts";
+import type { Access, HttpCaller } from "../../../src/console/http-authenticator.ts";
 import { type HttpServer, type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { TestAuthority } from "../../support/certificates.ts";
@@ -52,10 +52,10 @@ test("metrics, other paths, other methods", async () => {
 });
 
 test("where ACLs protect names, strangers learn only whether the broker is ready", async () => {
-  const check = async ({ authorization }: Visitor): Promise<Access> =>
+  const check = async ({ authorization }: HttpCaller): Promise<Access> =>
     authorization === "Basic YQ==" ? { kind: "allowed" } : { kind: "refused", status: 401, message: "log in" };
   const problems = ["partition secret-0 is offline"];
-  const base = start({ getReadinessProblems: () => problems, getWarnings: () => ["brokers differ"], visitors: { check } });
+  const base = start({ getReadinessProblems: () => problems, getWarnings: () => ["brokers differ"], authenticator: { check } });
   const ask = async (path: string, authorization?: string) => {
     const response = await fetch(base + path, authorization === undefined ? {} : { headers: { authorization } });
     return [response.status, await response.text()];
@@ -79,16 +79,16 @@ describe("https", () => {
     fetch(`https://127.0.0.1:${server?.port}${path}`, { tls, keepalive: false, ...init } as RequestInit);
 
   test("the client's certificate says who asks", async () => {
-    const seen: Visitor[] = [];
-    const visitors = {
-      check: async (visitor: Visitor): Promise<Access> => {
-        seen.push(visitor);
+    const seen: HttpCaller[] = [];
+    const authenticator = {
+      check: async (caller: HttpCaller): Promise<Access> => {
+        seen.push(caller);
         return { kind: "allowed" };
       },
     };
     const tls = { ...authority.issue("localhost"), ...settings };
     const long = "x".repeat(3_000_000);
-    server = startHttpServer({ host: "127.0.0.1", port: 0, tls }, { ...SOURCES, visitors, renderMetrics: async () => long }, world);
+    server = startHttpServer({ host: "127.0.0.1", port: 0, tls }, { ...SOURCES, authenticator, renderMetrics: async () => long }, world);
     const { cert, key } = authority.issue("grafana");
     const ca = authority.cert;
     expect(await (await ask("/metrics?x=1", { ca, cert, key })).text()).toBe(long);

@@ -2,7 +2,7 @@
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 
 /** `assigned`: by topic, the replica list of each of its first partitions, as it is stored. */
-export function makeShareImage(
+export function makeBalanceImage(
   topics: Readonly<Record<string, readonly number[]>>,
   brokers: readonly number[],
   epoch = 1,

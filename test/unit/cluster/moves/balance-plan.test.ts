@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
-import { planShare } from "../../../../src/cluster/moves/balance-plan.ts";
+import { planBalance } from "../../../../src/cluster/moves/balance-plan.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
-import { makeShareImage } from "./balance-image.ts";
+import { makeBalanceImage } from "./balance-image.ts";
 
 /** Takes batch after batch, as the log would record them. */
 function takeAll(topics: Record<string, number[]>, nodeId: number, brokers: readonly number[]): readonly (readonly StreamId[])[] {
   const batches: (readonly StreamId[])[] = [];
   for (;;) {
-    const batch = planShare(makeShareImage(topics, brokers), nodeId, batches.length > 0);
+    const batch = planBalance(makeBalanceImage(topics, brokers), nodeId, batches.length > 0);
     if (batch.length === 0) return batches;
     batches.push(batch);
     for (const { topicId, partition } of batch) topics[topicId]![partition] = nodeId;
@@ -29,10 +29,10 @@ test("a newcomer gets its share of every topic, one giver at a time", () => {
 
 test("nothing moves for little, and what has begun is completed", () => {
   const owners = [...Array(52).fill(1), ...Array(48).fill(2)];
-  expect(planShare(makeShareImage({ a: owners }, [1, 2]), 2, false)).toEqual([]);
-  expect(planShare(makeShareImage({ a: owners }, [1, 2]), 2, true)).toHaveLength(2);
-  expect(planShare(makeShareImage({ a: [1] }, [1, 2]), 2, false)).toEqual([]);
-  expect(planShare(makeShareImage({ a: [1, 1] }, [1, 2]), 2, false)).toHaveLength(1);
+  expect(planBalance(makeBalanceImage({ a: owners }, [1, 2]), 2, false)).toEqual([]);
+  expect(planBalance(makeBalanceImage({ a: owners }, [1, 2]), 2, true)).toHaveLength(2);
+  expect(planBalance(makeBalanceImage({ a: [1] }, [1, 2]), 2, false)).toEqual([]);
+  expect(planBalance(makeBalanceImage({ a: [1, 1] }, [1, 2]), 2, false)).toHaveLength(1);
 });
 
 test("large shares come in batches, and partitions of coordinators one by one after the others", () => {
@@ -49,13 +49,13 @@ test("large shares come in batches, and partitions of coordinators one by one af
 });
 
 test("a broker that does not serve takes nothing, and offline partitions do not count", () => {
-  expect(planShare(makeShareImage({ a: [1, 1, 1, 1] }, [1]), 2, false)).toEqual([]);
-  expect(planShare(makeShareImage({ a: [1, 2, -1, -1] }, [1, 2]), 2, false)).toEqual([]);
+  expect(planBalance(makeBalanceImage({ a: [1, 1, 1, 1] }, [1]), 2, false)).toEqual([]);
+  expect(planBalance(makeBalanceImage({ a: [1, 2, -1, -1] }, [1, 2]), 2, false)).toEqual([]);
 });
 
 test("assigned partitions stay with their first broker, and return to it", () => {
   const plan = (owners: number[], lists: string[], nodeId: number) =>
-    planShare(makeShareImage({ a: owners }, [1, 2], 1, { a: lists }), nodeId, false).map(({ partition }) => partition);
+    planBalance(makeBalanceImage({ a: owners }, [1, 2], 1, { a: lists }), nodeId, false).map(({ partition }) => partition);
   expect(plan([1, 1, 1, 1], ["1,2", "1,2", "1,2", "1,2"], 2)).toEqual([]);
   expect(plan([1, 1, 1, 1], ["2,1", "2,1", "1,2", "2,1"], 2)).toEqual([0, 1, 3]);
   // Broker 3 does not run, and -1 names no broker.

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import type { MoveOutcome, MoveRequest } from "../../../../src/cluster/cluster-admin.ts";
-import { ShareTaker } from "../../../../src/cluster/moves/balancer.ts";
+import { Balancer } from "../../../../src/cluster/moves/balancer.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
-import { makeShareImage } from "./balance-image.ts";
+import { makeBalanceImage } from "./balance-image.ts";
 
 /** Broker 2 has just joined broker 1, which has four partitions. */
 class Stage {
@@ -17,14 +17,14 @@ class Stage {
   outcome: MoveOutcome = "accepted";
   asked = 0;
   silent: readonly number[] = [];
-  readonly taker: ShareTaker;
+  readonly balancer: Balancer;
 
   constructor() {
     const stage = this;
-    this.taker = new ShareTaker({
+    this.balancer = new Balancer({
       metadata: {
         get image() {
-          return makeShareImage({ t: stage.owners }, stage.brokers, stage.epoch);
+          return makeBalanceImage({ t: stage.owners }, stage.brokers, stage.epoch);
         },
       },
       admin: {
@@ -43,7 +43,7 @@ class Stage {
         throw error;
       },
     });
-    this.taker.start();
+    this.balancer.start();
   }
 
   #move({ partition, toNodeId }: MoveRequest): MoveOutcome {
@@ -111,7 +111,7 @@ test("an owner that does not answer is asked again only after a while", async ()
 
 test("a broker that stops takes nothing more", async () => {
   const stage = new Stage();
-  stage.taker.close();
+  stage.balancer.close();
   await stage.pass(20);
   expect(stage.asked).toBe(0);
 });
