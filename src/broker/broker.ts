@@ -11,7 +11,7 @@ import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
-import type { Cleaning } from "../maintenance/compaction/compaction.ts";
+import type { Compaction } from "../maintenance/compaction/compaction.ts";
 import type { Merging } from "../maintenance/merging.ts";
 import type { Retention } from "../maintenance/retention.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -45,7 +45,7 @@ export interface BrokerParts {
   readonly waiters: FetchWaiters;
   readonly retention: Retention;
   readonly merging: Merging;
-  readonly cleaning: Cleaning;
+  readonly compaction: Compaction;
   readonly server: KafkaServer;
   readonly tokenExpiry: TokenExpiry;
   readonly http: HttpServer | undefined;
@@ -170,7 +170,7 @@ export class Broker {
     this.parts.access?.close();
     this.parts.moves.close();
     this.parts.tokenExpiry.close();
-    this.parts.cleaning.close();
+    this.parts.compaction.close();
     this.parts.reconciliation.close();
     const { config, world, server, owned, recovered, groups, transactions, waiters, retention, merging, metadata, peers, store, http } =
       this.parts;

@@ -31,7 +31,7 @@ import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
-import { Cleaning } from "../maintenance/compaction/compaction.ts";
+import { Compaction } from "../maintenance/compaction/compaction.ts";
 import { Merging } from "../maintenance/merging.ts";
 import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
 import { Retention } from "../maintenance/retention.ts";
@@ -462,12 +462,12 @@ function assemble(step: AssembleStep): BrokerParts {
   const compressRecords: Compress = (codec, content, level) => compress(codec, content, world.blockCodecs, level);
   const trim: TrimBatch = (batch, offset) => trimBatch(batch, offset, { ...shared, compress: compressRecords });
   const merging = new Merging({ ...shared, merger: storage.createMerger(metadata, config.getNumber("merge.bytes.per.second"), trim) });
-  const cleaning = new Cleaning({
+  const compaction = new Compaction({
     ...shared,
     rewriter: storage.createRewriter(metadata, config.getNumber("merge.bytes.per.second")),
     compress: compressRecords,
     isMergedSoon: (objectKey) => merging.isMergedSoon(objectKey),
-    noteCleaned: (stream, endOffset) => storage.noteCleaned(stream, endOffset),
+    noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
   });
   const turns = new MoveTurns({ ...shared, peers, nodeId: config.nodeId });
   const moves = new MoveQueue({ ...shared, turns, nodeId: config.nodeId });
@@ -518,7 +518,7 @@ function assemble(step: AssembleStep): BrokerParts {
     waiters,
     retention,
     merging,
-    cleaning,
+    compaction,
     server,
     tokenExpiry,
     http,

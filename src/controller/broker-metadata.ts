@@ -249,8 +249,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return this.image.formatLevel >= MERGE_FORMAT;
   }
 
-  getCleanedEnd({ topicId, partition }: StreamId): number {
-    return this.image.getPartitionState(topicId, partition)?.cleanedEndOffset ?? 0;
+  getCompactedEnd({ topicId, partition }: StreamId): number {
+    return this.image.getPartitionState(topicId, partition)?.compactedEndOffset ?? 0;
   }
 
   describeObject(objectKey: string): ObjectSummary | undefined {
@@ -260,9 +260,9 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return { number: object.number, sizeBytes: object.sizeBytes, references };
   }
 
-  async replaceRanges({ objectKey, objectSizeBytes, replacements, cleaning }: ObjectReplacement): Promise<readonly boolean[]> {
+  async replaceRanges({ objectKey, objectSizeBytes, replacements, compaction }: ObjectReplacement): Promise<readonly boolean[]> {
     const { walId, clock } = this.#deps;
-    const change = { objectKey, sizeBytes: objectSizeBytes, walId, replacedAtMs: clock.wallMs(), replacements, cleaning };
+    const change = { objectKey, sizeBytes: objectSizeBytes, walId, replacedAtMs: clock.wallMs(), replacements, cleaning: compaction };
     const outcome = await this.#change({ kind: "replace-ranges", ...change });
     assert(outcome.kind === "ranges" && outcome.accepted.length === replacements.length, `replacements answered with ${outcome.kind}`);
     return outcome.accepted;

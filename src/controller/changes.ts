@@ -26,7 +26,7 @@ import type {
 import type { BrokerState } from "../metadata/entities.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
-import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
+import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
 import type { Occupation } from "./sole-broker.ts";
 
 export interface BrokerRegistration {
@@ -81,7 +81,8 @@ export type Change =
       readonly walId: string;
       readonly replacedAtMs: number;
       readonly replacements: readonly Replacement[];
-      readonly cleaning?: RangeCleaning | undefined;
+      /** Set by log compaction. The field travels between brokers, so it keeps this name. */
+      readonly cleaning?: RangeCompaction | undefined;
     }
   /** Steps that are gone already are passed over. Outcome: done. */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }

@@ -14,7 +14,7 @@ import type { MetadataRecord } from "../metadata/records.ts";
 import { assignmentRecords, orphanRemovals } from "../metadata/replica-assignments.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { readWalPlaceNote, walPlaceNote } from "../metadata/wal-places.ts";
-import type { CommitRange, RangeCleaning, Replacement } from "../storage/ports.ts";
+import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
 import type { IsAbsent } from "./absence.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeKind, UncleanedRelease } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
@@ -180,24 +180,24 @@ export class Evaluation {
    * or another replacement costs only what it concerns.
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
-    const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning } = change;
+    const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
     if (this.draft.formatLevel < MERGE_FORMAT) return refused("cluster-format-old", `the cluster has format ${this.draft.formatLevel}`);
     if (this.draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
     const judged = replacements.map((replacement) =>
-      this.#mayClean(replacement, cleaning) ? this.#judgeReplacement(replacement) : undefined,
+      this.#mayCompact(replacement, compaction) ? this.#judgeReplacement(replacement) : undefined,
     );
     const records = judged.filter((record) => record !== undefined);
-    for (const record of records) this.#keepUncleaned(record, cleaning !== undefined, replacedAtMs);
+    for (const record of records) this.#keepUncleaned(record, compaction !== undefined, replacedAtMs);
     if (records.length === 0) this.add({ type: "object-written-off", objectKey, nodeId, walId });
     else this.add({ type: "ranges-replaced", objectKey, sizeBytes, nodeId, walId, replacedAtMs, replacements: records });
-    const [cleaned] = records;
-    if (cleaned !== undefined && cleaning !== undefined) this.#noteCleaned(cleaned, cleaning);
+    const [compacted] = records;
+    if (compacted !== undefined && compaction !== undefined) this.#noteCompacted(compacted, compaction);
     return { kind: "ranges", accepted: judged.map((record) => record !== undefined) };
   }
 
-  #keepUncleaned({ topicId, partition, baseOffset, endOffset }: ReplacementRecord, isCleaning: boolean, replacedAtMs: number): void {
+  #keepUncleaned({ topicId, partition, baseOffset, endOffset }: ReplacementRecord, isCompaction: boolean, replacedAtMs: number): void {
     if (this.draft.formatLevel < UNCLEANED_FORMAT || endOffset === baseOffset) return;
-    const isStep = isCleaning || touchesUncleaned(this.draft.getTopic(topicId)!.partitions[partition]!, baseOffset);
+    const isStep = isCompaction || touchesUncleaned(this.draft.getTopic(topicId)!.partitions[partition]!, baseOffset);
     if (isStep) this.add({ type: "uncleaned-kept", topicId, partition, baseOffset, endOffset, replacedAtMs });
   }
 
@@ -206,17 +206,17 @@ export class Evaluation {
     if (oldest !== undefined && oldest.slot <= release.lastSlot) this.add({ type: "uncleaned-released", ...release });
   }
 
-  #noteCleaned({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCleaning): void {
-    const { cleanedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
+  #noteCompacted({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCompaction): void {
+    const { compactedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
     // The run of a former owner may have come further meanwhile.
-    if (endOffset !== undefined && endOffset > cleanedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
+    if (endOffset !== undefined && endOffset > compactedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
     const known = findForkLimit(this.draft.getTopic(topicId)!.partitions[partition]!);
     if (forkLimit > known) this.add({ type: "fork-limit", topicId, partition, offset: forkLimit });
   }
 
   /** Somebody may have found out that the topic must not be compacted. */
-  #mayClean({ stream }: Replacement, cleaning: RangeCleaning | undefined): boolean {
-    return cleaning === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === cleaning.policy;
+  #mayCompact({ stream }: Replacement, compaction: RangeCompaction | undefined): boolean {
+    return compaction === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === compaction.policy;
   }
 
   /** A checkpoint that has been replaced by a newer one meanwhile is left out. */

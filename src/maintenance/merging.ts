@@ -22,7 +22,7 @@ import type { StreamId } from "../storage/types.ts";
 import { Reclaimer, type ReclaimerOptions } from "./reclaiming/reclaimer.ts";
 
 export interface MergingOptions extends ReclaimerOptions {
-  readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;
+  readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
   readonly ownership: Ownership;
 }
 
@@ -184,7 +184,7 @@ export class Merging {
       const limits = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
       // Deleted batches above the checkpoint hold producer state that lies nowhere else.
       const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
-      return { stream, ...limits, keepFrom, border: metadata.getCleanedEnd(stream) };
+      return { stream, ...limits, keepFrom, border: metadata.getCompactedEnd(stream) };
     });
   }
 }

@@ -21,7 +21,7 @@
  * | 13   | cleaned    | topicId uuid, partition, endOffset varints: up to where log compaction has been                              |
  * | 14   | fork       | topicId uuid, sources (topicId uuid, objectNumber varint, endOffsets varints, each): see ForkState           |
  * | 15   | forkLimit  | topicId uuid, partition, offset varints: no fork ends below it                                               |
- * | 16   | uncleaned  | topicId uuid, partition, slot varints, replacedAtMs i64, cleanedEndOffset, forkLimitOffset varints, ranges:  |
+ * | 16   | uncleaned  | topicId uuid, partition, slot varints, replacedAtMs i64, compactedEndOffset, forkLimitOffset varints, ranges:  |
  * |      |            | baseOffset, endOffset varints, maxTimestampMs i64, sizeBytes, object number varints, each                    |
  *
  * The form of a kind never changes, and no kind gets another field: the hashes of old logs cover the bytes. What is new goes into a new kind, which exists only
@@ -108,8 +108,8 @@ export interface PartitionState {
   readonly ranges: RangeRun;
   readonly checkpoint: { readonly object: SegmentObject; readonly endOffset: number } | undefined;
   /** Up to where log compaction has been. An entity of its own. */
-  readonly cleanedEndOffset?: number;
-  /** No fork ends below it, where that is above `cleanedEndOffset`. An entity of its own. */
+  readonly compactedEndOffset?: number;
+  /** No fork ends below it, where that is above `compactedEndOffset`. An entity of its own. */
   readonly forkLimitOffset?: number;
   /** The oldest first, and never empty. Each is an entity of its own. */
   readonly uncleaned?: readonly UncleanedStep[];
@@ -121,7 +121,7 @@ export interface UncleanedStep {
   readonly slot: number;
   readonly replacedAtMs: number;
   /** Those of the partition before the replacement. */
-  readonly cleanedEndOffset: number;
+  readonly compactedEndOffset: number;
   readonly forkLimitOffset: number;
   readonly ranges: readonly RangeEntry[];
 }
@@ -161,7 +161,7 @@ export const ENTITY = {
   config: 10,
   member: 11,
   replaced: 12,
-  cleaned: 13,
+  compacted: 13,
   fork: 14,
   forkLimit: 15,
   uncleaned: 16,
@@ -306,12 +306,12 @@ export function replacedBody(objectNumber: number, replacedAtMs: number): Entity
 }
 
 /** Below it, records are missing that a log which ends there would have. */
-export function findForkLimit({ cleanedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
-  return Math.max(cleanedEndOffset, forkLimitOffset);
+export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
+  return Math.max(compactedEndOffset, forkLimitOffset);
 }
 
 /** Of `cleaned` and of `forkLimit`. */
-export function cleanedBody(topicId: string, partition: number, endOffset: number): EntityBody {
+export function compactedBody(topicId: string, partition: number, endOffset: number): EntityBody {
   return (w) => {
     w.uuid(topicId);
     w.varint(partition);
@@ -433,7 +433,7 @@ export function uncleanedBody(topicId: string, partition: number, step: Uncleane
     w.varint(partition);
     w.varint(step.slot);
     w.i64(step.replacedAtMs);
-    w.varint(step.cleanedEndOffset);
+    w.varint(step.compactedEndOffset);
     w.varint(step.forkLimitOffset);
     w.varint(step.ranges.length);
     for (const range of step.ranges) writeRangeEntry(w, range);
@@ -445,7 +445,7 @@ export function readUncleanedStep(r: ByteReader, findObject: FindObject): Unclea
   return {
     slot: r.varint(),
     replacedAtMs: r.i64(),
-    cleanedEndOffset: r.varint(),
+    compactedEndOffset: r.varint(),
     forkLimitOffset: r.varint(),
     ranges: readList(r, 12, () => readRangeEntry(r, findObject)),
   };

@@ -244,7 +244,7 @@ export class ImageDraft {
         this.#replaceRanges(record);
         return;
       case "partition-cleaned":
-        this.#editPartition(MERGE_FORMAT, record, (before) => this.#compaction.noteCleaned(before, record));
+        this.#editPartition(MERGE_FORMAT, record, (before) => this.#compaction.noteCompacted(before, record));
         return;
       case "fork-limit":
         this.#editPartition(MERGE_FORMAT, record, (before) => this.#compaction.limitForks(before, record));

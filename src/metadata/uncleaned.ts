@@ -39,10 +39,10 @@ export function undoSteps(partition: PartitionState): PartitionState {
     ranges = ranges.append(range);
     offset = range.endOffset;
   }
-  return { ...withSteps(partition, []), ranges, cleanedEndOffset: oldest.cleanedEndOffset, forkLimitOffset: oldest.forkLimitOffset };
+  return { ...withSteps(partition, []), ranges, compactedEndOffset: oldest.compactedEndOffset, forkLimitOffset: oldest.forkLimitOffset };
 }
 
 /** Below it no aborted record is left, neither in the log nor in a step. It never falls. */
-export function findPurgedEnd({ uncleaned, cleanedEndOffset = 0 }: PartitionState): number {
-  return uncleaned?.[0]?.cleanedEndOffset ?? cleanedEndOffset;
+export function findPurgedEnd({ uncleaned, compactedEndOffset = 0 }: PartitionState): number {
+  return uncleaned?.[0]?.compactedEndOffset ?? compactedEndOffset;
 }

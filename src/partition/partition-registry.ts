@@ -301,8 +301,8 @@ export class PartitionRegistry {
       isLogAppendTime: () => this.#isLogAppendTime(topicId),
       isCompacted: () => this.#isCompacted(topicId),
     });
-    const cleanedEndOffset = this.#findCleanedEnd(id);
-    const stream = storage.openStream(id, { term, committedEndOffset, logStartOffset, cleanedEndOffset, checkpointSource: log });
+    const compactedEndOffset = this.#findCompactedEnd(id);
+    const stream = storage.openStream(id, { term, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });
     log.attachStream(stream);
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
@@ -355,7 +355,7 @@ export class PartitionRegistry {
   }
 
   /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
-  #findCleanedEnd(id: StreamId): number {
+  #findCompactedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }
 
@@ -462,7 +462,7 @@ export class PartitionRegistry {
     log.advanceLogStart(logStartOffset);
     if (compaction === undefined) return;
     // Ring and WAL may still hold the aborted records, whoever has compacted them.
-    this.#options.storage.noteCleaned(log, compaction.purgedEndOffset);
+    this.#options.storage.noteCompacted(log, compaction.purgedEndOffset);
     log.forgetAborted(compaction.purgedEndOffset);
   }
 

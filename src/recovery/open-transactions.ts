@@ -146,10 +146,10 @@ class TransactionFinder {
   }
 
   async #judge({ id, open, history }: Found, isFinal: boolean): Promise<TransactionAtGap["outcome"]> {
-    const isCleaned = this.#image.getPartition(id.topicId, id.partition)?.compaction !== undefined;
+    const wasCompacted = this.#image.getPartition(id.topicId, id.partition)?.compaction !== undefined;
     const candidates = await this.#read(
       id,
-      (log) => findCandidates(history.endings, { log, open, ranges: this.#ranges, isCleaned }),
+      (log) => findCandidates(history.endings, { log, open, ranges: this.#ranges, wasCompacted }),
       READ_TRIES,
     );
     if (candidates === undefined) return "undecided";

@@ -229,7 +229,7 @@ export class LocalStorage implements Storage, MovableStorage {
     assert(!this.open.has(key), `stream ${key} is open once`);
     const log = this.reopenLog(key, options) ?? this.recovered.open(id, options);
     log.checkpointSource = options.checkpointSource;
-    log.noteCleaned(options.cleanedEndOffset ?? 0);
+    log.noteCompacted(options.compactedEndOffset ?? 0);
     this.logs.set(key, log);
     const stream = new LocalStream({
       log,
@@ -391,8 +391,8 @@ export class LocalStorage implements Storage, MovableStorage {
     return { ...this.lasting, zstdLevel, objectBytes, writer: this.writer, budget: this.uploadBudget };
   }
 
-  noteCleaned(id: StreamId, endOffset: number): void {
-    this.logs.get(streamKey(id))?.noteCleaned(endOffset);
+  noteCompacted(id: StreamId, endOffset: number): void {
+    this.logs.get(streamKey(id))?.noteCompacted(endOffset);
   }
 
   async flushToObjects(signal?: AbortSignal): Promise<void> {

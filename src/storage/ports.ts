@@ -65,10 +65,10 @@ export interface ObjectReplacement {
   readonly objectSizeBytes: number;
   readonly replacements: readonly Replacement[];
   /** The new object lacks what log compaction has removed: only with one replacement. */
-  readonly cleaning?: RangeCleaning;
+  readonly compaction?: RangeCompaction;
 }
 
-export interface RangeCleaning {
+export interface RangeCompaction {
   /** The topic's own setting `cleanup.policy`, as the run has seen it: with another one nothing is replaced. */
   readonly policy: string | undefined;
   /** Below it, no record is superseded by another one below it. undefined: it stays where it is. */
@@ -92,7 +92,7 @@ export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffO
   /** Undefined: the metadata log does not know the object. */
   describeObject(objectKey: string): ObjectSummary | undefined;
   /** Up to which offset log compaction has been; 0 when it has not. */
-  getCleanedEnd(stream: StreamId): number;
+  getCompactedEnd(stream: StreamId): number;
   /** Answers per replacement whether it took place. What did not stays where it was. */
   replaceRanges(replacement: ObjectReplacement): Promise<readonly boolean[]>;
 }

@@ -9,7 +9,7 @@ export interface OpenStreamOptions {
   readonly committedEndOffset: number;
   readonly logStartOffset: number;
   /** Log compaction may have been below: committed batches there are read from objects alone. Default: 0. */
-  readonly cleanedEndOffset?: number;
+  readonly compactedEndOffset?: number;
   readonly checkpointSource: CheckpointSource;
 }
 
@@ -53,7 +53,7 @@ export interface Storage {
   findBorder(id: StreamId, offset: number): Promise<number>;
 
   /** Committed batches below `endOffset` are read from objects from now on, where they may be fewer. */
-  noteCleaned(id: StreamId, endOffset: number): void;
+  noteCompacted(id: StreamId, endOffset: number): void;
 
   /** Uploads and commits everything appended so far (drain). */
   flushToObjects(signal?: AbortSignal): Promise<void>;

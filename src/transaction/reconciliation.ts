@@ -184,7 +184,7 @@ export class Reconciliation {
     const place = { producerId, producerEpoch, topic, partition };
     let review = await this.#ask({ ...place, isAtGap, abortsOngoing: hasRecordsBehindGap });
     if (review?.isActive === true && !isAtGap) return;
-    const step = { log, open, ranges, isCleaned: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
+    const step = { log, open, ranges, wasCompacted: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
     let candidates = await findCandidates(review?.endings ?? [], step);
     if (candidates.includes("ongoing")) {
       // Its producer must not commit what is left of it.

@@ -108,7 +108,7 @@ export interface JudgeStep {
   readonly open: OpenTransaction;
   readonly ranges: CommittedRangesPort;
   /** Log compaction may have removed markers. */
-  readonly isCleaned: boolean;
+  readonly wasCompacted: boolean;
 }
 
 /** As `listCandidates`. The partition is read only if that can change the verdict. Rejects with a Trouble. */
@@ -122,12 +122,12 @@ export function isProvenCommit(candidates: readonly Ending[], { hasRecordsBehind
 }
 
 /** A coordinator may write a marker twice, so markers give the upper limit. Only those that follow records of the producer give the lower one. */
-async function countEarlier({ log, open, ranges, isCleaned }: JudgeStep): Promise<EarlierCount> {
+async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Promise<EarlierCount> {
   const { producerId, producerEpoch, firstOffset } = open;
   const startOffset = ranges.getForkedEnd(log) ?? 0;
   const below = ranges.getRanges(log).filter(({ baseOffset, endOffset }) => endOffset > startOffset && baseOffset <= firstOffset);
   const sizeBytes = below.reduce((sum, range) => sum + range.sizeBytes, 0);
-  if (isCleaned || log.logStartOffset > startOffset || sizeBytes > MAX_COUNTED_BYTES) return NOT_COUNTED;
+  if (wasCompacted || log.logStartOffset > startOffset || sizeBytes > MAX_COUNTED_BYTES) return NOT_COUNTED;
   const count = { atLeast: 0, atMost: 0 };
   let firstSequence: number | undefined;
   let hasRecords = false;

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { apiVersionsApi, newApiVersionsRequest } from "../../src/protocol/messages/api-versions.ts";
 import { setConfigs } from "../conformance/kafka/admin/config-requests.ts";
-import { listWeirRuns, readKafkaCleanedEnd } from "../support/compacted-ends.ts";
+import { listWeirRuns, readKafkaCompactedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { startKafkaPeer } from "../support/kafka-peer.ts";
 import { createTopicRaw, listOffset, produceBatch } from "../support/raw-client.ts";
@@ -174,7 +174,7 @@ async function measureKafka(folder: string): Promise<void> {
     const sizeBytes = await writeLog(kafka.port);
     // The active segment stays as it is.
     const end = keys * versions * (1 - (65 * mebibyte) / sizeBytes);
-    print("Kafka", sizeBytes, await measure(kafka.pid, kafka.port, () => readKafkaCleanedEnd(folder, TOPIC) >= end));
+    print("Kafka", sizeBytes, await measure(kafka.pid, kafka.port, () => readKafkaCompactedEnd(folder, TOPIC) >= end));
   } finally {
     await kafka.stop();
   }

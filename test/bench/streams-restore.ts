@@ -20,7 +20,7 @@ import {
   produceInputs,
   restoreTable,
 } from "../conformance/kafka/applications/streams-restore.ts";
-import { readKafkaCleanedEnd } from "../support/compacted-ends.ts";
+import { readKafkaCompactedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { type KafkaPeer, startKafkaPeer } from "../support/kafka-peer.ts";
 import { createTopicRaw } from "../support/raw-client.ts";
@@ -139,7 +139,7 @@ class KafkaUnderTest implements Server {
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const files = readdirSync(join(this.#folder, "data", `${topic}-${partition}`));
       const end = Math.max(...files.filter((file) => /^\d+\.log$/.test(file)).map((file) => Number.parseInt(file, 10)));
-      while (readKafkaCleanedEnd(this.#folder, topic, partition) < end) await Bun.sleep(POLL_MS);
+      while (readKafkaCompactedEnd(this.#folder, topic, partition) < end) await Bun.sleep(POLL_MS);
     }
   }
 

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasMirrorMaker, startConnect } from "../conformance/kafka/applications/mirror-maker.ts";
 import { noKafkaTools } from "../conformance/support/clients.ts";
-import { readWeirCleanedEnd } from "../support/compacted-ends.ts";
+import { readWeirCompactedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { getFreePorts } from "../support/ports.ts";
 import { createTopicRaw, fetchAll, listOffset, produceValues } from "../support/raw-client.ts";
@@ -128,7 +128,7 @@ testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
       await worker.deleteConnector("deleted");
       await worker.stop();
       const { offset } = await listOffset(connection, "connect-config", 0, -1n);
-      while (readWeirCleanedEnd(weir, "connect-config") < Number(offset)) await Bun.sleep(POLL_MS);
+      while (readWeirCompactedEnd(weir, "connect-config") < Number(offset)) await Bun.sleep(POLL_MS);
       await write();
       await worker.start();
       await worker.until("the new records are copied", isCopied);

@@ -10,7 +10,7 @@ import {
   produceInputs,
   restoreTable,
 } from "../conformance/kafka/applications/streams-restore.ts";
-import { readWeirCleanedEnd } from "../support/compacted-ends.ts";
+import { readWeirCompactedEnd } from "../support/compacted-ends.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
@@ -47,7 +47,7 @@ testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
       const before = await (guarantee === "at_least_once" ? fillTable : fillTableDespiteKill)(options);
       for (let partition = 0; partition < PARTITIONS; partition++) {
         // The first round at least: what follows may be too little for another run.
-        while (readWeirCleanedEnd(weir, getChangelog(guarantee), partition) < UPDATES.keys / PARTITIONS) await Bun.sleep(POLL_MS);
+        while (readWeirCompactedEnd(weir, getChangelog(guarantee), partition) < UPDATES.keys / PARTITIONS) await Bun.sleep(POLL_MS);
       }
       const { table, records } = await restoreTable(options);
       expect(before).toEqual({ right: before.right, wrong: 0, returned: 0, missing: 0 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { WeirProcess } from "./weir-process.ts";
 
 /** `folder`: the peer's. Its file has lines "topic partition offset" (OffsetCheckpointFile). */
-export function readKafkaCleanedEnd(folder: string, topic: string, partition = 0): number {
+export function readKafkaCompactedEnd(folder: string, topic: string, partition = 0): number {
   const text = readFileSync(join(folder, "data", "cleaner-offset-checkpoint"), "latin1");
   return Number(new RegExp(`^${topic} ${partition} (\\d+)$`, "m").exec(text)?.[1] ?? 0);
 }
@@ -17,6 +17,6 @@ export function listWeirRuns(weir: WeirProcess, topic: string, partition = 0): R
   );
 }
 
-export function readWeirCleanedEnd(weir: WeirProcess, topic: string, partition = 0): number {
+export function readWeirCompactedEnd(weir: WeirProcess, topic: string, partition = 0): number {
   return listWeirRuns(weir, topic, partition).at(-1)?.endOffset ?? 0;
 }

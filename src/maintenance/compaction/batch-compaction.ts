@@ -29,7 +29,7 @@ import {
 } from "../../protocol/record-batch.ts";
 import type { KeyMap } from "./key-map.ts";
 
-export interface BatchCleanerOptions {
+export interface BatchCompactionOptions {
   readonly compress: Compress;
   readonly decompress: Decompress;
   readonly crc32c: Crc32c;
@@ -42,7 +42,7 @@ export interface BatchCleanerOptions {
   readonly deleteRetentionMs: number;
   /** The keys of all records below it were noted, in this run or an earlier one. A tombstone above it may still have older values to delete. */
   readonly endOffset: number;
-  /** See `CleaningPlan`. */
+  /** See `CompactionPlan`. */
   readonly keptOffset: number;
   /** Called for each batch that keeps tombstones until a delete horizon. */
   readonly onHorizon: (horizonMs: number) => void;
@@ -81,7 +81,7 @@ export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: D
  * Answers `bytes` itself when all records stay, and undefined when none does. Markers stay as they are. Records without a key
  * go, as in Kafka; a topic has some when it was not compacted before.
  */
-export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uint8Array | undefined {
+export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions): Uint8Array | undefined {
   const batch = readStoredBatch(viewOf(bytes), 0);
   if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;
   if (batch.recordCount === 0 || options.isAborted(batch)) return undefined;
@@ -101,7 +101,7 @@ export function cleanBatch(bytes: Uint8Array, options: BatchCleanerOptions): Uin
 }
 
 /** Undefined: the batch's timestamps cannot be written relative to it. */
-function chooseHorizon({ baseTimestampMs }: StoredBatch, { nowMs, deleteRetentionMs }: BatchCleanerOptions): number | undefined {
+function chooseHorizon({ baseTimestampMs }: StoredBatch, { nowMs, deleteRetentionMs }: BatchCompactionOptions): number | undefined {
   const horizonMs = nowMs + deleteRetentionMs;
   return deleteRetentionMs <= MAX_DELETE_RETENTION_MS && Math.abs(baseTimestampMs - horizonMs) <= Number.MAX_SAFE_INTEGER
     ? horizonMs
@@ -119,7 +119,7 @@ function writeBatch(
   { attributes, baseTimestampMs }: StoredBatch,
   { records, count, maxTimestampMs }: Rest,
   horizonMs: number | undefined,
-  { compress, crc32c, keyTables }: BatchCleanerOptions,
+  { compress, crc32c, keyTables }: BatchCompactionOptions,
 ): Uint8Array {
   const content = horizonMs === undefined ? records : keyTables.shiftTimestamps(records, count, baseTimestampMs - horizonMs);
   assert(content !== null, "records are read again");

@@ -11,8 +11,8 @@ const SCAN_DELAY_MS = 3_600_000;
 /** A partition that keeps failing is left out for twice as many intervals each time, up to this number. */
 const MAX_PAUSE_INTERVALS = 63;
 
-export class CleaningNotes {
-  #cleanedEnd = -1;
+export class CompactionNotes {
+  #compactedEnd = -1;
   /** When the cleaned end was first seen. */
   #seenMs = 0;
   #dirtySinceMs: number | undefined;
@@ -46,9 +46,9 @@ export class CleaningNotes {
     this.#aging = { endOffset, sinceMs: nowMs };
   }
 
-  look(cleanedEnd: number, isDirty: boolean, nowMs: number): void {
-    if (cleanedEnd !== this.#cleanedEnd) {
-      this.#cleanedEnd = cleanedEnd;
+  look(compactedEnd: number, isDirty: boolean, nowMs: number): void {
+    if (compactedEnd !== this.#compactedEnd) {
+      this.#compactedEnd = compactedEnd;
       this.#seenMs = nowMs;
       this.#dirtySinceMs = undefined;
       this.#horizonMs = undefined;
@@ -56,10 +56,10 @@ export class CleaningNotes {
     this.#dirtySinceMs = isDirty ? (this.#dirtySinceMs ?? nowMs) : undefined;
   }
 
-  /** A run or a scan has seen everything below `cleanedEnd`. */
-  noteHorizon(cleanedEnd: number, horizonMs: number): void {
-    if (cleanedEnd !== this.#cleanedEnd) this.#dirtySinceMs = undefined;
-    this.#cleanedEnd = cleanedEnd;
+  /** A run or a scan has seen everything below `compactedEnd`. */
+  noteHorizon(compactedEnd: number, horizonMs: number): void {
+    if (compactedEnd !== this.#compactedEnd) this.#dirtySinceMs = undefined;
+    this.#compactedEnd = compactedEnd;
     this.#horizonMs = horizonMs;
     this.#failures = 0;
   }

@@ -20,11 +20,11 @@ import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from 
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
-import { CleaningNotes } from "./compaction-notes.ts";
-import { type CleaningPlan, cleanPartition, type PartitionCleanerOptions, scanHorizons } from "./partition-compaction.ts";
+import { CompactionNotes } from "./compaction-notes.ts";
+import { type CompactionPlan, compactPartition, type PartitionCompactionOptions, scanHorizons } from "./partition-compaction.ts";
 
-export interface CleaningOptions extends PartitionCleanerOptions {
-  readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCleanedEnd">;
+export interface CompactionOptions extends PartitionCompactionOptions {
+  readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
   readonly ownership: Ownership;
   readonly partitions: PartitionRegistry;
   readonly ranges: CommittedRangesPort;
@@ -32,7 +32,7 @@ export interface CleaningOptions extends PartitionCleanerOptions {
   /** The object is small, and merging is about to join it with others. */
   readonly isMergedSoon: (objectKey: string) => boolean;
   /** Readers no longer get what lies below in memory or in the WAL. */
-  readonly noteCleaned: (stream: StreamId, endOffset: number) => void;
+  readonly noteCompacted: (stream: StreamId, endOffset: number) => void;
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -42,7 +42,7 @@ export interface CleaningOptions extends PartitionCleanerOptions {
 interface Candidate {
   readonly topic: TopicView;
   readonly stream: StreamId;
-  readonly notes: CleaningNotes;
+  readonly notes: CompactionNotes;
   /** Undefined: the new records can wait. */
   readonly dirtyRatio: number | undefined;
   readonly tombstones: "scan" | "expire" | undefined;
@@ -58,7 +58,7 @@ const FEW_RANGES = 16;
 const LIST_AGAIN_MS = 5_000;
 
 /** Leading ranges that may be cleaned: below `limit`, and old enough by their timestamps or below `agedEnd`. A least age of 0 allows all. */
-export function findCleanable(
+export function findCompactable(
   ranges: readonly CommittedRange[],
   limit: number,
   minLagMs: number,
@@ -76,13 +76,13 @@ export function findCleanable(
  */
 export function leaveToMerging(
   ranges: readonly CommittedRange[],
-  cleanedEnd: number,
+  compactedEnd: number,
   isMergedSoon: (objectKey: string) => boolean,
 ): readonly CommittedRange[] {
   let first = 0;
   let count = 0;
   for (const [at, { endOffset, sizeBytes, objectKey }] of ranges.entries()) {
-    if (endOffset <= cleanedEnd || sizeBytes >= SMALL_RANGE_BYTES || !isMergedSoon(objectKey)) continue;
+    if (endOffset <= compactedEnd || sizeBytes >= SMALL_RANGE_BYTES || !isMergedSoon(objectKey)) continue;
     if (count === 0) first = at;
     count += 1;
     if (count > FEW_RANGES) return ranges.slice(0, first);
@@ -91,14 +91,14 @@ export function leaveToMerging(
 }
 
 /** Those of a log's ranges that no run has seen. */
-function findDirty(ranges: readonly CommittedRange[], cleanedEnd: number): readonly CommittedRange[] {
-  const first = ranges.findIndex((range) => range.endOffset > cleanedEnd);
+function findDirty(ranges: readonly CommittedRange[], compactedEnd: number): readonly CommittedRange[] {
+  const first = ranges.findIndex((range) => range.endOffset > compactedEnd);
   return first < 0 ? [] : ranges.slice(first);
 }
 
-/** The ranges that begin below `cleanedEnd`. The last one may reach above it. */
-function findClean(ranges: readonly CommittedRange[], cleanedEnd: number): readonly CommittedRange[] {
-  return ranges.filter((range) => range.baseOffset < cleanedEnd);
+/** The ranges that begin below `compactedEnd`. The last one may reach above it. */
+function findCompacted(ranges: readonly CommittedRange[], compactedEnd: number): readonly CommittedRange[] {
+  return ranges.filter((range) => range.baseOffset < compactedEnd);
 }
 
 /**
@@ -119,14 +119,14 @@ function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = now
 }
 
 /** The share of the log that no run has seen; undefined: it can wait. */
-export function judge(
+export function getDirtyRatio(
   ranges: readonly CommittedRange[],
-  cleanedEnd: number,
+  compactedEnd: number,
   rules: TopicRules["compaction"],
   nowMs: number,
   dirtySinceMs?: number,
 ): number | undefined {
-  const dirty = findDirty(ranges, cleanedEnd);
+  const dirty = findDirty(ranges, compactedEnd);
   if (dirty.length === 0) return undefined;
   const dirtyBytes = sizeOf(dirty);
   const ratio = dirtyBytes / Math.max(sizeOf(ranges), 1);
@@ -136,17 +136,17 @@ export function judge(
   return isWorthwhile && ratio >= rules.minDirtyRatio ? ratio : undefined;
 }
 
-export class Cleaning {
-  readonly #options: CleaningOptions;
+export class Compaction {
+  readonly #options: CompactionOptions;
   readonly #closing = new AbortController();
   readonly #runs: Counter;
   readonly #readBytes: Counter;
   readonly #writtenBytes: Counter;
   #timer: TimerHandle | undefined;
-  #notes = new Map<StreamKey, CleaningNotes>();
+  #notes = new Map<StreamKey, CompactionNotes>();
   #dirtyBytes = 0;
 
-  constructor(options: CleaningOptions) {
+  constructor(options: CompactionOptions) {
     this.#options = options;
     const { metrics } = options;
     this.#runs = metrics.counter("weir_compaction_runs_total", "Runs of log compaction over a partition.");
@@ -223,7 +223,7 @@ export class Cleaning {
     const nowMs = clock.wallMs();
     const turns = new Turns(clock);
     const due: Candidate[] = [];
-    const allNotes = new Map<StreamKey, CleaningNotes>();
+    const allNotes = new Map<StreamKey, CompactionNotes>();
     let dirtyBytes = 0;
     for (const stream of ownership.list()) {
       if (turns.isOver) await turns.next();
@@ -232,18 +232,18 @@ export class Cleaning {
       const rules = topicRules.get(topic);
       if (!rules.isCompacted) continue;
       const all = this.#getRanges(stream);
-      const cleanedEnd = metadata.getCleanedEnd(stream);
-      const dirty = findDirty(all, cleanedEnd);
+      const compactedEnd = metadata.getCompactedEnd(stream);
+      const dirty = findDirty(all, compactedEnd);
       dirtyBytes += sizeOf(dirty);
-      const notes = this.#notes.get(streamKey(stream)) ?? new CleaningNotes();
+      const notes = this.#notes.get(streamKey(stream)) ?? new CompactionNotes();
       allNotes.set(streamKey(stream), notes);
-      notes.look(cleanedEnd, dirty.length > 0, nowMs);
+      notes.look(compactedEnd, dirty.length > 0, nowMs);
       notes.noteRule(Number.isFinite(findKeptOffset(all, rules.compaction)));
       notes.age(all.at(-1)?.endOffset ?? 0, rules.compaction.minLagMs, nowMs);
       if (notes.isPaused(clock.monotonicMs())) continue;
-      const cleanable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
-      const dirtyRatio = judge(cleanable, cleanedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
-      const tombstones = findClean(all, cleanedEnd).length > 0 ? notes.findTombstoneWork(rules.compaction, nowMs) : undefined;
+      const compactable = this.#selectRanges({ stream, notes }, all, Number.POSITIVE_INFINITY, rules, nowMs);
+      const dirtyRatio = getDirtyRatio(compactable, compactedEnd, rules.compaction, nowMs, notes.dirtySinceMs);
+      const tombstones = findCompacted(all, compactedEnd).length > 0 ? notes.findTombstoneWork(rules.compaction, nowMs) : undefined;
       if (dirtyRatio !== undefined || tombstones !== undefined) due.push({ topic, stream, notes, dirtyRatio, tombstones });
     }
     this.#notes = allNotes;
@@ -269,10 +269,12 @@ export class Cleaning {
     nowMs: number,
   ): readonly CommittedRange[] {
     const { metadata, isMergedSoon } = this.#options;
-    const cleanable = findCleanable(all, limit, compaction.minLagMs, nowMs, notes.agedEnd);
-    const cleanedEnd = metadata.getCleanedEnd(stream);
-    const ageMs = findAge(findDirty(cleanable, cleanedEnd), nowMs, notes.dirtySinceMs);
-    return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs) ? cleanable : leaveToMerging(cleanable, cleanedEnd, isMergedSoon);
+    const compactable = findCompactable(all, limit, compaction.minLagMs, nowMs, notes.agedEnd);
+    const compactedEnd = metadata.getCompactedEnd(stream);
+    const ageMs = findAge(findDirty(compactable, compactedEnd), nowMs, notes.dirtySinceMs);
+    return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs)
+      ? compactable
+      : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
 
   /** True: the key map was full, so that another run can go on at once. */
@@ -282,12 +284,12 @@ export class Cleaning {
     const { signal } = this.#closing;
     try {
       const plan = await this.#plan(candidate);
-      if (plan !== undefined) return await this.#clean(candidate, plan);
+      if (plan !== undefined) return await this.#compact(candidate, plan);
       if (candidate.tombstones !== "scan") return false;
-      const cleanedEnd = metadata.getCleanedEnd(stream);
+      const compactedEnd = metadata.getCompactedEnd(stream);
       const all = this.#getRanges(stream);
-      const scan = { stream, ranges: findClean(all, cleanedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
-      notes.noteHorizon(cleanedEnd, await scanHorizons(scan, this.#options, signal));
+      const scan = { stream, ranges: findCompacted(all, compactedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
+      notes.noteHorizon(compactedEnd, await scanHorizons(scan, this.#options, signal));
       return false;
     } catch (error) {
       if (signal.aborted) return false;
@@ -300,11 +302,11 @@ export class Cleaning {
     }
   }
 
-  async #clean({ topic, stream, notes }: Candidate, plan: CleaningPlan): Promise<boolean> {
+  async #compact({ topic, stream, notes }: Candidate, plan: CompactionPlan): Promise<boolean> {
     const { logger, clock } = this.#options;
     const fields = { topic: topic.name, partition: stream.partition };
     const startMs = clock.monotonicMs();
-    const { horizonMs, ...result } = await cleanPartition(plan, this.#options, this.#closing.signal);
+    const { horizonMs, ...result } = await compactPartition(plan, this.#options, this.#closing.signal);
     this.#count(result);
     if (result.isComplete) notes.noteHorizon(result.endOffset, horizonMs);
     if (result.keylessCount > 0) {
@@ -317,8 +319,8 @@ export class Cleaning {
   }
 
   /** Undefined: nothing is to be rewritten. Somebody else may own the partition by now, or what is new lies above an open transaction. */
-  async #plan(candidate: Candidate): Promise<CleaningPlan | undefined> {
-    const { partitions, metadata, ranges, topicRules, clock, config, noteCleaned } = this.#options;
+  async #plan(candidate: Candidate): Promise<CompactionPlan | undefined> {
+    const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted } = this.#options;
     const { stream, dirtyRatio, tombstones } = candidate;
     const { topicId, configs } = candidate.topic;
     if (dirtyRatio === undefined && tombstones !== "expire") return undefined;
@@ -329,15 +331,15 @@ export class Cleaning {
     const nowMs = clock.wallMs();
     const limit = log.uploadedStableOffset;
     const all = this.#getRanges(stream);
-    const cleanedEnd = metadata.getCleanedEnd(stream);
+    const compactedEnd = metadata.getCompactedEnd(stream);
     const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);
-    const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, cleanedEnd);
-    const cleanable = findClean(all, endOffset);
-    if (cleanable.length === 0 || (endOffset === cleanedEnd && tombstones !== "expire")) return undefined;
+    const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, compactedEnd);
+    const compactable = findCompacted(all, endOffset);
+    if (compactable.length === 0 || (endOffset === compactedEnd && tombstones !== "expire")) return undefined;
     return {
       stream,
-      ranges: cleanable,
-      cleanedEnd,
+      ranges: compactable,
+      compactedEnd,
       endOffset,
       keptOffset: findKeptOffset(all, rules.compaction),
       stateEnd: ranges.getStateEnd(stream),
@@ -350,7 +352,7 @@ export class Cleaning {
       policy: configs.get("cleanup.policy"),
       limits: findRangeLimits(rules),
       // Whoever has read an old record must meet the tombstone behind it, wherever the rest is read: also when this run fails half way.
-      onReplacing: (endOffset) => noteCleaned(stream, endOffset),
+      onReplacing: (endOffset) => noteCompacted(stream, endOffset),
       // The topic's own setting is compared by the metadata log; the default of all topics may change as well.
       isWanted: () => {
         const now = metadata.image.getTopicById(topicId);

@@ -28,10 +28,10 @@ import type { NewBatch, RewriteResult, RewriteRules, Rewriter } from "../../stor
 import type { RangeLimits } from "../../storage/merge/merge-plan.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
 import type { StreamId } from "../../storage/types.ts";
-import { type BatchCleanerOptions, cleanBatch, emptyBatch, findHorizon, openRecords } from "./batch-compaction.ts";
+import { type BatchCompactionOptions, compactBatch, emptyBatch, findHorizon, openRecords } from "./batch-compaction.ts";
 import { KeyMap } from "./key-map.ts";
 
-export interface PartitionCleanerOptions {
+export interface PartitionCompactionOptions {
   readonly rewriter: Rewriter;
   readonly compress: Compress;
   readonly decompress: Decompress;
@@ -42,13 +42,13 @@ export interface PartitionCleanerOptions {
 }
 
 /** What is to be cleaned, as planned. */
-export interface CleaningPlan {
+export interface CompactionPlan {
   readonly stream: StreamId;
   /** From the log's start. */
   readonly ranges: readonly CommittedRange[];
   /** Below it, the last run has been. */
-  readonly cleanedEnd: number;
-  /** The end of the last range. Or `cleanedEnd`, for a run that only removes expired tombstones. */
+  readonly compactedEnd: number;
+  /** The end of the last range. Or `compactedEnd`, for a run that only removes expired tombstones. */
   readonly endOffset: number;
   /** The batch at this offset keeps its tombstones or its marker. Infinity: none does. */
   readonly keptOffset: number;
@@ -71,7 +71,7 @@ export interface CleaningPlan {
   readonly onReplacing: (endOffset: number) => void;
 }
 
-export interface CleaningResult extends RewriteResult {
+export interface CompactionResult extends RewriteResult {
   readonly keyCount: number;
   /** Records that were removed because they have no key. */
   readonly keylessCount: number;
@@ -81,17 +81,26 @@ export interface CleaningResult extends RewriteResult {
   readonly horizonMs: number;
 }
 
-export async function cleanPartition(plan: CleaningPlan, options: PartitionCleanerOptions, signal: AbortSignal): Promise<CleaningResult> {
-  const map = new KeyMap(plan.mapBytes, plan.endOffset - plan.cleanedEnd, options.random, options.keyTables);
+export async function compactPartition(
+  plan: CompactionPlan,
+  options: PartitionCompactionOptions,
+  signal: AbortSignal,
+): Promise<CompactionResult> {
+  const map = new KeyMap(plan.mapBytes, plan.endOffset - plan.compactedEnd, options.random, options.keyTables);
   try {
     await map.prepare(new Turns(options.clock));
-    return await cleanWith(map, plan, options, signal);
+    return await compactWith(map, plan, options, signal);
   } finally {
     map.free();
   }
 }
 
-async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionCleanerOptions, signal: AbortSignal): Promise<CleaningResult> {
+async function compactWith(
+  map: KeyMap,
+  plan: CompactionPlan,
+  options: PartitionCompactionOptions,
+  signal: AbortSignal,
+): Promise<CompactionResult> {
   const { stream, nowMs, deleteRetentionMs, keptOffset, policy, limits, isWanted } = plan;
   const isAborted = makeAbortedSearch(plan.aborted);
   const { endOffset, forkLimit } = await noteKeys(map, plan, isAborted, options, signal);
@@ -102,21 +111,21 @@ async function cleanWith(map: KeyMap, plan: CleaningPlan, options: PartitionClea
   };
   const rules = makeRules(plan, { ...options, map, isAborted, nowMs, deleteRetentionMs, endOffset, keptOffset, onHorizon });
   const onReplacing = (): void => plan.onReplacing(endOffset);
-  const cleaning = { policy, endOffset, forkLimit };
-  const result = await options.rewriter.rewrite(stream, ranges, { ...rules, limits, isWanted, onReplacing }, cleaning, signal);
+  const compaction = { policy, endOffset, forkLimit };
+  const result = await options.rewriter.rewrite(stream, ranges, { ...rules, limits, isWanted, onReplacing }, compaction, signal);
   return { ...result, keyCount: map.size, keylessCount: map.keylessCount, mapBytes: map.sizeBytes, endOffset, horizonMs };
 }
 
 /** The first pass. It ends where the plan does or where the map is full, which may be within a range and within a batch. */
 async function noteKeys(
   map: KeyMap,
-  plan: CleaningPlan,
-  isAborted: BatchCleanerOptions["isAborted"],
-  { rewriter, decompress }: PartitionCleanerOptions,
+  plan: CompactionPlan,
+  isAborted: BatchCompactionOptions["isAborted"],
+  { rewriter, decompress }: PartitionCompactionOptions,
   signal: AbortSignal,
 ): Promise<{ readonly endOffset: number; readonly forkLimit: number }> {
-  const { stream, cleanedEnd } = plan;
-  if (plan.endOffset <= cleanedEnd) return { endOffset: cleanedEnd, forkLimit: cleanedEnd };
+  const { stream, compactedEnd } = plan;
+  if (plan.endOffset <= compactedEnd) return { endOffset: compactedEnd, forkLimit: compactedEnd };
   /** Producers whose transaction goes on behind the last range. */
   const open = new Set<number>();
   let fullAt: number | undefined;
@@ -125,11 +134,11 @@ async function noteKeys(
     const isControl = (batch.attributes & CONTROL_BIT) !== 0;
     if (isControl) open.delete(batch.producerId);
     else if ((batch.attributes & TRANSACTIONAL_BIT) !== 0) open.add(batch.producerId);
-    const isPassed = batch.lastOffset < cleanedEnd || isControl || batch.recordCount === 0 || isAborted(batch);
-    if (!isPassed) fullAt = noteBatch(map, openRecords(bytes, batch.attributes, decompress), batch, cleanedEnd);
+    const isPassed = batch.lastOffset < compactedEnd || isControl || batch.recordCount === 0 || isAborted(batch);
+    if (!isPassed) fullAt = noteBatch(map, openRecords(bytes, batch.attributes, decompress), batch, compactedEnd);
     return fullAt === undefined;
   };
-  const dirty = plan.ranges.filter(({ endOffset }) => endOffset > cleanedEnd);
+  const dirty = plan.ranges.filter(({ endOffset }) => endOffset > compactedEnd);
   await rewriter.scan(stream, dirty, visit, signal);
   // A full map may know keys above its end. That is no harm: they have newer records, which stay where they are.
   const hasKeysBehind = fullAt !== undefined;
@@ -158,19 +167,19 @@ function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }
 }
 
 /** The second pass: what becomes of each batch, in offset order. */
-function makeRules({ stateEnd, purgedEnd }: CleaningPlan, options: BatchCleanerOptions): Pick<RewriteRules, "clean" | "empty"> {
+function makeRules({ stateEnd, purgedEnd }: CompactionPlan, options: BatchCompactionOptions): Pick<RewriteRules, "compact" | "empty"> {
   const { endOffset, keptOffset, crc32c } = options;
   /** Producers of which records are left in a transaction that has not ended yet. */
   const remaining = new Set<number>();
   let lastEpoch = -1;
   const empty = (old: Uint8Array): NewBatch => ({ bytes: emptyBatch(old, crc32c), maxTimestampMs: NO_TIMESTAMP });
-  const clean = (old: Uint8Array): NewBatch | undefined => {
+  const compact = (old: Uint8Array): NewBatch | undefined => {
     const view = viewOf(old);
     const batch = readStoredBatch(view, 0);
     if (batch.baseOffset >= endOffset) return { bytes: old, maxTimestampMs: batch.maxTimestampMs };
     const isReplayed = batch.lastOffset >= stateEnd && (batch.producerId >= 0 || batch.leaderEpoch !== lastEpoch);
     lastEpoch = batch.leaderEpoch;
-    let bytes = cleanBatch(old, options);
+    let bytes = compactBatch(old, options);
     if ((batch.attributes & CONTROL_BIT) !== 0) {
       const isTold = batch.baseOffset >= purgedEnd && readMarker(old, view, batch)?.isCommit === false;
       const isNeeded = isTold || isReplayed || batch.baseOffset >= keptOffset;
@@ -180,13 +189,13 @@ function makeRules({ stateEnd, purgedEnd }: CleaningPlan, options: BatchCleanerO
     // A fork may end where the run does, and no range ends with a gap.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };
-  return { clean, empty };
+  return { compact, empty };
 }
 
 /** The earliest delete horizon of the tombstones in the ranges. Infinity: there is none. Rejects with a Trouble. */
 export async function scanHorizons(
-  { stream, ranges, keptOffset }: Pick<CleaningPlan, "stream" | "ranges" | "keptOffset">,
-  { rewriter, decompress }: PartitionCleanerOptions,
+  { stream, ranges, keptOffset }: Pick<CompactionPlan, "stream" | "ranges" | "keptOffset">,
+  { rewriter, decompress }: PartitionCompactionOptions,
   signal: AbortSignal,
 ): Promise<number> {
   let horizonMs = Number.POSITIVE_INFINITY;

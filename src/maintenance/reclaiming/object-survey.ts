@@ -213,7 +213,7 @@ function holdsDeleted({ hasCutBlock, unused }: Liveness, image: ClusterImage): b
   if (hasCutBlock) return true;
   return unused.some(({ stream, offset }) => {
     const partition = image.getPartitionState(stream.topicId, stream.partition);
-    return partition === undefined || offset < Math.max(partition.logStartOffset, partition.cleanedEndOffset ?? 0);
+    return partition === undefined || offset < Math.max(partition.logStartOffset, partition.compactedEndOffset ?? 0);
   });
 }
 

@@ -1,6 +1,6 @@
 /** What log compaction notes of a partition in the next image: how far it has been, where forks may end, and the steps back. Keeps their part of the hash, and their references. */
 import { assert } from "../../base/assert.ts";
-import { cleanedBody, ENTITY, type EntityBody, type PartitionState, uncleanedBody } from "../entities.ts";
+import { compactedBody, ENTITY, type EntityBody, type PartitionState, uncleanedBody } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RecordBodies } from "../records.ts";
 import { withSteps } from "../uncleaned.ts";
@@ -15,9 +15,9 @@ export class CompactionEdits {
     this.#objects = objects;
   }
 
-  noteCleaned(before: PartitionState, { topicId, partition: index, endOffset }: RecordBodies["partition-cleaned"]): PartitionState {
+  noteCompacted(before: PartitionState, { topicId, partition: index, endOffset }: RecordBodies["partition-cleaned"]): PartitionState {
     assert(endOffset <= before.committedEndOffset, `${topicId}-${index} is cleaned up to ${endOffset}, above its committed end`);
-    const after = { ...before, cleanedEndOffset: endOffset };
+    const after = { ...before, compactedEndOffset: endOffset };
     this.#rehash(topicId, index, before, after);
     return after;
   }
@@ -33,10 +33,10 @@ export class CompactionEdits {
 
   keepRanges(before: PartitionState, record: RecordBodies["uncleaned-kept"], slot: number): PartitionState {
     const { topicId, partition: index, baseOffset, endOffset, replacedAtMs } = record;
-    const { cleanedEndOffset = 0, forkLimitOffset = 0, uncleaned = [] } = before;
+    const { compactedEndOffset = 0, forkLimitOffset = 0, uncleaned = [] } = before;
     const ranges = before.ranges.findExactly(baseOffset, endOffset);
     assert(ranges !== undefined, `no ranges of ${topicId}-${index} make up [${baseOffset}, ${endOffset})`);
-    const step = { slot, replacedAtMs, cleanedEndOffset, forkLimitOffset, ranges };
+    const step = { slot, replacedAtMs, compactedEndOffset, forkLimitOffset, ranges };
     this.#hash.replace(ENTITY.uncleaned, undefined, uncleanedBody(topicId, index, step));
     for (const { object } of ranges) this.#objects.refer(object, 1);
     return withSteps(before, [...uncleaned, step]);
@@ -66,8 +66,8 @@ export class CompactionEdits {
 
   #rehash(topicId: string, index: number, before: PartitionState | undefined, after: PartitionState | undefined): void {
     const bodyOf = (offset: number | undefined): EntityBody | undefined =>
-      offset === undefined ? undefined : cleanedBody(topicId, index, offset);
-    this.#hash.replace(ENTITY.cleaned, bodyOf(before?.cleanedEndOffset), bodyOf(after?.cleanedEndOffset));
+      offset === undefined ? undefined : compactedBody(topicId, index, offset);
+    this.#hash.replace(ENTITY.compacted, bodyOf(before?.compactedEndOffset), bodyOf(after?.compactedEndOffset));
     this.#hash.replace(ENTITY.forkLimit, bodyOf(before?.forkLimitOffset), bodyOf(after?.forkLimitOffset));
   }
 }

@@ -10,7 +10,7 @@ import type { SegmentObject } from "../range-run.ts";
 
 /** `created`: the new topic's partition, which is empty. Its term is above all of the source's, whose batches it holds. */
 export function forkPartition(source: PartitionState, created: PartitionState, endOffset: number): PartitionState {
-  const { logStartOffset, committedEndOffset, checkpoint, cleanedEndOffset, forkLimitOffset } = source;
+  const { logStartOffset, committedEndOffset, checkpoint, compactedEndOffset, forkLimitOffset } = source;
   assert(created.committedEndOffset === 0 && created.term === 0, "a fork begins as an empty topic");
   assert(
     endOffset >= logStartOffset && endOffset <= committedEndOffset,
@@ -27,7 +27,7 @@ export function forkPartition(source: PartitionState, created: PartitionState, e
   return {
     ...created,
     ...forked,
-    ...(cleanedEndOffset === undefined ? {} : { cleanedEndOffset }),
+    ...(compactedEndOffset === undefined ? {} : { compactedEndOffset }),
     ...(forkLimitOffset === undefined ? {} : { forkLimitOffset }),
   };
 }

@@ -11,7 +11,7 @@ import {
   brokerBody,
   type ControllerState,
   type CounterState,
-  cleanedBody,
+  compactedBody,
   configBody,
   controllerBody,
   countersBody,
@@ -156,7 +156,7 @@ export class ImageLoader {
       case ENTITY.partition:
         this.#addPartition(reader);
         return;
-      case ENTITY.cleaned:
+      case ENTITY.compacted:
       case ENTITY.forkLimit:
       case ENTITY.range:
       case ENTITY.uncleaned:
@@ -244,8 +244,8 @@ export class ImageLoader {
       this.#count(kind, uncleanedBody(topicId, index, step));
     } else {
       const offset = reader.varint();
-      partitions[index] = { ...partition, [kind === ENTITY.cleaned ? "cleanedEndOffset" : "forkLimitOffset"]: offset };
-      this.#count(kind, cleanedBody(topicId, index, offset));
+      partitions[index] = { ...partition, [kind === ENTITY.compacted ? "compactedEndOffset" : "forkLimitOffset"]: offset };
+      this.#count(kind, compactedBody(topicId, index, offset));
     }
   }
 

@@ -14,7 +14,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
 import {
   brokerBody,
-  cleanedBody,
+  compactedBody,
   configBody,
   controllerBody,
   countersBody,
@@ -178,9 +178,9 @@ function writeTopic(writer: ByteWriter, topic: TopicState): void {
   if (topic.fork !== undefined) writeEntity(writer, ENTITY.fork, forkBody(topicId, topic.fork));
   topic.partitions.forEach((partition, index) => {
     writeEntity(writer, ENTITY.partition, partitionBody(topicId, index, partition));
-    const { cleanedEndOffset, forkLimitOffset } = partition;
-    if (cleanedEndOffset !== undefined) writeEntity(writer, ENTITY.cleaned, cleanedBody(topicId, index, cleanedEndOffset));
-    if (forkLimitOffset !== undefined) writeEntity(writer, ENTITY.forkLimit, cleanedBody(topicId, index, forkLimitOffset));
+    const { compactedEndOffset, forkLimitOffset } = partition;
+    if (compactedEndOffset !== undefined) writeEntity(writer, ENTITY.compacted, compactedBody(topicId, index, compactedEndOffset));
+    if (forkLimitOffset !== undefined) writeEntity(writer, ENTITY.forkLimit, compactedBody(topicId, index, forkLimitOffset));
     for (const range of partition.ranges) writeEntity(writer, ENTITY.range, rangeBody(topicId, index, range));
     for (const step of partition.uncleaned ?? []) writeEntity(writer, ENTITY.uncleaned, uncleanedBody(topicId, index, step));
   });

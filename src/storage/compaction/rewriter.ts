@@ -9,7 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { Turns } from "../../base/turns.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import { type RangeLimits, RangeSpan } from "../merge/merge-plan.ts";
-import type { CommittedRange, ObjectReplacementPort, RangeCleaning } from "../ports.ts";
+import type { CommittedRange, ObjectReplacementPort, RangeCompaction } from "../ports.ts";
 import { DataBlock } from "../segment/data-block.ts";
 import { repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
@@ -37,7 +37,7 @@ export interface NewBatch {
 
 export interface RewriteRules {
   /** What is left of a batch; undefined: nothing. */
-  readonly clean: (batch: Uint8Array) => NewBatch | undefined;
+  readonly compact: (batch: Uint8Array) => NewBatch | undefined;
   /** What stands for a batch whose offsets must stay covered. */
   readonly empty: (batch: Uint8Array) => NewBatch;
   /** What becomes one range. */
@@ -103,12 +103,12 @@ export class Rewriter {
     }
   }
 
-  /** `cleaning`: what the metadata log is told with the last object. Rejects with a Trouble, or with `signal.reason`. */
+  /** `compaction` is committed with the last object. Rejects with a Trouble, or with `signal.reason`. */
   async rewrite(
     stream: StreamId,
     ranges: readonly CommittedRange[],
     rules: RewriteRules,
-    cleaning: RangeCleaning,
+    compaction: RangeCompaction,
     signal: AbortSignal,
   ): Promise<RewriteResult> {
     const { budget, objectBytes } = this.#options;
@@ -151,8 +151,8 @@ export class Rewriter {
           checkpointKey: undefined,
         };
         // Each object counts: a long run may never reach its end, because merges replace its last ranges or its broker restarts.
-        const told = next === undefined ? cleaning : { ...cleaning, endOffset: range.endOffset };
-        const request = { objectKey, objectSizeBytes: bytes.length, replacements: [replacement], cleaning: told };
+        const told = next === undefined ? compaction : { ...compaction, endOffset: range.endOffset };
+        const request = { objectKey, objectSizeBytes: bytes.length, replacements: [replacement], compaction: told };
         rules.onReplacing();
         const [isAccepted] = await this.#options.replacements.replaceRanges(request);
         if (isAccepted !== true) return { ...total, isComplete: false };
@@ -215,7 +215,7 @@ class Output {
     this.#term = term;
     for (let batch = 0; batch < batchCount; batch += 1) {
       const old = block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1));
-      const kept = rules.clean(old);
+      const kept = rules.compact(old);
       const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
       this.#removed = kept === undefined ? { bytes: old, ...offsets } : undefined;
       if (this.#turns.isOver) await this.#turns.next();

@@ -254,7 +254,7 @@ export class CatchUpReader implements TailSource {
         const end = log.index.find(nextOffset - 1) + 1;
         if (await this.copyTail(log, first, end, target.subarray(position))) return;
       }
-      if (offset < log.cleanedEndOffset) break;
+      if (offset < log.compactedEndOffset) break;
       const room = target.length - position;
       const endOffset = Math.min(nextOffset, log.committedEndOffset);
       const selection = await this.objects.select(log.id, offset, { endOffset, maxBytes: room, atLeastOneBatch: true, windowBytes: room });

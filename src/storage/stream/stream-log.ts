@@ -24,11 +24,11 @@ export class StreamLog {
    * Log compaction may have been below: objects may hold less than ring and WAL, and whoever reads gets what objects hold. Answers that were put together before still take
    * their bytes from ring and WAL.
    */
-  get cleanedEndOffset(): number {
-    return Math.min(this.notedCleanedEnd, this.committedEndOffset);
+  get compactedEndOffset(): number {
+    return Math.min(this.notedCompactedEnd, this.committedEndOffset);
   }
   /** May be ahead of the committed end: the metadata log names an object before this log is told. */
-  private notedCleanedEnd = 0;
+  private notedCompactedEnd = 0;
 
   /** Uploader: cuts were taken up to here; the first batch above is `cutSequence`. */
   cutOffset: number;
@@ -75,7 +75,7 @@ export class StreamLog {
 
   /** From here on, readers get what ring and WAL hold. */
   get tailStartOffset(): number {
-    return Math.max(this.indexStartOffset, this.cleanedEndOffset);
+    return Math.max(this.indexStartOffset, this.compactedEndOffset);
   }
 
   /** Offset of the first batch whose place in the WAL is known; `nextOffset` when none is. */
@@ -85,8 +85,8 @@ export class StreamLog {
   }
 
   /** Committed batches below `endOffset` are read from objects from now on. */
-  noteCleaned(endOffset: number): void {
-    this.notedCleanedEnd = Math.max(this.notedCleanedEnd, endOffset);
+  noteCompacted(endOffset: number): void {
+    this.notedCompactedEnd = Math.max(this.notedCompactedEnd, endOffset);
   }
 
   advanceDurable(endOffset: number): void {

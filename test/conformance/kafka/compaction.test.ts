@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { testIf } from "../../support/tools.ts";
 import { hasAddon } from "../../unit/protocol/block-codecs.ts";
-import { CleanerComparison } from "./compaction.ts";
+import { CompactionComparison } from "./compaction.ts";
 import { missingPeer } from "./differential/peers.ts";
 
 const missing = missingPeer() ?? (hasAddon ? undefined : "the addon is not built");
@@ -10,7 +10,7 @@ const missing = missingPeer() ?? (hasAddon ? undefined : "the addon is not built
 testIf(missing === undefined, missing ?? "")(
   "the same log keeps the same records at the same offsets as at Apache Kafka",
   async () => {
-    const comparison = await CleanerComparison.start();
+    const comparison = await CompactionComparison.start();
     try {
       const { differences, summary } = await comparison.compare(1, 120);
       console.log(summary);

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Codec, compress, decompress } from "../../../src/protocol/compression.ts";
 import { buildBatch, iterateRecords, type RecordInput } from "../../../src/protocol/records.ts";
-import { readKafkaCleanedEnd, readWeirCleanedEnd } from "../../support/compacted-ends.ts";
+import { readKafkaCompactedEnd, readWeirCompactedEnd } from "../../support/compacted-ends.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { type KafkaPeer, startKafkaPeer } from "../../support/kafka-peer.ts";
 import { createTopicRaw, initProducerId, listOffset, produceBatch } from "../../support/raw-client.ts";
@@ -55,7 +55,7 @@ const TOPIC_CONFIGS = {
 const KEYS = 300;
 const FILLER_BATCHES = 6;
 const FILLER_BYTES = SEGMENT_BYTES * 0.6;
-const CLEANED_WITHIN_MS = 60_000;
+const COMPACTED_WITHIN_MS = 60_000;
 const POLL_MS = 50;
 const TOPIC_RESOURCE = 2;
 
@@ -119,7 +119,7 @@ function encode(records: readonly RecordInput[], codec: number, sender: Sender |
 /** One broker, and how far its cleaner says that it has come. */
 interface Side {
   readonly port: number;
-  readonly getCleanedEnd: (topic: string) => number;
+  readonly getCompactedEnd: (topic: string) => number;
 }
 
 class Writer {
@@ -198,7 +198,7 @@ interface Outcome {
   readonly committed: readonly string[];
 }
 
-async function cleanAndRead(side: Side, scenario: Scenario, topic: string, steps: readonly Step[], startMs: number): Promise<Outcome> {
+async function compactAndRead(side: Side, scenario: Scenario, topic: string, steps: readonly Step[], startMs: number): Promise<Outcome> {
   using connection = await KafkaConnection.open(side.port);
   const policy = { "cleanup.policy": scenario.isCompactedLater === true ? "delete" : "compact" };
   const { errorCode } = await createTopicRaw(connection, topic, { configs: { ...TOPIC_CONFIGS, ...scenario.configs, ...policy } });
@@ -213,7 +213,7 @@ async function cleanAndRead(side: Side, scenario: Scenario, topic: string, steps
   for (let round = 1; round <= scenario.rounds; round++) {
     const first = await fill(writer, startMs + (steps.length + round) * STEP_MS);
     ends.push(first);
-    await untilCleaned(side, topic, first);
+    await untilCompactedBeyond(side, topic, first);
   }
   const [end = 0] = ends;
   return {
@@ -237,15 +237,15 @@ async function fill(writer: Writer, startMs: number): Promise<number> {
   return offsets[0] ?? 0;
 }
 
-async function untilCleaned({ getCleanedEnd }: Side, topic: string, offset: number): Promise<void> {
-  const deadline = performance.now() + CLEANED_WITHIN_MS;
-  while (getCleanedEnd(topic) <= offset) {
-    if (performance.now() > deadline) throw new Error(`${topic} was cleaned up to ${getCleanedEnd(topic)}, not beyond ${offset}`);
+async function untilCompactedBeyond({ getCompactedEnd }: Side, topic: string, offset: number): Promise<void> {
+  const deadline = performance.now() + COMPACTED_WITHIN_MS;
+  while (getCompactedEnd(topic) <= offset) {
+    if (performance.now() > deadline) throw new Error(`${topic} was cleaned up to ${getCompactedEnd(topic)}, not beyond ${offset}`);
     await Bun.sleep(POLL_MS);
   }
 }
 
-export class CleanerComparison {
+export class CompactionComparison {
   readonly #folder: TemporaryFolder;
   readonly #weir: WeirProcess;
   readonly #kafka: KafkaPeer;
@@ -256,12 +256,12 @@ export class CleanerComparison {
     this.#kafka = kafka;
   }
 
-  static async start(): Promise<CleanerComparison> {
+  static async start(): Promise<CompactionComparison> {
     const folder = new TemporaryFolder("compaction");
     const kafka = await startKafkaPeer(join(folder.path, "kafka"), { ...BROKER_SETTINGS, ...FEW_PARTITIONS }, 512);
     const weir = await WeirProcess.start({ folder: folder.path, settings: { ...BROKER_SETTINGS, "upload.interval.ms": "200" } });
     await warmUpBoth({ kafkaPort: kafka.port, weirPort: weir.kafkaPort });
-    return new CleanerComparison(folder, weir, kafka);
+    return new CompactionComparison(folder, weir, kafka);
   }
 
   /** What differs; and how much there was to compare. */
@@ -276,10 +276,10 @@ export class CleanerComparison {
     const steps = makeSteps(seed, batches, startMs, scenario.isCompactedLater === true);
     const kafkaFolder = join(this.#folder.path, "kafka");
     const sides: readonly Side[] = [
-      { port: this.#weir.kafkaPort, getCleanedEnd: (name) => readWeirCleanedEnd(this.#weir, name) },
-      { port: this.#kafka.port, getCleanedEnd: (name) => readKafkaCleanedEnd(kafkaFolder, name) },
+      { port: this.#weir.kafkaPort, getCompactedEnd: (name) => readWeirCompactedEnd(this.#weir, name) },
+      { port: this.#kafka.port, getCompactedEnd: (name) => readKafkaCompactedEnd(kafkaFolder, name) },
     ];
-    const [weir, kafka] = await Promise.all(sides.map((side) => cleanAndRead(side, scenario, topic, steps, startMs)));
+    const [weir, kafka] = await Promise.all(sides.map((side) => compactAndRead(side, scenario, topic, steps, startMs)));
     if (weir === undefined || kafka === undefined) throw new Error("two brokers are compared");
     const written = steps.reduce((sum, step) => sum + (step.kind === "write" ? step.records.length : 0), 0);
     const differences = [
@@ -321,7 +321,7 @@ if (import.meta.main) {
       first: { type: "string", default: "1" },
     },
   });
-  const comparison = await CleanerComparison.start();
+  const comparison = await CompactionComparison.start();
   let found = 0;
   try {
     for (let seed = Number(values.first); seed < Number(values.first) + Number(values.seeds); seed++) {

@@ -1,6 +1,6 @@
 /** Transactions on partition 0 of a compacted topic. */
 import { buildBatch } from "../../../src/protocol/records.ts";
-import { readWeirCleanedEnd } from "../../support/compacted-ends.ts";
+import { readWeirCompactedEnd } from "../../support/compacted-ends.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { listOffset } from "../../support/raw-client.ts";
 import type { WeirProcess } from "../../support/weir-process.ts";
@@ -28,5 +28,5 @@ export async function writeTransactions(connection: KafkaConnection, topic: stri
 
 export async function untilCompacted(weir: WeirProcess, connection: KafkaConnection, topic: string): Promise<void> {
   const { offset } = await listOffset(connection, topic, 0, -1n);
-  while (readWeirCleanedEnd(weir, topic) < offset) await Bun.sleep(10);
+  while (readWeirCompactedEnd(weir, topic) < offset) await Bun.sleep(10);
 }

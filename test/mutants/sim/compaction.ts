@@ -4,9 +4,9 @@
  */
 import type { Mutant } from "../mutant.ts";
 
-const BATCH_CLEANER = "src/maintenance/compaction/batch-compaction.ts";
-const PARTITION_CLEANER = "src/maintenance/compaction/partition-compaction.ts";
-const CLEANING = "src/maintenance/compaction/compaction.ts";
+const BATCH_COMPACTION = "src/maintenance/compaction/batch-compaction.ts";
+const PARTITION_COMPACTION = "src/maintenance/compaction/partition-compaction.ts";
+const COMPACTION = "src/maintenance/compaction/compaction.ts";
 const REWRITER = "src/storage/compaction/rewriter.ts";
 const MERGER = "src/storage/merge/merger.ts";
 const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
@@ -38,7 +38,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "compaction-drops-markers",
     scenario: "compaction",
     harm: "markers of aborted transactions go, and readers are still told of these transactions: they skip what the producer commits next",
-    file: BATCH_CLEANER,
+    file: BATCH_COMPACTION,
     find: "  if ((batch.attributes & CONTROL_BIT) !== 0) return bytes;\n",
     replace: "  if ((batch.attributes & CONTROL_BIT) !== 0) return undefined;\n",
   },
@@ -55,8 +55,8 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     scenario: "forks",
     harm: "aborted transactions are forgotten while their records can be restored, and are committed in the restored topic",
     file: UNCLEANED,
-    find: "  return uncleaned?.[0]?.cleanedEndOffset ?? cleanedEndOffset;",
-    replace: "  return cleanedEndOffset;",
+    find: "  return uncleaned?.[0]?.compactedEndOffset ?? compactedEndOffset;",
+    replace: "  return compactedEndOffset;",
   },
   {
     name: "restore-undoes-last-run-only",
@@ -70,7 +70,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "compaction-trusts-aborted",
     scenario: "compaction",
     harm: "a record of an aborted transaction supersedes the committed one before it",
-    file: PARTITION_CLEANER,
+    file: PARTITION_COMPACTION,
     find: "isControl || batch.recordCount === 0 || isAborted(batch);",
     replace: "isControl || batch.recordCount === 0;",
   },
@@ -78,7 +78,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "compaction-passes-open-transaction",
     scenario: "compaction",
     harm: "a record of a transaction that is open, and is aborted later, supersedes the committed one before it",
-    file: CLEANING,
+    file: COMPACTION,
     find: "const limit = log.uploadedStableOffset;",
     replace: "const limit = log.highWatermark;",
   },
@@ -86,7 +86,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "compaction-passes-checkpoint",
     scenario: "compaction",
     harm: "batches above the newest checkpoint go, and with them the sequences of their producers",
-    file: CLEANING,
+    file: COMPACTION,
     find: "stateEnd: ranges.getStateEnd(stream),",
     replace: "stateEnd: Number.MAX_SAFE_INTEGER,",
     also: [
@@ -98,7 +98,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "tombstone-goes-at-once",
     scenario: "compaction",
     harm: "a tombstone goes with the records that it deletes: who has read one of them keeps it",
-    file: BATCH_CLEANER,
+    file: BATCH_COMPACTION,
     find: "batch.baseOffset, isPastHorizon);",
     replace: "batch.baseOffset, isPastHorizon || !hasHorizon);",
   },
@@ -106,7 +106,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "tombstone-horizon-without-shift",
     scenario: "compaction",
     harm: "the delete horizon takes the place of the base timestamp, and records keep their distance from it",
-    file: BATCH_CLEANER,
+    file: BATCH_COMPACTION,
     find: "keyTables.shiftTimestamps(records, count, baseTimestampMs - horizonMs)",
     replace: "keyTables.shiftTimestamps(records, count, 0 * horizonMs)",
   },
@@ -119,7 +119,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     find: "    if (this.#removed !== undefined) {",
     replace: "    if (this.#removed !== undefined && this.#pending.length === 0) {",
     also: [
-      { file: PARTITION_CLEANER, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
+      { file: PARTITION_COMPACTION, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
       // So that it is met often.
       { find: "output.hasRoom(next, rules.limits)) continue;", replace: "output.ranges.length < 2) continue;" },
     ],
@@ -148,19 +148,19 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     minutes: 2,
     harm: "the owner reads old records from its WAL long after log compaction has removed them, and their tombstones from objects, where they have gone too",
     file: "src/storage/stream/stream-log.ts",
-    find: "    this.notedCleanedEnd = Math.max(this.notedCleanedEnd, endOffset);",
-    replace: "    this.notedCleanedEnd = Math.min(endOffset, 0);",
+    find: "    this.notedCompactedEnd = Math.max(this.notedCompactedEnd, endOffset);",
+    replace: "    this.notedCompactedEnd = Math.min(endOffset, 0);",
   },
   {
     name: "compaction-outlives-its-policy",
     scenario: "forks",
     harm: "a run of log compaction removes records after the topic's policy was changed to delete",
     file: EVALUATE,
-    find: '    return cleaning === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === cleaning.policy;',
-    replace: "    return cleaning === undefined || stream.partition >= 0;",
+    find: '    return compaction === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === compaction.policy;',
+    replace: "    return compaction === undefined || stream.partition >= 0;",
     also: [
       {
-        file: CLEANING,
+        file: COMPACTION,
         find: "        return now !== undefined && topicRules.get(now).isCompacted;",
         replace: "        return now !== undefined;",
       },
@@ -176,7 +176,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "coordinators-compacted",
     scenario: "crowded",
     harm: "log compaction cleans the topics of the coordinators, which they rewrite by themselves",
-    file: CLEANING,
+    file: COMPACTION,
     find: "      if (topic === undefined || topic.isInternal) continue;",
     replace: "      if (topic === undefined) continue;",
     // So that it is met within minutes.
@@ -259,14 +259,14 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     scenario: "forks",
     harm: "a topic is forked while a run of log compaction has replaced some of its objects",
     file: REWRITER,
-    find: "{ ...cleaning, endOffset: range.endOffset };",
-    replace: "{ ...cleaning, endOffset: undefined, forkLimit: 0 };",
+    find: "{ ...compaction, endOffset: range.endOffset };",
+    replace: "{ ...compaction, endOffset: undefined, forkLimit: 0 };",
   },
   {
     name: "fork-within-compacting-transaction",
     scenario: "forks",
     harm: "a topic is forked within a transaction that is committed later: the fork aborts it, and has lost what it has superseded",
-    file: PARTITION_CLEANER,
+    file: PARTITION_COMPACTION,
     find: "open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;",
     replace: "endOffset;",
   },

@@ -167,35 +167,35 @@ test("a fork is refused where the source is not complete, and the first possible
   const stream = { topicId: source, partition: 0 };
   const objectKeys = [0, 1].map((index) => `data/1-${source}-${index}`);
   const replacement = { stream, baseOffset: 0, endOffset: 20, maxTimestampMs: 5, sizeBytes: 7, objectKeys, checkpointKey: undefined };
-  const cleaning = { policy: undefined, endOffset: 20, forkLimit: 20 };
-  await drive(clock, broker.replaceRanges({ objectKey: "data/1-c", objectSizeBytes: 9, replacements: [replacement], cleaning }));
+  const compaction = { policy: undefined, endOffset: 20, forkLimit: 20 };
+  await drive(clock, broker.replaceRanges({ objectKey: "data/1-c", objectSizeBytes: 9, replacements: [replacement], compaction }));
   expect(await messageOf("f", source, [19, 30])).toContain("source-0 is no longer complete below offset 20");
   expect(await messageOf("f", source, [20, 12])).toBe("done");
-  expect(broker.getCleanedEnd({ topicId: broker.image.getTopic("f")!.topicId, partition: 0 })).toBe(20);
+  expect(broker.getCompactedEnd({ topicId: broker.image.getTopic("f")!.topicId, partition: 0 })).toBe(20);
 });
 
 test("a topic is not forked where log compaction would leave the fork without records, also after a run that was given up", async () => {
   const world = await startWorld();
   const { clock, broker, source, fork } = world;
   const stream = { topicId: source, partition: 0 };
-  const clean = (at: number, endOffset: number | undefined, forkLimit: number): Promise<readonly boolean[]> => {
+  const compact = (at: number, endOffset: number | undefined, forkLimit: number): Promise<readonly boolean[]> => {
     const objectKeys = [`data/1-${source}-${at}`];
     const range = { baseOffset: at * 10, endOffset: at * 10 + 10, maxTimestampMs: 5, sizeBytes: 7 };
-    const cleaning = { policy: undefined, endOffset, forkLimit };
+    const compaction = { policy: undefined, endOffset, forkLimit };
     const replacements = [{ stream, ...range, objectKeys, checkpointKey: undefined }];
-    return drive(clock, broker.replaceRanges({ objectKey: `data/1-c${at}`, objectSizeBytes: 9, replacements, cleaning }));
+    return drive(clock, broker.replaceRanges({ objectKey: `data/1-c${at}`, objectSizeBytes: 9, replacements, compaction }));
   };
-  expect(await clean(0, undefined, 30)).toEqual([true]);
+  expect(await compact(0, undefined, 30)).toEqual([true]);
   expect(await fork("early", source, [29, 30])).toMatchObject({ message: expect.stringContaining("complete below offset 30") });
   // What the next run must look at has not changed.
-  expect(broker.getCleanedEnd(stream)).toBe(0);
+  expect(broker.getCompactedEnd(stream)).toBe(0);
   expect(await fork("late", source, [30, 30])).toMatchObject({ kind: "done" });
   // A shorter run does not bring back what the longer one has removed.
-  expect(await clean(1, 20, 20)).toEqual([true]);
-  expect(broker.getCleanedEnd(stream)).toBe(20);
+  expect(await compact(1, 20, 20)).toEqual([true]);
+  expect(broker.getCompactedEnd(stream)).toBe(20);
   expect(await fork("between", source, [25, 30])).toMatchObject({ message: expect.stringContaining("complete below offset 30") });
   // Transactions that end behind the committed end.
-  expect(await clean(2, 30, 35)).toEqual([true]);
+  expect(await compact(2, 30, 35)).toEqual([true]);
   expect(await fork("open", source, [30, 30])).toMatchObject({ message: expect.stringContaining("complete below offset 35") });
   await expectSameAfterRestart(world);
 });

@@ -37,11 +37,11 @@ async function startWorld(more: { readonly firstFormat?: number; readonly snapsh
       objectKeys,
       checkpointKey: undefined,
     };
-    const cleaning = how === "clean" ? { cleaning: { policy: undefined, endOffset, forkLimit: endOffset } } : {};
+    const compaction = how === "clean" ? { compaction: { policy: undefined, endOffset, forkLimit: endOffset } } : {};
     const objectKey = `data/1-${++count}`;
-    expect(await drive(clock, broker.replaceRanges({ objectKey, objectSizeBytes: 100, replacements: [replacement], ...cleaning }))).toEqual(
-      [true],
-    );
+    expect(
+      await drive(clock, broker.replaceRanges({ objectKey, objectSizeBytes: 100, replacements: [replacement], ...compaction })),
+    ).toEqual([true]);
     return objectKey;
   };
   const tryRestore = async () => {
@@ -86,7 +86,7 @@ test("the cleaned end does not fall when a former owner ends a shorter run", asy
   for (let count = 0; count < 2; count++) await upload();
   await replace("clean", 10, 20);
   await replace("clean", 0, 10);
-  expect(broker.getCleanedEnd({ topicId, partition: 0 })).toBe(20);
+  expect(broker.getCompactedEnd({ topicId, partition: 0 })).toBe(20);
 });
 
 test("under format 4 nothing is kept and no aborted transaction is forgotten", async () => {
@@ -112,19 +112,19 @@ test("random uploads, merges, runs and log starts: a restore has nothing that a 
     const random = new SeededRandom(seed);
     const { clock, store, broker, topicId, rangesOf, upload, replace, restore, wait } = await startWorld({ snapshotEverySlots: 17 });
     /** By object: the newest run that its content has been through. */
-    const cleanedAtMs = new Map<string, number>();
-    const isRecent = (key: string): boolean => clock.wallMs() - (cleanedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) < 24 * HOUR_MS;
+    const compactedAtMs = new Map<string, number>();
+    const isRecent = (key: string): boolean => clock.wallMs() - (compactedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) < 24 * HOUR_MS;
     for (let round = 0; round < 25; round++) {
       for (let count = 0; count < 2; count++) await upload();
       const all = rangesOf();
       const some = all.slice(random.nextInt(all.length)).slice(0, 1 + random.nextInt(3));
       const how = random.pick(["merge", "clean"] as const);
-      const inheritedMs = Math.max(...some.map(({ object }) => cleanedAtMs.get(object.key) ?? Number.NEGATIVE_INFINITY));
-      cleanedAtMs.set(await replace(how, some[0]!.baseOffset, some.at(-1)!.endOffset), how === "clean" ? clock.wallMs() : inheritedMs);
+      const inheritedMs = Math.max(...some.map(({ object }) => compactedAtMs.get(object.key) ?? Number.NEGATIVE_INFINITY));
+      compactedAtMs.set(await replace(how, some[0]!.baseOffset, some.at(-1)!.endOffset), how === "clean" ? clock.wallMs() : inheritedMs);
       const start = { topicId, partition: 0, term: 0, offset: random.nextInt(all.at(-1)!.endOffset), releaseBelow: 0 };
       if (random.chance(15)) await drive(clock, broker.advanceLogStarts([start], DEADLINE_MS));
       if (random.chance(25)) await wait(10);
-      if ([...cleanedAtMs.keys()].some(isRecent)) expect((await restore()).keys.filter(isRecent)).toEqual([]);
+      if ([...compactedAtMs.keys()].some(isRecent)) expect((await restore()).keys.filter(isRecent)).toEqual([]);
     }
     const { image } = await drive(clock, openCluster({ store, clock, seed: 99 }));
     expect(image.getPartitionState(topicId, 0)!.uncleaned).toEqual(broker.image.getPartitionState(topicId, 0)!.uncleaned);

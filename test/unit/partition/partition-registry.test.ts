@@ -263,7 +263,7 @@ describe("compacted partitions", () => {
     const opened: (number | undefined)[] = [];
     const openStream = api.storage.openStream.bind(api.storage);
     api.storage.openStream = (id, options) => {
-      opened.push(options.cleanedEndOffset);
+      opened.push(options.compactedEndOffset);
       return openStream(id, options);
     };
     for (const [name, policy] of Object.entries({

@@ -112,7 +112,7 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
 
   readonly canReplace = true;
 
-  getCleanedEnd(): number {
+  getCompactedEnd(): number {
     return 0;
   }
 

@@ -181,7 +181,7 @@ export class FakeStorage implements Storage {
     return stream;
   }
 
-  noteCleaned(): void {}
+  noteCompacted(): void {}
 
   closeStream(id: StreamId): void {
     const key = `${id.topicId}-${id.partition}`;

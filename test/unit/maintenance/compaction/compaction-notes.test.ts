@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import { CleaningNotes } from "../../../../src/maintenance/compaction/compaction-notes.ts";
+import { CompactionNotes } from "../../../../src/maintenance/compaction/compaction-notes.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const DEFAULTS = { minLagMs: 0, maxLagMs: Number.MAX_SAFE_INTEGER, minDirtyRatio: 0.5, deleteRetentionMs: DAY_MS, segmentMs: 7 * DAY_MS };
 
 test("a new owner scans for tombstones once, and removes them when no ordinary run has", () => {
-  const notes = new CleaningNotes();
+  const notes = new CompactionNotes();
   notes.look(10, false, 0);
   expect([HOUR_MS - 1, HOUR_MS].map((nowMs) => notes.findTombstoneWork(DEFAULTS, nowMs))).toEqual([undefined, "scan"]);
   notes.noteHorizon(10, DAY_MS);
@@ -21,7 +21,7 @@ test("a new owner scans for tombstones once, and removes them when no ordinary r
 });
 
 test("a partition that keeps failing is tried less often, and never given up", () => {
-  const notes = new CleaningNotes();
+  const notes = new CompactionNotes();
   const triedAt: number[] = [];
   for (let interval = 1; interval < 250; interval++) {
     if (notes.isPaused(interval)) continue;
@@ -32,7 +32,7 @@ test("a partition that keeps failing is tried less often, and never given up", (
 });
 
 test("offsets are aged only when they have been seen for the least age that holds now", () => {
-  const notes = new CleaningNotes();
+  const notes = new CompactionNotes();
   const agedAt = (endOffset: number, minLagMs: number, nowMs: number): number => {
     notes.age(endOffset, minLagMs, nowMs);
     return notes.agedEnd;

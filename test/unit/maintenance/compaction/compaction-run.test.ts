@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
-import { Cleaning, type CleaningOptions } from "../../../../src/maintenance/compaction/compaction.ts";
+import { Compaction, type CompactionOptions } from "../../../../src/maintenance/compaction/compaction.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
 import { PartitionLog } from "../../../../src/partition/partition-log.ts";
@@ -38,8 +38,8 @@ function openDue(
   const metadata = new FakeMetadata();
   const { topicId } = metadata.addTopic("t", partitions, { "cleanup.policy": "compact", ...configs });
   const api = new ApiHarnessOver(settings, new FakeStorage(), metadata, undefined, { ranges });
-  const cleaned: StreamId[] = [];
-  const options: CleaningOptions = {
+  const compacted: StreamId[] = [];
+  const options: CompactionOptions = {
     ...api.services,
     ownership: new Ownership({ metadata, nodeId: api.services.config.nodeId }),
     logger: api.logger,
@@ -47,23 +47,23 @@ function openDue(
     random: new SeededRandom(1),
     keyTables: loadAddon(),
     ranges,
-    metadata: Object.assign(metadata, { canReplace: true, getCleanedEnd: () => 0 }),
+    metadata: Object.assign(metadata, { canReplace: true, getCompactedEnd: () => 0 }),
     rewriter: {} as Rewriter,
     compress: (_codec, content) => content,
     isMergedSoon: () => true,
-    noteCleaned: (stream) => void cleaned.push(stream),
+    noteCompacted: (stream) => void compacted.push(stream),
   };
-  return { api, topicId, options, cleaned };
+  return { api, topicId, options, compacted };
 }
 
 test("a partition whose last stable offset stands where the last run ended is passed over without a word", async () => {
-  const { api, topicId, options, cleaned } = openDue(1);
-  const cleaning = new Cleaning(options);
-  await cleaning.run();
-  cleaning.close();
+  const { api, topicId, options, compacted } = openDue(1);
+  const compaction = new Compaction(options);
+  await compaction.run();
+  compaction.close();
   // Its log is empty here, so that nothing of it is stable.
   expect(api.partitions.find(topicId, 0)).toBeDefined();
-  expect(cleaned).toEqual([]);
+  expect(compacted).toEqual([]);
   expect(api.logger.events.filter(({ event }) => event.startsWith("compaction."))).toEqual([]);
 });
 
@@ -80,15 +80,15 @@ test("log.cleaner.threads partitions are worked on at the same time, and each on
       },
     },
   });
-  const cleaning = new Cleaning({ ...options, partitions });
-  const run = cleaning.run();
+  const compaction = new Compaction({ ...options, partitions });
+  const run = compaction.run();
   for (const atOnce of [2, 2, 1]) {
     await api.clock.endTurn();
     expect(waiting).toHaveLength(atOnce);
     for (const go of waiting.splice(0)) go();
   }
   await run;
-  cleaning.close();
+  compaction.close();
   expect(opened.toSorted()).toEqual([0, 1, 2, 3, 4]);
 });
 
@@ -99,9 +99,9 @@ test("many small ranges wait for their merge, but not longer than segment.ms and
   /** Opening a partition is the beginning of its run. */
   const isOpened = async (configs: Readonly<Record<string, string>>): Promise<boolean> => {
     const { api, topicId, options } = openDue(1, {}, small, configs);
-    const cleaning = new Cleaning(options);
-    await cleaning.run();
-    cleaning.close();
+    const compaction = new Compaction(options);
+    await compaction.run();
+    compaction.close();
     return api.partitions.find(topicId, 0) !== undefined;
   };
   const never = String(Number.MAX_SAFE_INTEGER);
@@ -122,7 +122,7 @@ test("neither a partition that never catches up nor one that fails keeps the oth
     scan: async ({ partition }: StreamId, _ranges: unknown, visit: (batch: Uint8Array) => boolean) => {
       turns.push(partition);
       nowMs += 1_000;
-      if (turns.length === 30) cleaning.close();
+      if (turns.length === 30) compaction.close();
       if (partition === DAMAGED) throw new Trouble({ code: "segment-damaged", message: "wrong CRC32C", retryable: true });
       if (partition === BEHIND) visit(buildBatch({ records }, tableCrc32c));
     },
@@ -130,8 +130,8 @@ test("neither a partition that never catches up nor one that fails keeps the oth
   } as unknown as Rewriter;
   const clock = { monotonicMs: () => nowMs, wallMs: () => api.clock.wallMs(), schedule: () => ({ cancel: () => {} }) } as unknown as Clock;
   const partitions = Object.create(api.partitions, { open: { value: async () => log } });
-  const cleaning: Cleaning = new Cleaning({ ...options, rewriter, partitions, clock });
-  await cleaning.run();
+  const compaction: Compaction = new Compaction({ ...options, rewriter, partitions, clock });
+  await compaction.run();
   const countOf = (partition: number): number => turns.filter((each) => each === partition).length;
   expect(countOf(HEALTHY)).toBeGreaterThan(5);
   expect(countOf(DAMAGED)).toBeGreaterThan(1);

@@ -1,6 +1,6 @@
 /** When a partition is due for log compaction. */
 import { expect, test } from "bun:test";
-import { findCleanable, judge, leaveToMerging } from "../../../../src/maintenance/compaction/compaction.ts";
+import { findCompactable, getDirtyRatio, leaveToMerging } from "../../../../src/maintenance/compaction/compaction.ts";
 import type { CommittedRange } from "../../../../src/storage/ports.ts";
 
 const NOW_MS = 1_800_000_000_000;
@@ -19,16 +19,16 @@ const rangesOf = (...agesMs: readonly number[]): CommittedRange[] =>
 
 test("records dated in the future are compacted, unless min.compaction.lag.ms wants a least age", () => {
   const ranges = rangesOf(5, -HOUR_MS, 5);
-  expect(findCleanable(ranges, 30, 0, NOW_MS)).toHaveLength(3);
-  expect(findCleanable(ranges, 29, 0, NOW_MS)).toHaveLength(2);
-  expect(findCleanable(ranges, 30, 1, NOW_MS)).toHaveLength(1);
+  expect(findCompactable(ranges, 30, 0, NOW_MS)).toHaveLength(3);
+  expect(findCompactable(ranges, 29, 0, NOW_MS)).toHaveLength(2);
+  expect(findCompactable(ranges, 30, 1, NOW_MS)).toHaveLength(1);
 });
 
 test("a first record dated in the future does not put a partition off", () => {
-  expect(judge(rangesOf(5), 0, RULES, NOW_MS)).toBeUndefined();
-  expect(judge(rangesOf(-10 * HOUR_MS, HOUR_MS + 1), 0, RULES, NOW_MS)).toBe(1);
-  expect(judge(rangesOf(HOUR_MS + 1, HOUR_MS + 1), 10, RULES, NOW_MS)).toBe(0.5);
-  expect(judge(rangesOf(HOUR_MS + 1), 10, RULES, NOW_MS)).toBeUndefined();
+  expect(getDirtyRatio(rangesOf(5), 0, RULES, NOW_MS)).toBeUndefined();
+  expect(getDirtyRatio(rangesOf(-10 * HOUR_MS, HOUR_MS + 1), 0, RULES, NOW_MS)).toBe(1);
+  expect(getDirtyRatio(rangesOf(HOUR_MS + 1, HOUR_MS + 1), 10, RULES, NOW_MS)).toBe(0.5);
+  expect(getDirtyRatio(rangesOf(HOUR_MS + 1), 10, RULES, NOW_MS)).toBeUndefined();
 });
 
 test("small ranges that are merged soon are merged first, unless they are few", () => {

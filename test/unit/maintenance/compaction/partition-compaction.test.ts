@@ -1,8 +1,8 @@
 /** Log compaction against a model: whoever reads a compacted partition, from wherever, ends with the newest value of each key. */
 import { expect, test } from "bun:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { findCleanable } from "../../../../src/maintenance/compaction/compaction.ts";
-import { cleanPartition } from "../../../../src/maintenance/compaction/partition-compaction.ts";
+import { findCompactable } from "../../../../src/maintenance/compaction/compaction.ts";
+import { compactPartition } from "../../../../src/maintenance/compaction/partition-compaction.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
@@ -54,7 +54,7 @@ class Log {
   readonly world: Awaited<ReturnType<typeof openWorld>>;
   readonly stream: ReturnType<typeof openStream>;
   readonly markers: Marker[] = [];
-  cleanedEnd = 0;
+  compactedEnd = 0;
   purgedEnd = 0;
   /** No fork may end below. */
   forkLimit = 0;
@@ -138,20 +138,20 @@ class Log {
     return offset < end && (producerId < 0 || isCommitted);
   }
 
-  async clean(mapBytes: number): Promise<void> {
+  async compact(mapBytes: number): Promise<void> {
     const { world } = this;
-    const ranges = findCleanable(world.metadata.getRanges(STREAM_A), this.stableEnd, 0, this.nowMs);
-    if (ranges.length === 0 || ranges.at(-1)!.endOffset <= this.cleanedEnd) return;
+    const ranges = findCompactable(world.metadata.getRanges(STREAM_A), this.stableEnd, 0, this.nowMs);
+    if (ranges.length === 0 || ranges.at(-1)!.endOffset <= this.compactedEnd) return;
     const replaceRanges = (request: ObjectReplacement): Promise<readonly boolean[]> => {
-      this.forkLimit = Math.max(this.forkLimit, request.cleaning?.forkLimit ?? 0);
+      this.forkLimit = Math.max(this.forkLimit, request.compaction?.forkLimit ?? 0);
       return world.metadata.replaceRanges(request);
     };
     const rewriter = world.storage.createRewriter({ ...world.metadata, replaceRanges } as typeof world.metadata, 1e9);
-    const purgedEnd = this.random.chance(50) ? this.cleanedEnd : this.purgedEnd;
+    const purgedEnd = this.random.chance(50) ? this.compactedEnd : this.purgedEnd;
     const decidedEnd = this.stream.nextOffset;
-    const plan = { stream: STREAM_A, ranges, cleanedEnd: this.cleanedEnd, decidedEnd, aborted: this.aborted, nowMs: this.nowMs };
+    const plan = { stream: STREAM_A, ranges, compactedEnd: this.compactedEnd, decidedEnd, aborted: this.aborted, nowMs: this.nowMs };
     const limits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, ...this.limits };
-    const onReplacing = (endOffset: number) => world.storage.noteCleaned(STREAM_A, endOffset);
+    const onReplacing = (endOffset: number) => world.storage.noteCompacted(STREAM_A, endOffset);
     const rules = {
       endOffset: ranges.at(-1)!.endOffset,
       keptOffset: Number.POSITIVE_INFINITY,
@@ -165,11 +165,11 @@ class Log {
       onReplacing,
     };
     const options = { rewriter, compress, decompress, crc32c, random: this.random, keyTables, clock: world.clock };
-    const result = await drive(world.clock, cleanPartition({ ...plan, ...rules }, options, new AbortController().signal));
+    const result = await drive(world.clock, compactPartition({ ...plan, ...rules }, options, new AbortController().signal));
     expect(result.mapBytes).toBeLessThanOrEqual(Math.max(mapBytes, 16 * 24));
     if (!result.isComplete) return;
-    expect(result.endOffset).toBeGreaterThan(this.cleanedEnd);
-    this.cleanedEnd = result.endOffset;
+    expect(result.endOffset).toBeGreaterThan(this.compactedEnd);
+    this.compactedEnd = result.endOffset;
     this.purgedEnd = purgedEnd;
   }
 
@@ -229,12 +229,12 @@ test("random keys, tombstones, codecs and transactions: 40 seeds of writes, uplo
       for (let count = random.nextInt(12); count > 0; count--) log.write();
       await drive(world.clock, world.storage.flushToObjects());
       if (random.nextInt(2) === 0) log.nowMs += random.pick([100, DELETE_RETENTION_MS / 2, DELETE_RETENTION_MS + 1]);
-      if (random.nextInt(3) > 0) await log.clean(random.pick([1 << 20, 600]));
+      if (random.nextInt(3) > 0) await log.compact(random.pick([1 << 20, 600]));
       const { records, markers } = await log.read();
       for (const { offset, producerId, firstOffset, isCommit } of log.markers) {
         const isInTransaction = (record: ModelRecord) =>
           record.producerId === producerId && firstOffset <= record.offset && record.offset < offset;
-        expect(markers.has(offset)).toBe(offset >= (isCommit ? log.cleanedEnd : log.purgedEnd) || records.some(isInTransaction));
+        expect(markers.has(offset)).toBe(offset >= (isCommit ? log.compactedEnd : log.purgedEnd) || records.some(isInTransaction));
       }
       const original = new Map(log.records.map((record) => [record.offset, record]));
       for (const record of records) expect(record).toEqual(original.get(record.offset)!);
@@ -247,9 +247,9 @@ test("random keys, tombstones, codecs and transactions: 40 seeds of writes, uplo
       const forkEnd = log.forkLimit + random.nextInt(log.stream.nextOffset - log.forkLimit + 1);
       const forked = (all: readonly ModelRecord[]) => lastOf(all.filter((record) => log.isInFork(record, forkEnd)));
       expect(forked(records)).toEqual(forked(log.records));
-      const cleaned = records.filter(({ offset }) => offset < log.cleanedEnd);
-      expect(cleaned.some((record) => log.isAborted(record))).toBe(false);
-      expect(new Set(cleaned.map(({ key }) => key)).size).toBe(cleaned.length);
+      const compacted = records.filter(({ offset }) => offset < log.compactedEnd);
+      expect(compacted.some((record) => log.isAborted(record))).toBe(false);
+      expect(new Set(compacted.map(({ key }) => key)).size).toBe(compacted.length);
     }
     expect(world.storage.heldBytes).toBe(0);
   }
@@ -269,15 +269,15 @@ test("a tombstone goes only after its retention, counted from the first run that
   await put("old");
   await put(null);
   // Long after the record's own time.
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect(await values()).toEqual([[null, 5]]);
   log.nowMs += DELETE_RETENTION_MS;
-  log.cleanedEnd = 0;
-  await log.clean(1 << 20);
+  log.compactedEnd = 0;
+  await log.compact(1 << 20);
   expect(await values()).toEqual([[null, 5]]);
   log.nowMs += 1;
-  log.cleanedEnd = 0;
-  await log.clean(1 << 20);
+  log.compactedEnd = 0;
+  await log.compact(1 << 20);
   expect(await values()).toEqual([]);
   expect(log.stream.nextOffset).toBe(2);
 });
@@ -302,7 +302,7 @@ test("an answer that is half sent when a run ends goes on with the bytes that it
   const slice = log.stream.tryRead(0, { endOffset: 4, maxBytes: 1e6, atLeastOneBatch: true })!;
   const before = new Uint8Array(slice.sizeBytes);
   expect(slice.tryCopy(0, before.length, before, 0)).toBe(true);
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   const after = new Uint8Array(slice.sizeBytes);
   expect(slice.tryCopy(0, 100, after, 0)).toBe(true);
   expect(slice.tryCopy(100, after.length - 100, after, 100)).toBe(true);
@@ -317,11 +317,11 @@ test("after a restart, the WAL's copies of what was cleaned are not read again",
   await fill(log, ["x"]);
   const position = world.metadata.walCommitted;
   await fill(log, ["a", "b", "a", "b"]);
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   // Other partitions have had records in the WAL alone since then, so that it is read from there.
   world.metadata.walCommitted = position;
   const again = await openWorld({ from: world, device: world.device });
-  const stream = openStream(again, STREAM_A, { cleanedEndOffset: 5 });
+  const stream = openStream(again, STREAM_A, { compactedEndOffset: 5 });
   const slice = await drive(again.clock, stream.read(1, { endOffset: 5, maxBytes: 1e6, atLeastOneBatch: true }));
   const bytes = await drain(slice);
   const offsets: number[] = [];
@@ -334,7 +334,7 @@ test("what a run writes as one range spans no more than retention allows", async
   const log = new Log(7, world);
   log.limits = { maxSpanMs: 100 };
   await fill(log, ["a", "b", "c", "d", "e"]);
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect(world.metadata.getRanges(STREAM_A).map(({ baseOffset, endOffset }) => [baseOffset, endOffset])).toEqual([
     [0, 2],
     [2, 4],
@@ -347,9 +347,9 @@ test("a run ends when its topic is no longer compacted", async () => {
   const log = new Log(8, world);
   await fill(log, ["a", "a"]);
   log.isWanted = false;
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect((await log.read()).records.map(({ offset }) => offset)).toEqual([0, 1]);
-  expect(log.cleanedEnd).toBe(0);
+  expect(log.compactedEnd).toBe(0);
 });
 
 /** One batch and one upload. A key in capitals is a tombstone for that key. */
@@ -383,11 +383,11 @@ test.each([0, GZIP])("one batch of codec %d with more keys than the map takes is
   const keys = Array.from({ length: 50 }, (_, at) => `k${at}`);
   await putBatch(log, ["gone"]);
   await putBatch(log, [...keys, ...keys, "GONE"], codec);
-  for (let runs = 0; log.cleanedEnd < log.stream.nextOffset; runs++) {
+  for (let runs = 0; log.compactedEnd < log.stream.nextOffset; runs++) {
     expect(runs).toBeLessThan(10);
     // The tombstone must not expire before a run has got to its key.
     log.nowMs += 2 * DELETE_RETENTION_MS;
-    await log.clean(0);
+    await log.compact(0);
     expect(lastOf((await log.read()).records).has("gone")).toBe(false);
   }
   expect((await log.read()).records.map(({ offset }) => offset)).toEqual(Array.from({ length: 51 }, (_, at) => 51 + at));
@@ -396,7 +396,7 @@ test.each([0, GZIP])("one batch of codec %d with more keys than the map takes is
 test("uploads of which nothing is left leave no empty batches", async () => {
   const log = await openLog(10);
   await fill(log, ["k", "k", "k", "k"]);
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect(await listBatches(log)).toMatchObject([{ baseOffset: 3, recordCount: 1 }]);
 });
 
@@ -412,7 +412,7 @@ test("above the checkpoint, every batch of a producer keeps its header, and ever
         return [baseOffset, lastOffset, producerId, baseSequence, attributes & TRANSACTIONAL_BIT, attributes & CONTROL_BIT && recordCount];
       });
   const before = await describe();
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect((await log.read()).records.length).toBeLessThanOrEqual(KEYS);
   expect(await describe()).toEqual(before);
 });
@@ -422,7 +422,7 @@ test("the largest delete.retention.ms keeps a tombstone, with its timestamp", as
   log.deleteRetentionMs = Number("9223372036854775807");
   for (const key of ["K", "other", "more"]) {
     await putBatch(log, [key]);
-    await log.clean(1 << 20);
+    await log.compact(1 << 20);
   }
   expect((await log.read()).records[0]).toMatchObject({ key: "k", value: null, timestampMs: 5 });
 });
@@ -433,7 +433,7 @@ test("a batch that cannot be decompressed is a trouble of its partition, which d
   const bytes = buildBatch({ records: [{ timestamp: 5n, key: bytesOf("k"), value: null }], codec }, crc32c);
   expect(tryAppendBatch(log.world, log.stream, { baseOffset: 0, lastOffset: 0, maxTimestampMs: 5, bytes }, TERM)).toBe(true);
   await drive(log.world.clock, log.world.storage.flushToObjects());
-  await expect(log.clean(1 << 20)).rejects.toMatchObject({ code: "batch-unreadable" });
+  await expect(log.compact(1 << 20)).rejects.toMatchObject({ code: "batch-unreadable" });
   expect(log.world.storage.heldBytes).toBe(0);
 });
 
@@ -441,6 +441,6 @@ test("a range whose last batch is removed ends with an empty one", async () => {
   const log = await openLog(14);
   log.limits = { maxSpanMs: 100 };
   await fill(log, ["a", "k", "k"]);
-  await log.clean(1 << 20);
+  await log.compact(1 << 20);
   expect((await listBatches(log)).map(({ recordCount }) => recordCount)).toEqual([1, 0, 1]);
 });

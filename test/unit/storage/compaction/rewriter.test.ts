@@ -50,7 +50,7 @@ async function openFilled() {
 }
 
 const keepAll: RewriteRules = {
-  clean: (bytes) => ({ bytes, maxTimestampMs: 99 }),
+  compact: (bytes) => ({ bytes, maxTimestampMs: 99 }),
   empty: (bytes) => ({ bytes, maxTimestampMs: 99 }),
   limits: UNLIMITED,
   isWanted: () => true,
@@ -84,8 +84,8 @@ test("a scan ends where its visitor says, and tells how many ranges were whole",
 test("a small stream takes little of the memory that uploads need", async () => {
   const { world, rewriter } = await openFilled();
   const ranges = world.metadata.getRanges(STREAM_A);
-  const cleaning = { policy: "compact", endOffset: ranges.at(-1)!.endOffset, forkLimit: 0 };
-  const result = await drive(world.clock, rewriter.rewrite(STREAM_A, ranges, keepAll, cleaning, signal));
+  const compaction = { policy: "compact", endOffset: ranges.at(-1)!.endOffset, forkLimit: 0 };
+  const result = await drive(world.clock, rewriter.rewrite(STREAM_A, ranges, keepAll, compaction, signal));
   expect(result).toMatchObject({ isComplete: true, objectCount: 1 });
   expect(result.bufferBytes).toBeLessThan(16 << 20);
   expect(world.metadata.getRanges(STREAM_A)).toHaveLength(1);
@@ -108,12 +108,12 @@ test("each object tells the metadata log how far the run has come", async () => 
   const { world } = await openFilled();
   const told: unknown[] = [];
   const replaceRanges = (request: ObjectReplacement) => {
-    told.push(request.cleaning);
+    told.push(request.compaction);
     return world.metadata.replaceRanges(request);
   };
   const rewriter = world.storage.createRewriter({ ...world.metadata, replaceRanges } as typeof world.metadata, RATE);
   const rules = { ...keepAll, limits: { ...UNLIMITED, maxBytes: 80 } };
-  const cleaning = { policy: "compact", endOffset: 11, forkLimit: 12 };
-  await drive(world.clock, rewriter.rewrite(STREAM_A, [...world.metadata.getRanges(STREAM_A)], rules, cleaning, signal));
-  expect(told).toEqual([4, 8, 11].map((endOffset) => ({ ...cleaning, endOffset })));
+  const compaction = { policy: "compact", endOffset: 11, forkLimit: 12 };
+  await drive(world.clock, rewriter.rewrite(STREAM_A, [...world.metadata.getRanges(STREAM_A)], rules, compaction, signal));
+  expect(told).toEqual([4, 8, 11].map((endOffset) => ({ ...compaction, endOffset })));
 });

@@ -6,8 +6,8 @@ test("what was cleaned before the log knows that it is committed is read from ob
   const log = new StreamLog({ topicId: "t", partition: 0 }, 0, 10, 0);
   log.nextOffset = 30;
   log.advanceDurable(30);
-  log.noteCleaned(20);
-  expect(log.cleanedEndOffset).toBe(10);
+  log.noteCompacted(20);
+  expect(log.compactedEndOffset).toBe(10);
   log.advanceCommitted(30);
-  expect(log.cleanedEndOffset).toBe(20);
+  expect(log.compactedEndOffset).toBe(20);
 });
