@@ -5,12 +5,12 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type Acl, type AclFilter, PatternType, Permission } from "../security/acl.ts";
 import { readAcls, STORED_VALUE, storedEntryName, storedResourceName } from "../security/acl-store.ts";
 import { AclResource, Operation } from "../security/authorizer.ts";
+import { type ApiError, TIMED_OUT } from "./answers.ts";
 import { invalidRequest } from "./config-alteration.ts";
 import type { RequestContext } from "./handler.ts";
 import { awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
-import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";
 
 export const NO_AUTHORIZER: ApiError = { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured." };
 const OLD_RELEASE = "A registered broker runs a release that does not check ACLs. Upgrade all brokers first.";

@@ -2,6 +2,15 @@
 import { Trouble } from "../base/trouble.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
+import { ErrorCodes } from "../protocol/error-codes.ts";
+
+export interface ApiError {
+  readonly code: number;
+  readonly message: string | null;
+}
+
+/** The controller could not be reached in time: the change may or may not be made. */
+export const TIMED_OUT: ApiError = { code: ErrorCodes.REQUEST_TIMED_OUT, message: "The request timed out." };
 
 export const MAX_DEADLINE_MS = 300_000;
 

@@ -13,12 +13,12 @@ import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../conf
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import type { ApiError } from "./answers.ts";
 import type { RequestContext } from "./handler.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import { findConfigRefusal, RIGHTS } from "./rights.ts";
 import { readOnIfUnconfigured } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
-import type { ApiError } from "./topics/topic-creation.ts";
 import { findRepeated, findTopicNameError } from "./topics/topic-names.ts";
 
 export interface ConfigResource {

@@ -1,11 +1,11 @@
 /** What the four APIs about delegation tokens share. Checks and their order are those of Kafka's KafkaApis and DelegationTokenControlManager. */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { DelegationToken, TokenStore } from "../security/token-store.ts";
+import { TIMED_OUT } from "./answers.ts";
 import type { ConnectionView } from "./handler.ts";
 import { awaitGrant, awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
-import { TIMED_OUT } from "./topics/topic-creation.ts";
 
 /** A time that there is not. */
 export const UNKNOWN_MS = -1n;

@@ -2,7 +2,7 @@
 
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";
-import type { ApiError } from "./topics/topic-creation.ts";
+import type { ApiError } from "./answers.ts";
 
 /** What a step of a login came to. `illegal`: it was not the time for it. After `illegal` and `failed` the connection ends. */
 export type LoginAnswer =

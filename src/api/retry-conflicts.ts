@@ -2,9 +2,8 @@
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { LogFields } from "../telemetry/telemetry.ts";
-import { clampDeadline } from "./answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "./answers.ts";
 import type { ApiServices } from "./services.ts";
-import { type ApiError, TIMED_OUT } from "./topics/topic-creation.ts";
 
 const MAX_ROUNDS = 10;
 

@@ -13,8 +13,8 @@ import { assert } from "../base/assert.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, Operation, type Who } from "../security/authorizer.ts";
+import type { ApiError } from "./answers.ts";
 import { type ApiHandler, factsOf } from "./handler.ts";
-import type { ApiError } from "./topics/topic-creation.ts";
 
 /** An operation on a type of resource, and what is answered without it. */
 export interface Right {

@@ -27,12 +27,12 @@ import {
   newCreatableTopicResult,
   newCreateTopicsResponse,
 } from "../../protocol/messages/create-topics.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
-import { ABOVE_MUTATION_QUOTA, type ApiError, findCountError, outcomeError, planTopic, TIMED_OUT } from "../topics/topic-creation.ts";
+import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic } from "../topics/topic-creation.ts";
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
 import { CLUSTER_METADATA_TOPIC, findRepeated } from "../topics/topic-names.ts";
 

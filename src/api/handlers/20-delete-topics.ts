@@ -16,12 +16,12 @@ import {
   newDeleteTopicsResponse,
 } from "../../protocol/messages/delete-topics.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { ABOVE_MUTATION_QUOTA, type ApiError, outcomeError, TIMED_OUT } from "../topics/topic-creation.ts";
+import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 interface TopicRef {

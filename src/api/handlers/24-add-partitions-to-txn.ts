@@ -19,10 +19,10 @@ import {
   newAddPartitionsToTxnTopicResult,
 } from "../../protocol/messages/add-partitions-to-txn.ts";
 import type { AddPartitionsRequest, TransactionVersion } from "../../transaction/transaction-types.ts";
+import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
 
 const FIRST_OF_BROKERS = 4;

@@ -19,9 +19,9 @@ import {
   type WriteTxnMarkersResponse,
   writeTxnMarkersApi,
 } from "../../protocol/messages/write-txn-markers.ts";
+import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
 const CODES: Readonly<Record<MarkerResult, number>> = {

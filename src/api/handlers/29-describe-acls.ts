@@ -11,9 +11,9 @@ import {
 import { matchesAcl } from "../../security/acl.ts";
 import { readAcls, storedResourceName } from "../../security/acl-store.ts";
 import { findFilterError, toAclFilter } from "../acl-answers.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class DescribeAclsHandler implements SerialHandler<DescribeAclsRequest, DescribeAclsResponse> {
   readonly kind = "serial";

@@ -16,10 +16,10 @@ import { type Acl, PatternType, Permission } from "../../security/acl.ts";
 import { findAclHostError } from "../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
 import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
+import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class CreateAclsHandler implements SerialHandler<CreateAclsRequest, CreateAclsResponse> {
   readonly kind = "serial";

@@ -12,9 +12,9 @@ import {
 } from "../../protocol/messages/delete-acls.ts";
 import { type Acl, matchesAcl } from "../../security/acl.ts";
 import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-answers.ts";
+import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class DeleteAclsHandler implements SerialHandler<DeleteAclsRequest, DeleteAclsResponse> {
   readonly kind = "serial";

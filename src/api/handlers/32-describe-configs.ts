@@ -19,6 +19,7 @@ import {
   newDescribeConfigsResult,
   newDescribeConfigsSynonym,
 } from "../../protocol/messages/describe-configs.ts";
+import type { ApiError } from "../answers.ts";
 import { invalidRequest, NO_LOGGERS } from "../config-alteration.ts";
 import {
   type ConfigFields,
@@ -33,7 +34,6 @@ import { findConfigRefusal, RIGHTS } from "../rights.ts";
 import { readOnIfUnconfigured } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
 
 interface Options {

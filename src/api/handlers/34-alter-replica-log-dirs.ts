@@ -12,10 +12,10 @@ import {
   newAlterReplicaLogDirsResponse,
   newAlterReplicaLogDirTopicResult,
 } from "../../protocol/messages/alter-replica-log-dirs.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { nameLogDir } from "../topics/log-dir.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class AlterReplicaLogDirsHandler implements SerialHandler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> {
   readonly kind = "serial";

@@ -14,11 +14,11 @@ import {
   newDescribeLogDirsResult,
   newDescribeLogDirsTopic,
 } from "../../protocol/messages/describe-log-dirs.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { nameLogDir } from "../topics/log-dir.ts";
 import { Replicas } from "../topics/replicas.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class DescribeLogDirsHandler implements SerialHandler<DescribeLogDirsRequest, DescribeLogDirsResponse> {
   readonly kind = "serial";

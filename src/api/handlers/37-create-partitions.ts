@@ -16,22 +16,13 @@ import {
   newCreatePartitionsResponse,
   newCreatePartitionsTopicResult,
 } from "../../protocol/messages/create-partitions.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
-import {
-  ABOVE_MUTATION_QUOTA,
-  type ApiError,
-  allFenced,
-  findAssignmentError,
-  findCountError,
-  findOwner,
-  outcomeError,
-  TIMED_OUT,
-} from "../topics/topic-creation.ts";
+import { ABOVE_MUTATION_QUOTA, allFenced, findAssignmentError, findCountError, findOwner, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */

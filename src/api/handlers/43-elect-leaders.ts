@@ -12,10 +12,9 @@ import {
   newPartitionResult,
   newReplicaElectionResult,
 } from "../../protocol/messages/elect-leaders.ts";
-import { findBroker } from "../answers.ts";
+import { type ApiError, findBroker } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const PREFERRED = 0;
 const UNCLEAN = 1;

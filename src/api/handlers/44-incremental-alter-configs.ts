@@ -16,10 +16,10 @@ import {
   newAlterConfigsResourceResponse,
   newIncrementalAlterConfigsResponse,
 } from "../../protocol/messages/incremental-alter-configs.ts";
+import type { ApiError } from "../answers.ts";
 import { type Alteration, alterConfigs, findKeyError, getListDefault, invalidConfig, invalidRequest } from "../config-alteration.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 /** AlterConfigOp.OpType. */
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;

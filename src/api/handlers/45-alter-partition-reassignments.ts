@@ -21,13 +21,13 @@ import {
   type ReassignablePartition,
 } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { asksForOwnerMove } from "../../protocol/owner-move.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, isRunning, Replicas } from "../topics/replicas.ts";
-import { type ApiError, findAssignmentError, TIMED_OUT } from "../topics/topic-creation.ts";
+import { findAssignmentError } from "../topics/topic-creation.ts";
 
 interface Reassignment extends MoveRequest {
   /** Null: the one that is under way is cancelled. */

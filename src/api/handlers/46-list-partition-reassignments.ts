@@ -12,11 +12,10 @@ import {
   newOngoingTopicReassignment,
   type OngoingPartitionReassignment,
 } from "../../protocol/messages/list-partition-reassignments.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class ListPartitionReassignmentsHandler
   implements SerialHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>

@@ -11,10 +11,10 @@ import {
   newValueData,
 } from "../../protocol/messages/describe-client-quotas.ts";
 import { isQuotaEntityType, type QuotaEntity, type QuotaEntityType, readQuotas } from "../../security/quota-entity.ts";
+import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 

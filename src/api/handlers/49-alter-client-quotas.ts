@@ -19,11 +19,11 @@ import {
   type OpData,
 } from "../../protocol/messages/alter-client-quotas.ts";
 import { isQuotaEntityType, nameQuotaEntity, type QuotaEntity, type QuotaEntityType, QuotaKey } from "../../security/quota-entity.ts";
+import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import type { SerialHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const MAX_LONG = 2 ** 63;
 const MAX_INT = 2 ** 31 - 1;

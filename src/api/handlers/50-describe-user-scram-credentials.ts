@@ -13,9 +13,9 @@ import {
   newDescribeUserScramCredentialsResult,
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 export class DescribeUserScramCredentialsHandler

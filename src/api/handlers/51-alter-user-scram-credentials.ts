@@ -16,11 +16,11 @@ import {
 } from "../../protocol/messages/alter-user-scram-credentials.ts";
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
+import { type ApiError, TIMED_OUT } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
-import { type ApiError, TIMED_OUT } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 type Planned = CredentialChange | (ApiError & { readonly user: string });

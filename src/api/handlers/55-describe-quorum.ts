@@ -16,10 +16,9 @@ import {
   newNode,
   newReplicaState,
 } from "../../protocol/messages/describe-quorum.ts";
-import { MAX_DEADLINE_MS } from "../answers.ts";
+import { type ApiError, MAX_DEADLINE_MS } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const METADATA_TOPIC = "__cluster_metadata";
 const UNKNOWN = -1n;

@@ -24,10 +24,10 @@ import {
   type UpdateFeaturesResponse,
   updateFeaturesApi,
 } from "../../protocol/messages/update-features.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
 const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" };

@@ -11,10 +11,10 @@ import {
   type UnregisterBrokerResponse,
   unregisterBrokerApi,
 } from "../../protocol/messages/unregister-broker.ts";
+import type { ApiError } from "../answers.ts";
+import { TIMED_OUT } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
-import { TIMED_OUT } from "../topics/topic-creation.ts";
 
 /** The request names no deadline; clients wait for 30 s by default. */
 const DEADLINE_MS = 20_000;

@@ -16,11 +16,11 @@ import {
   newConsumerGroupHeartbeatResponse,
   newConsumerGroupHeartbeatResponseTopicPartitions,
 } from "../../protocol/messages/consumer-group-heartbeat.ts";
+import type { ApiError } from "../answers.ts";
 import { clientHostOf, groupErrorCode, isConsumerProtocolServed } from "../group-answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 /** From here on the client makes the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;

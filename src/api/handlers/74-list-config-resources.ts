@@ -12,9 +12,9 @@ import {
   newConfigResource,
   newListConfigResourcesResponse,
 } from "../../protocol/messages/list-config-resources.ts";
+import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 

@@ -5,9 +5,9 @@ import {
   addRaftVoterApi,
   newAddRaftVoterResponse,
 } from "../../protocol/messages/add-raft-voter.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 import { refuseVoterChange } from "../voter-change.ts";
 
 export class AddRaftVoterHandler implements SerialHandler<AddRaftVoterRequest, AddRaftVoterResponse> {

@@ -6,9 +6,9 @@ import {
   type UnregisterControllerResponse,
   unregisterControllerApi,
 } from "../../protocol/messages/unregister-controller.ts";
+import type { ApiError } from "../answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import type { ApiError } from "../topics/topic-creation.ts";
 
 export class UnregisterControllerHandler implements SerialHandler<UnregisterControllerRequest, UnregisterControllerResponse> {
   readonly kind = "serial";

@@ -7,14 +7,10 @@ import { findBatchSizeError } from "../../config/limits.ts";
 import { findTopicConfigError } from "../../config/topic-settings.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { isRunning } from "./replicas.ts";
 import { findTopicNameError, hasCollisionChars, unifyCollisionChars } from "./topic-names.ts";
-
-export interface ApiError {
-  readonly code: number;
-  readonly message: string | null;
-}
 
 export interface TopicRequest {
   readonly name: string;
@@ -207,6 +203,3 @@ export function outcomeError(outcome: Exclude<TopicOutcome, { kind: "done" }>, n
 
 /** More partitions are created or deleted than the client's quota allows. */
 export const ABOVE_MUTATION_QUOTA: ApiError = { code: ErrorCodes.THROTTLING_QUOTA_EXCEEDED, message: null };
-
-/** The controller could not be reached in time: the change may or may not be made. */
-export const TIMED_OUT: ApiError = { code: ErrorCodes.REQUEST_TIMED_OUT, message: "The request timed out." };

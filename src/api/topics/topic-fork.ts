@@ -12,11 +12,11 @@ import { messageOf } from "../../base/trouble.ts";
 import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { clampDeadline } from "../answers.ts";
+import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { findTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { getReplicationFactor } from "./replicas.ts";
-import { type ApiError, TIMED_OUT, type TopicRequest } from "./topic-creation.ts";
+import type { TopicRequest } from "./topic-creation.ts";
 
 /** Between looks at what other brokers have uploaded. */
 const LOOK_MS = 50;
