@@ -2,78 +2,22 @@
  * `weir start`: configuration, one broker, and its life until a signal; or several brokers, each a process that runs this command again. Exit code 0 after a
  * drain, 70 when fenced; start-up mistakes are thrown as Troubles with their own codes.
  */
-import { readFileSync } from "node:fs";
-import { availableParallelism, hostname } from "node:os";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { stackOf } from "../base/trouble.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
 import { type Broker, buildBroker } from "../broker/wire-up.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { type ConfigInput, type LoadedConfig, loadConfig, readCommandLine } from "../config/load-config.ts";
-import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
-import { shareAmongBrokers } from "../config/several-brokers.ts";
-import { readProcessEnvironment } from "../config/sources/environment.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
 import { Supervisor } from "../machine/supervisor.ts";
 import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
 import { dieWithParent } from "../server/libc.ts";
 import { openAuditFile } from "../telemetry/audit-file.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
-import { readPropertiesFile, SYSTEM_FILES } from "./properties-file.ts";
+import { listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
 /** The system's monotonic clock counts from the start of the process. */
 const PROCESS_STARTED_MS = 0;
-
-export interface StartOptions {
-  readonly configFile: string | undefined;
-  readonly overrides: readonly string[];
-  readonly inMemory: boolean;
-  /** Of `--add-scram`. */
-  readonly firstUsers?: readonly string[];
-  /** Process id of the supervisor of several brokers. */
-  readonly parentId?: number;
-}
-
-function tryReadText(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
-}
-
-/** For commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
-export function readConfig(options: StartOptions): LoadedConfig {
-  return loadConfig({ ...readInput(options), opensNoListener: true });
-}
-
-/** As a broker reads it, with all checks of its security. Throws a Trouble with exit code 2. */
-export function readBrokerConfig(options: StartOptions): LoadedConfig {
-  return loadConfig(readInput(options));
-}
-
-function readInput(options: StartOptions): ConfigInput {
-  // After `--override KEY VALUE`, the value is taken for the file, whose name an error would show.
-  readCommandLine(options);
-  return {
-    ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
-    environment: readProcessEnvironment(),
-    files: SYSTEM_FILES,
-    overrides: options.overrides,
-    inMemory: options.inMemory,
-    memoryLimitBytes: readMemoryLimitBytes(tryReadText),
-    hostName: hostname(),
-  };
-}
-
-/** `brokers=N`: what each broker is started with, by node id. Empty for a single one, which takes the configuration as it is. Throws a Trouble with exit code 2. */
-export function listBrokers(config: BrokerConfig, options: StartOptions): ReadonlyMap<number, StartOptions> {
-  const machine = { cores: readCoreLimit(tryReadText, availableParallelism()), memoryLimitBytes: readMemoryLimitBytes(tryReadText) };
-  const shares = shareAmongBrokers(config, machine);
-  return new Map(shares.map(({ nodeId, overrides }) => [nodeId, { ...options, overrides: [...options.overrides, ...overrides] }]));
-}
 
 /** Resolves with the exit code; rejects with a Trouble when the broker cannot start. */
 export async function runStart(options: StartOptions): Promise<number> {

@@ -7,8 +7,8 @@ import { type ScrubState, scrubBucket } from "../../audit/scrub.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { parseSize } from "../../config/values.ts";
 import { invalidValue, type OutputForm, renderBytes, renderJson } from "../output.ts";
+import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
-import type { StartOptions } from "../start-command.ts";
 import { writeLine } from "../terminal.ts";
 import { withBucket } from "./bucket-session.ts";
 

@@ -8,7 +8,7 @@ import { loadAddon } from "../../native/load-addon.ts";
 import { openObjectStore } from "../../objectstore/open-store.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { PrometheusMetrics } from "../../telemetry/prometheus-metrics.ts";
-import { readConfig, type StartOptions } from "../start-command.ts";
+import { readConfig, type StartOptions } from "../read-config.ts";
 import { writeLine } from "../terminal.ts";
 
 export interface BucketSession {

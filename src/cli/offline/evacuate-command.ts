@@ -16,7 +16,7 @@ import { getStartRetry, refused } from "../../recovery/existing-cluster.ts";
 import { Standby } from "../../recovery/standby.ts";
 import { dieWithParent } from "../../server/libc.ts";
 import { LOG_LEVELS, StructuredLogger } from "../../telemetry/logger.ts";
-import { readConfig, type StartOptions } from "../start-command.ts";
+import { readConfig, type StartOptions } from "../read-config.ts";
 import { renderEnd, renderTrouble, writeLine } from "../terminal.ts";
 
 export interface EvacuationFlags {

@@ -1,8 +1,8 @@
 /** `weir object inspect KEY`: explains a segment object. Exit code 1 when it is damaged. */
 import { type ObjectReport, parseObjectKey, reportObject } from "../../audit/object-report.ts";
 import { type OutputForm, renderFields, renderJson, renderTable } from "../output.ts";
+import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
-import type { StartOptions } from "../start-command.ts";
 import { withBucket } from "./bucket-session.ts";
 
 /** Gives the exit code. Rejects with a Trouble. */

@@ -7,7 +7,7 @@ import type { Config } from "../../config/config.ts";
 import type { TransactionAtGap } from "../../recovery/open-transactions.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { type OutputForm, renderTable } from "../output.ts";
-import { readConfig, type StartOptions } from "../start-command.ts";
+import { readConfig, type StartOptions } from "../read-config.ts";
 import { renderEnd, writeLine } from "../terminal.ts";
 
 export interface RecoveryOptions extends StartOptions {

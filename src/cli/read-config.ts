@@ -1,0 +1,58 @@
+/** Reads a broker's configuration from the command line, its file, the environment and the limits of the machine. */
+import { readFileSync } from "node:fs";
+import { availableParallelism, hostname } from "node:os";
+import type { BrokerConfig } from "../config/broker-config.ts";
+import { type ConfigInput, type LoadedConfig, loadConfig, readCommandLine } from "../config/load-config.ts";
+import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
+import { shareAmongBrokers } from "../config/several-brokers.ts";
+import { readProcessEnvironment } from "../config/sources/environment.ts";
+import { readPropertiesFile, SYSTEM_FILES } from "./properties-file.ts";
+
+export interface StartOptions {
+  readonly configFile: string | undefined;
+  readonly overrides: readonly string[];
+  readonly inMemory: boolean;
+  /** Of `--add-scram`. */
+  readonly firstUsers?: readonly string[];
+  /** Process id of the supervisor of several brokers. */
+  readonly parentId?: number;
+}
+
+function tryReadText(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}
+
+/** For commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
+export function readConfig(options: StartOptions): LoadedConfig {
+  return loadConfig({ ...readInput(options), opensNoListener: true });
+}
+
+/** As a broker reads it, with all checks of its security. Throws a Trouble with exit code 2. */
+export function readBrokerConfig(options: StartOptions): LoadedConfig {
+  return loadConfig(readInput(options));
+}
+
+function readInput(options: StartOptions): ConfigInput {
+  // After `--override KEY VALUE`, the value is taken for the file, whose name an error would show.
+  readCommandLine(options);
+  return {
+    ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
+    environment: readProcessEnvironment(),
+    files: SYSTEM_FILES,
+    overrides: options.overrides,
+    inMemory: options.inMemory,
+    memoryLimitBytes: readMemoryLimitBytes(tryReadText),
+    hostName: hostname(),
+  };
+}
+
+/** `brokers=N`: what each broker is started with, by node id. Empty for a single one, which takes the configuration as it is. Throws a Trouble with exit code 2. */
+export function listBrokers(config: BrokerConfig, options: StartOptions): ReadonlyMap<number, StartOptions> {
+  const machine = { cores: readCoreLimit(tryReadText, availableParallelism()), memoryLimitBytes: readMemoryLimitBytes(tryReadText) };
+  const shares = shareAmongBrokers(config, machine);
+  return new Map(shares.map(({ nodeId, overrides }) => [nodeId, { ...options, overrides: [...options.overrides, ...overrides] }]));
+}
