@@ -17,6 +17,7 @@ import { MeteredStore } from "../src/objectstore/metered-store.ts";
 import { openObjectStore } from "../src/objectstore/open-store.ts";
 import { PeerMetrics } from "../src/peer/peer-metrics.ts";
 import { VolumeBudget } from "../src/storage/wal/volume/volume-budget.ts";
+import { OLDER_METRIC_NAMES } from "../src/telemetry/older-names.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
 import type { Logger, Metrics } from "../src/telemetry/telemetry.ts";
 import { KAFKA_BEANS, LABELS } from "./lib/metric-notes.ts";
@@ -63,6 +64,8 @@ class DeclarationRecorder implements Metrics {
 
   private note(metric: DeclaredMetric): void {
     if (!this.declared.has(metric.name)) this.declared.set(metric.name, metric);
+    const olderName = OLDER_METRIC_NAMES.get(metric.name);
+    if (olderName !== undefined) this.note({ ...metric, name: olderName, help: `The older name of \`${metric.name}\`.` });
   }
 }
 

@@ -196,8 +196,10 @@ export const EVENTS = {
     "Partitions cannot be moved to another broker now. The line gives the reason. They are served here, and the move is retried.",
   "partition.reassign-failed": "Replica lists could not be stored, because the metadata log could not be written in time.",
   "partition.move-dropped": "A partition is not moved, because the broker that was to own it has left the cluster.",
-  "share.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",
-  "share.taken": "The broker has its share of the partitions. The line says how many it has asked for.",
+  "balance.wanted": "A broker has joined the cluster, or has come back. It takes its share of the partitions from the others.",
+  "balance.taken": "The broker has its share of the partitions. The line says how many it has asked for.",
+  "share.wanted": "The older name of `balance.wanted`. The broker writes both lines.",
+  "share.taken": "The older name of `balance.taken`. The broker writes both lines.",
   "partition.closed": "A partition log was closed. The line gives the reason.",
   "partition.opening-recovered":
     "Opening the partitions found in the WAL takes longer than two seconds. The line says how many are open and how many fail.",

@@ -7,6 +7,7 @@
 import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS } from "./events.ts";
 import { paceOf, subjectOf } from "./line-pace.ts";
+import { OLDER_EVENT_NAMES } from "./older-names.ts";
 import type { LogFields, Logger } from "./telemetry.ts";
 
 export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
@@ -69,6 +70,12 @@ export class StructuredLogger implements Logger {
   }
 
   private log(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
+    this.writeOrCount(level, event, message, fields);
+    const olderName = OLDER_EVENT_NAMES.get(event);
+    if (olderName !== undefined) this.writeOrCount(level, olderName, message, fields);
+  }
+
+  private writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
     // A file for the audit log has all of it, whatever the level of the ordinary log.
     const isAudited = this.options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
     if (LOG_LEVELS.indexOf(level) < this.leastSevere && !isAudited) return;

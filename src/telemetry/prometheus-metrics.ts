@@ -1,6 +1,7 @@
 /** The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the same one. */
 import * as client from "prom-client";
 import { assert } from "../base/assert.ts";
+import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -41,7 +42,7 @@ export class PrometheusMetrics implements Metrics {
   /** The exposition text (Prometheus 0.0.4). */
   async render(): Promise<string> {
     for (const counter of this.counters.values()) counter.flush();
-    const declared = await this.registry.metrics();
+    const declared = `${await this.registry.metrics()}${await this.renderOlderNames()}`;
     if (this.familyReaders.length === 0) return declared;
     const registry = new client.Registry();
     for (const { name, type, help, labelNames, series } of this.familyReaders.flatMap((read) => [...read()])) {
@@ -57,6 +58,17 @@ export class PrometheusMetrics implements Metrics {
       }
     }
     return `${declared}${await registry.metrics()}`;
+  }
+
+  /** Repeats the lines of each renamed metric under its older name. */
+  private async renderOlderNames(): Promise<string> {
+    let text = "";
+    for (const [name, olderName] of OLDER_METRIC_NAMES) {
+      if (!this.families.has(name)) continue;
+      const lines = await this.registry.getSingleMetricAsString(name);
+      text += `\n${lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`)}\n`;
+    }
+    return text;
   }
 
   observedFamilies(read: () => Iterable<ObservedFamily>): void {

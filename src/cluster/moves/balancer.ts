@@ -42,7 +42,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     this.#options = options;
     this.#received = options.metrics.counter(
-      "weir_share_partitions_total",
+      "weir_balance_partitions_total",
       "Partitions that this broker has asked other brokers for, to have its share after it joined.",
     );
   }
@@ -82,10 +82,10 @@ export class Balancer {
       return false;
     }
     if (batch.length === 0) {
-      if (this.#asked > 0) logger.info("share.taken", "this broker has its share of the partitions", { asked: this.#asked });
+      if (this.#asked > 0) logger.info("balance.taken", "this broker has its share of the partitions", { asked: this.#asked });
       return true;
     }
-    if (this.#asked === 0) logger.info("share.wanted", "this broker has joined and takes its share of the partitions from the others");
+    if (this.#asked === 0) logger.info("balance.wanted", "this broker has joined and takes its share of the partitions from the others");
     const outcomes = await admin.move(
       batch.map((id) => ({ ...id, toNodeId: nodeId })),
       ASK_WITHIN_MS,

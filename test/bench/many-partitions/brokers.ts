@@ -124,7 +124,7 @@ export class ManyBrokers implements AsyncDisposable {
   }
 
   async waitForShare(nodeId: number): Promise<void> {
-    await this.#processes[nodeId - 1]!.waitForLog("share.taken", 300_000);
+    await this.#processes[nodeId - 1]!.waitForLog("balance.taken", 300_000);
   }
 
   /** Lines of living brokers that match and were not printed yet. */

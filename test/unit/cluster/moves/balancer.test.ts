@@ -67,7 +67,7 @@ test("a newcomer takes its share when the cluster has been steady for a while, a
   expect(stage.owners).toEqual([1, 1, 1, 1]);
   await stage.pass(3);
   expect(stage.owners).toEqual([1, 1, 2, 2]);
-  expect(stage.logger.names()).toEqual(["share.wanted", "share.taken"]);
+  expect(stage.logger.names()).toEqual(["balance.wanted", "balance.taken"]);
   expect(stage.clock.timerCount).toBe(0);
 });
 
@@ -126,5 +126,5 @@ test("a silent broker with the most partitions does not keep the newcomer from t
   stage.silent = [];
   await stage.pass(10);
   expect(stage.owners.filter((owner) => owner === 2)).toHaveLength(3);
-  expect(stage.logger.names()).toContain("share.taken");
+  expect(stage.logger.names()).toContain("balance.taken");
 });
