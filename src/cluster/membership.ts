@@ -10,6 +10,7 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { PeerNetwork, PeerPlace } from "../peer/peer-network.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { peerCall } from "../peer/peer-call.ts";
 
 export interface MembershipOptions {
   readonly metadata: BrokerMetadata;
@@ -17,6 +18,9 @@ export interface MembershipOptions {
   readonly nodeId: number;
   readonly logger: Logger;
 }
+
+/** Announces a new slot of the metadata log. Without `bytes` the receiver reads the slot from the object store. */
+export const NUDGE = peerCall<{ readonly slot: number; readonly bytes?: Uint8Array }, void>("nudge");
 
 export function followMembers({ metadata, peers, nodeId, logger }: MembershipOptions): void {
   let ended = listEnded(metadata.image);
@@ -34,8 +38,7 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
     if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
     if (hasLeft) peers.setPeers([]);
   };
-  peers.handle("nudge", async (_from, body) => {
-    const { slot, bytes } = body as { readonly slot: number; readonly bytes?: Uint8Array };
+  peers.handle(NUDGE, async (_from, { slot, bytes }) => {
     await (bytes === undefined ? metadata.reach(slot) : metadata.accept({ slot, bytes }));
   });
   peers.onDoubt(() => metadata.reach(metadata.image.slot + 1));
@@ -53,7 +56,7 @@ interface SlotNews {
 export function tellNewSlot({ metadata, peers, nodeId }: SlotNews): void {
   const { image, newestSlot } = metadata;
   const news = newestSlot ?? { slot: image.slot };
-  for (const place of listPeers(image, nodeId)) peers.tell(place.nodeId, "nudge", news);
+  for (const place of listPeers(image, nodeId)) peers.tell(place.nodeId, NUDGE, news);
 }
 
 /** The process that evacuates a broker has no connections: this broker reads what it writes at once, and tells the others. */

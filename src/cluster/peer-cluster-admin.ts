@@ -9,11 +9,12 @@ import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { hasSignedOff } from "../controller/registration.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
-import { isAnswering, type PeerNetwork, type PeerRequestKind } from "../peer/peer-network.ts";
+import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { AuthorizerMode } from "./access-watch.ts";
 import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
+import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 
 export interface ClusterAdminOptions {
   readonly metadata: BrokerMetadata;
@@ -40,6 +41,11 @@ interface Status {
 /** "elsewhere": the partition has another owner by now. */
 type OwnerAnswer = "accepted" | "idle" | "elsewhere";
 
+/** Asks the owner of partitions to start or cancel their moves. The reply is in the order of the request. */
+export const REASSIGN = peerCall<readonly MoveRequest[], readonly OwnerAnswer[]>("reassign");
+/** Asks a broker for what only its process knows. */
+export const STATUS = peerCall<null, Status>("status");
+
 /** An owner that says "elsewhere" has read on; so does the asker, and finds the new one. */
 const MAX_ROUNDS = 3;
 /** A report is worth no longer wait, whatever the client's deadline. */
@@ -53,8 +59,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
   constructor(options: ClusterAdminOptions) {
     this.#options = options;
     this.#startedAtMs = options.clock.wallMs();
-    options.peers.handle("reassign", async (_from, body) => this.#takeMoves(body as readonly MoveRequest[]));
-    options.peers.handle("status", async () => this.#describeSelf());
+    options.peers.handle(REASSIGN, async (_from, requests) => this.#takeMoves(requests));
+    options.peers.handle(STATUS, async () => this.#describeSelf());
   }
 
   /** The metadata log names whoever wrote to it last. That can be a dead broker, in whose name another process gave its partitions away. */
@@ -74,7 +80,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const work = [...Map.groupBy(left, ownerOf)].map(async ([owner, asked]) => {
         const answers = await (owner === nodeId
           ? this.#untilDeadline(this.#takeMoves(asked), deadlineMs)
-          : this.#ask<readonly OwnerAnswer[]>(owner, "reassign", asked, deadlineMs));
+          : this.#ask(owner, REASSIGN, asked, deadlineMs));
         for (const [index, request] of asked.entries()) {
           const answer = answers?.[index] ?? "unreachable";
           if (answer !== "elsewhere") outcomes.set(request, answer);
@@ -173,7 +179,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     const { metadata, nodeId } = this.#options;
     const statuses = new Map([[nodeId, this.#describeSelf()]]);
     const work = listPeers(metadata.image, nodeId).map(async (peer) => {
-      const status = await this.#ask<Status>(peer.nodeId, "status", null, Math.min(deadlineMs, STATUS_WITHIN_MS));
+      const status = await this.#ask(peer.nodeId, STATUS, null, Math.min(deadlineMs, STATUS_WITHIN_MS));
       if (status !== undefined) statuses.set(peer.nodeId, status);
     });
     await Promise.all(work);
@@ -181,9 +187,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /** undefined: no answer. */
-  async #ask<Answer>(toNodeId: number, kind: PeerRequestKind, body: unknown, deadlineMs: number): Promise<Answer | undefined> {
+  async #ask<Request, Reply>(toNodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply | undefined> {
     try {
-      return (await this.#options.peers.request(toNodeId, kind, body, deadlineMs)) as Answer;
+      return await this.#options.peers.request(toNodeId, call, request, deadlineMs);
     } catch (error) {
       if (error instanceof Trouble) return undefined;
       throw error;

@@ -14,6 +14,7 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { Change, Request } from "./changes.ts";
 import { isServing } from "./placement.ts";
+import { PING } from "../peer/peer-call.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
 
@@ -72,7 +73,7 @@ export function checkByPing(
     const endMs = clock.monotonicMs() + PRESENCE_WITHIN_MS;
     for (let leftMs = PRESENCE_WITHIN_MS; leftMs > 0 && isWorthAsking(broker); leftMs = endMs - clock.monotonicMs()) {
       try {
-        await peers.request(broker.nodeId, "ping", { loopDelayMs: 0 }, leftMs);
+        await peers.request(broker.nodeId, PING, { loopDelayMs: 0 }, leftMs);
         missed.delete(broker.nodeId);
         return true;
       } catch (error) {

@@ -11,6 +11,7 @@ import type { ControllerLink } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import type { Answer, Request } from "./changes.ts";
 import { type Controller, NOT_CONTROLLER, notController } from "./controller.ts";
+import { peerCall } from "../peer/peer-call.ts";
 
 export interface ControllerLinkOptions {
   readonly log: MetadataLog;
@@ -19,14 +20,16 @@ export interface ControllerLinkOptions {
   readonly nodeId: number;
 }
 
-type CopiedAnswer = Answer & { readonly copy?: SlotCopy };
+type CopiedAnswer = Answer & { readonly copy?: SlotCopy | undefined };
+
+/** Forwards a broker's changes to the controller. The handler refuses every other kind of request. */
+export const CONTROLLER = peerCall<Request, CopiedAnswer>("controller");
 
 /** Longer than any slot takes while the object store is well. */
 const ANSWER_WITHIN_MS = 3_000;
 
 export function linkToController({ log, controller, peers, nodeId }: ControllerLinkOptions): ControllerLink {
-  peers.handle("controller", async (from, body) => {
-    const request = body as Request;
+  peers.handle(CONTROLLER, async (from, request) => {
     const { controllerNodeId } = log.image;
     if (request.kind !== "changes" || request.nodeId !== from)
       throw new Trouble({ code: "peer-request-invalid", message: `broker ${from} sent what it may not send`, retryable: true });
@@ -42,7 +45,7 @@ export function linkToController({ log, controller, peers, nodeId }: ControllerL
       const { controllerNodeId, slot } = log.image;
       if (controllerNodeId === nodeId || !isAnswering(peers.getState(controllerNodeId))) return undefined;
       try {
-        const { copy, ...answer } = (await peers.request(controllerNodeId, "controller", request, ANSWER_WITHIN_MS)) as CopiedAnswer;
+        const { copy, ...answer } = await peers.request(controllerNodeId, CONTROLLER, request, ANSWER_WITHIN_MS);
         // If it cannot be applied, whoever waits for the slot reads it and finds out why.
         if (copy !== undefined) log.accept(copy).catch(() => {});
         return answer;

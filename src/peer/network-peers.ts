@@ -17,8 +17,9 @@ import { PeerChannel } from "./peer-channel.ts";
 import { PeerGuest } from "./peer-guest.ts";
 import { PeerLink } from "./peer-link.ts";
 import { PeerMetrics } from "./peer-metrics.ts";
-import { type PeerHandler, type PeerNetwork, type PeerPlace, type PeerRequestKind, type PeerState, unreachable } from "./peer-network.ts";
+import { type PeerNetwork, type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
 import type { PeerTransport } from "./peer-transport.ts";
+import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 
 /** Connections whose certificate is not known yet. More are refused. */
 const STRANGERS_MAX = 64;
@@ -73,7 +74,7 @@ export class NetworkPeers implements PeerNetwork {
       options.metrics,
       () => new Map(Array.from(this.links, ([nodeId, link]) => [nodeId, link.getState(this.loop.overdueMs)])),
     );
-    this.handlers.set("ping", async () => ({ loopDelayMs: this.loop.delayMs }));
+    this.handle(PING, async () => ({ loopDelayMs: this.loop.delayMs }));
     this.listener = transport.listen(listen, {
       accept: (connection, fingerprint) => this.accept(connection, fingerprint),
       refused: (remoteAddress, reason) => this.refuse(remoteAddress, reason),
@@ -98,13 +99,14 @@ export class NetworkPeers implements PeerNetwork {
     this.loop.run(this.links.size > 0);
   }
 
-  async request(nodeId: number, kind: PeerRequestKind, body: unknown, deadlineMs: number): Promise<unknown> {
+  async request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
+    const kind: PeerCallKind = call;
     const { clock } = this.options;
     const startMs = clock.monotonicMs();
     try {
       const link = this.links.get(nodeId);
       if (link === undefined) throw unreachable(nodeId, "it is no broker of this cluster, or not known yet");
-      const answer = await link.request(kind, body, deadlineMs);
+      const answer = await link.request(call, request, deadlineMs);
       this.metrics.requestSeconds[kind].observe((clock.monotonicMs() - startMs) / 1000);
       return answer;
     } catch (error) {
@@ -113,13 +115,14 @@ export class NetworkPeers implements PeerNetwork {
     }
   }
 
-  tell(nodeId: number, kind: PeerRequestKind, body: unknown): void {
-    this.links.get(nodeId)?.tell(kind, body);
+  tell<Request>(nodeId: number, call: PeerCall<Request, unknown>, request: NoInfer<Request>): void {
+    this.links.get(nodeId)?.tell(call, request);
   }
 
-  handle(kind: PeerRequestKind, handler: PeerHandler): void {
-    assert(!this.handlers.has(kind), `"${kind}" has a handler already`);
-    this.handlers.set(kind, handler);
+  handle<Request, Reply>(call: PeerCall<Request, Reply>, handler: NoInfer<PeerHandler<Request, Reply>>): void {
+    assert(!this.handlers.has(call), `"${call}" has a handler already`);
+    // Only brokers of this cluster can connect, so a request is trusted to have the type of its call.
+    this.handlers.set(call, handler as PeerHandler);
   }
 
   onLost(listener: (nodeId: number) => void): void {

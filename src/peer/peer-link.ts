@@ -11,8 +11,9 @@ import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";
 import { PeerChannel, QUEUED_BYTES_MAX } from "./peer-channel.ts";
-import { type PeerPlace, type PeerRequestKind, type PeerState, unreachable } from "./peer-network.ts";
+import { type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
 import type { PeerTransport } from "./peer-transport.ts";
+import { type PeerCall, type PeerCallKind, PING, type Pulse } from "./peer-call.ts";
 
 const CONNECT_MS = 2000;
 /** Longer: a peer that does not know us yet reads the metadata log first. */
@@ -76,7 +77,7 @@ export class PeerLink {
     return { isConnected: this.state === "connected", silentMs: Math.max(0, silentMs), loopDelayMs: this.peerLoopDelayMs };
   }
 
-  request(kind: PeerRequestKind, body: unknown, deadlineMs: number): Promise<unknown> {
+  request<Request, Reply>(kind: PeerCall<Request, Reply>, body: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
     const { nodeId } = this.place;
     if (this.state === "pausing" || this.state === "closed") return Promise.reject(unreachable(nodeId, this.lastFailure));
     if (this.open.size >= OPEN_REQUESTS_MAX) return Promise.reject(unreachable(nodeId, `${this.open.size} requests wait for its answer`));
@@ -88,12 +89,12 @@ export class PeerLink {
         const message = `broker ${nodeId} did not answer "${kind}" within ${deadlineMs} ms`;
         reject(new Trouble({ code: "peer-timeout", message, retryable: true }));
       });
-      this.open.set(id, { resolve, reject, timer });
+      this.open.set(id, { resolve: (reply) => resolve(reply as Reply), reject, timer });
       this.send(frame);
     });
   }
 
-  tell(kind: PeerRequestKind, body: unknown): void {
+  tell(kind: PeerCallKind, body: unknown): void {
     if (this.state === "connecting" || this.state === "connected") this.send(encodeFrame({ type: "tell", kind, body }));
   }
 
@@ -108,13 +109,13 @@ export class PeerLink {
     }
     this.pingedAtMs = nowMs;
     const { channel } = this;
-    const answered = (body: unknown): void => {
+    const answered = (reply: Partial<Pulse> | undefined): void => {
       if (channel !== this.channel) return;
       this.pingedAtMs = undefined;
-      this.peerLoopDelayMs = Number((body as { readonly loopDelayMs?: unknown } | undefined)?.loopDelayMs ?? 0);
+      this.peerLoopDelayMs = Number(reply?.loopDelayMs ?? 0);
     };
     // Its deadline is later than the end of the connection.
-    this.request("ping", { loopDelayMs: ownDelayMs }, 2 * SILENCE_MAX_MS).then(answered, () => {});
+    this.request(PING, { loopDelayMs: ownDelayMs }, 2 * SILENCE_MAX_MS).then(answered, () => {});
   }
 
   close(reason: string): void {

@@ -1,12 +1,15 @@
 /** What the connections between brokers tell the operator. */
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
-import { PEER_REQUEST_KINDS, type PeerRequestKind, type PeerState } from "./peer-network.ts";
+import { type PeerState } from "./peer-network.ts";
+import { PEER_CALL_KINDS, type PeerCallKind } from "./peer-call.ts";
 
 const SECONDS_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
+/** No broker sends "moved". Its series stay at 0, so that queries which name the label still match. */
+const KIND_LABELS = [...PEER_CALL_KINDS, "moved"] as const;
 
 export class PeerMetrics {
-  readonly requestSeconds: Readonly<Record<PeerRequestKind, Histogram>>;
-  readonly failedRequests: Readonly<Record<PeerRequestKind, Counter>>;
+  readonly requestSeconds: Readonly<Record<PeerCallKind, Histogram>>;
+  readonly failedRequests: Readonly<Record<PeerCallKind, Counter>>;
   readonly losses: Counter;
   readonly refusedConnections: Counter;
 
@@ -38,6 +41,6 @@ export class PeerMetrics {
   }
 }
 
-function forEachKind<Made>(make: (kind: PeerRequestKind) => Made): Readonly<Record<PeerRequestKind, Made>> {
-  return Object.fromEntries(PEER_REQUEST_KINDS.map((kind) => [kind, make(kind)])) as Record<PeerRequestKind, Made>;
+function forEachKind<Made>(make: (kind: string) => Made): Readonly<Record<PeerCallKind, Made>> {
+  return Object.fromEntries(KIND_LABELS.map((kind) => [kind, make(kind)])) as Record<PeerCallKind, Made>;
 }

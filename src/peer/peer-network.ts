@@ -1,10 +1,11 @@
 /**
- * How a broker talks to the other brokers of its cluster, as the rest of the code sees it. The metadata log stays the only truth: what is said here makes things
- * faster, and whatever gets lost is found in the log. Bodies: `network-peers.ts`, and `no-peers.ts` for a process that has nobody to talk to.
+ * How a broker talks to the other brokers of its cluster. The metadata log stays the only truth. Messages make things faster, and whatever
+ * is lost is found in the log. Implementations: `network-peers.ts`, and `no-peers.ts` for a process without connections.
  *
- * Request and answer bodies are numbers, strings, booleans, null, arrays, plain objects, Uint8Array and Map (`body-codec.ts`).
+ * Requests and replies consist of numbers, strings, booleans, null, arrays, plain objects, Uint8Array and Map (`body-codec.ts`).
  */
 import { Trouble } from "../base/trouble.ts";
+import type { PeerCall, PeerHandler } from "./peer-call.ts";
 
 export interface PeerPlace {
   readonly nodeId: number;
@@ -13,24 +14,6 @@ export interface PeerPlace {
   /** SHA-256 of its certificate: 64 hexadecimal digits in lower case. */
   readonly fingerprint: string;
 }
-
-/** "ping" is answered by the network itself. */
-export const PEER_REQUEST_KINDS = [
-  "ping",
-  "nudge",
-  "controller",
-  "markers",
-  "verify",
-  "review",
-  "moved",
-  "reassign",
-  "status",
-  "takeover",
-  "turn",
-] as const;
-export type PeerRequestKind = (typeof PEER_REQUEST_KINDS)[number];
-
-export type PeerHandler = (fromNodeId: number, body: unknown) => Promise<unknown>;
 
 /** What is known of a peer without asking it. */
 export interface PeerState {
@@ -58,11 +41,11 @@ export interface PeerNetwork {
    * Rejects with Trouble "peer-unreachable" or "peer-timeout" (retryable; the peer may have done what was asked), "peer-unsupported" when its release does not
    * know the kind, "peer-message-too-large", or the Trouble that its handler ended with.
    */
-  request(nodeId: number, kind: PeerRequestKind, body: unknown, deadlineMs: number): Promise<unknown>;
+  request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply>;
   /** Best effort, no answer. */
-  tell(nodeId: number, kind: PeerRequestKind, body: unknown): void;
-  /** One handler for each kind. It rejects with a Trouble; anything else is a bug. */
-  handle(kind: PeerRequestKind, handler: PeerHandler): void;
+  tell<Request>(nodeId: number, call: PeerCall<Request, unknown>, request: NoInfer<Request>): void;
+  /** Each call has one handler. */
+  handle<Request, Reply>(call: PeerCall<Request, Reply>, handler: NoInfer<PeerHandler<Request, Reply>>): void;
   /** Once for each loss: a peer that had answered has lost its connection and cannot be reached again at once. */
   onLost(listener: (nodeId: number) => void): void;
   /**

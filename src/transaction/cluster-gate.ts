@@ -5,6 +5,7 @@ import type { TransactionGate, VerificationRequest } from "../partition/transact
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import { peerCall } from "../peer/peer-call.ts";
 
 export interface ClusterGateOptions {
   readonly local: TransactionCoordinator;
@@ -12,6 +13,9 @@ export interface ClusterGateOptions {
   readonly peers: PeerNetwork;
   readonly nodeId: number;
 }
+
+/** The reply has a Kafka error code for each partition, in the order of the request. */
+export const VERIFY = peerCall<VerificationRequest, readonly number[]>("verify");
 
 /** Producers wait behind the answer. They repeat what was refused for the lack of one. */
 const ANSWER_WITHIN_MS = 5_000;
@@ -21,7 +25,7 @@ export class ClusterGate implements TransactionGate {
 
   constructor(options: ClusterGateOptions) {
     this.options = options;
-    options.peers.handle("verify", (_from, body) => options.local.verify(body as VerificationRequest));
+    options.peers.handle(VERIFY, (_from, request) => options.local.verify(request));
   }
 
   async verify(request: VerificationRequest): Promise<readonly number[]> {
@@ -31,7 +35,7 @@ export class ClusterGate implements TransactionGate {
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
     try {
-      return (await peers.request(coordinator, "verify", request, ANSWER_WITHIN_MS)) as readonly number[];
+      return await peers.request(coordinator, VERIFY, request, ANSWER_WITHIN_MS);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       return request.partitions.map(() => ErrorCodes.NOT_COORDINATOR);

@@ -5,6 +5,7 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import { peerCall } from "../peer/peer-call.ts";
 
 export interface ClusterMarkerWriterOptions {
   readonly local: MarkerWriter;
@@ -18,6 +19,9 @@ interface MarkersBody {
   readonly partitions: readonly TopicPartition[];
 }
 
+/** Asks the owner of partitions to write a marker to each. The reply is in the order of the request. */
+export const MARKERS = peerCall<MarkersBody, readonly MarkerResult[]>("markers");
+
 /** The coordinator repeats what was not answered; a marker that is written twice does no harm. */
 const ANSWER_WITHIN_MS = 10_000;
 
@@ -26,8 +30,7 @@ export class ClusterMarkerWriter implements MarkerWriter {
 
   constructor(options: ClusterMarkerWriterOptions) {
     this.options = options;
-    options.peers.handle("markers", async (_from, body) => {
-      const { marker, partitions } = body as MarkersBody;
+    options.peers.handle(MARKERS, async (_from, { marker, partitions }) => {
       return options.local.write(marker, partitions, new AbortController().signal);
     });
   }
@@ -55,7 +58,7 @@ export class ClusterMarkerWriter implements MarkerWriter {
     const { local, peers, nodeId } = this.options;
     if (owner === nodeId) return local.write(body.marker, body.partitions, signal);
     try {
-      return (await peers.request(owner, "markers", body, ANSWER_WITHIN_MS)) as readonly MarkerResult[];
+      return await peers.request(owner, MARKERS, body, ANSWER_WITHIN_MS);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       return body.partitions.map(() => "not-now");

@@ -27,6 +27,7 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
 import { findCandidates, isProvenCommit } from "./transaction-history.ts";
 import type { ProducerReview, ReviewAnswer, ReviewRequest } from "./transaction-types.ts";
+import { peerCall } from "../peer/peer-call.ts";
 
 export interface ReconciliationOptions {
   readonly nodeId: number;
@@ -49,6 +50,9 @@ interface Doubt {
   readonly firstOffset: number;
   failures: number;
 }
+
+/** Asks the coordinators on a broker what they know of a producer. */
+export const REVIEW = peerCall<ReviewRequest, ReviewAnswer>("review");
 
 const ANSWER_WITHIN_MS = 10_000;
 /** The default of transaction.max.timeout.ms. */
@@ -78,7 +82,7 @@ export class Reconciliation {
       "Transactions that a lost WAL may have left open in partitions of this broker, and that wait for an answer of their coordinator.",
       () => this.#doubts.size,
     );
-    peers.handle("review", (_from, body) => transactions.review(body as ReviewRequest));
+    peers.handle(REVIEW, (_from, request) => transactions.review(request));
     partitions.onOpened((log) => this.#findDoubts(log));
     ownership.onChange(({ gained }) => void this.#openBehindGaps(gained).catch(onBug));
     metadata.onChange((topicIds) => this.#followGaps(topicIds));
@@ -216,7 +220,7 @@ export class Reconciliation {
     const askOne = async (owner: number): Promise<ReviewAnswer> => {
       try {
         if (owner === nodeId) return await transactions.review(request);
-        return (await peers.request(owner, "review", request, ANSWER_WITHIN_MS)) as ReviewAnswer;
+        return await peers.request(owner, REVIEW, request, ANSWER_WITHIN_MS);
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
         reason = error.message;

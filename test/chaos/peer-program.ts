@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { makeSystemWorld } from "../../src/broker/system-world.ts";
 import { loadConfig } from "../../src/config/load-config.ts";
 import type { Logger } from "../../src/telemetry/telemetry.ts";
+import { untyped } from "../unit/peer/untyped-call.ts";
 
 const nodeId = Number(process.argv[2]);
 const { config } = loadConfig({
@@ -26,7 +27,7 @@ const fail = (error: unknown): never => {
   process.exit(70);
 };
 const peers = await makeSystemWorld(config, logger, fail).openPeers(config);
-peers.handle("verify", async (from, body) => ({ from, body }));
+peers.handle(untyped("verify"), async (from, body) => ({ from, body }));
 peers.onLost((lost) => console.log(`lost ${lost}`));
 console.log(JSON.stringify({ nodeId, ...peers.local }));
 for await (const line of createInterface({ input: process.stdin })) {
@@ -34,7 +35,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   peers.setPeers(places);
   for (const place of places) {
     if (place.nodeId === nodeId) continue;
-    const answer = await peers.request(place.nodeId, "verify", "hello", 60_000);
+    const answer = await peers.request(place.nodeId, untyped("verify"), "hello", 60_000);
     console.log(`answered ${JSON.stringify(answer)}`);
   }
 }

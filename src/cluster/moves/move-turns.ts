@@ -10,6 +10,7 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Neighbours } from "../../machine/neighbours.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { listPeers } from "../membership.ts";
+import { peerCall } from "../../peer/peer-call.ts";
 
 export interface MoveTurnsOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
@@ -18,6 +19,9 @@ export interface MoveTurnsOptions {
   readonly nodeId: number;
   readonly clock: Clock;
 }
+
+/** Is answered when the receiver has no turn and waits for none. */
+export const TURN = peerCall<null, void>("turn");
 
 const WAIT_LIMIT_MS = 4_000;
 /** A turn lasts so much longer than its work: producers send the new owners what has waited. */
@@ -30,7 +34,7 @@ export class MoveTurns {
 
   constructor(options: MoveTurnsOptions) {
     this.#options = options;
-    options.peers.handle("turn", async () => {
+    options.peers.handle(TURN, async () => {
       for (let end: Promise<unknown> | undefined; end !== this.#end; await end) end = this.#end;
     });
   }
@@ -53,7 +57,7 @@ export class MoveTurns {
       const member = image.getMember(peer.nodeId);
       if (peer.nodeId > nodeId || member === undefined || !neighbours.isNear(member)) return;
       try {
-        await peers.request(peer.nodeId, "turn", null, WAIT_LIMIT_MS);
+        await peers.request(peer.nodeId, TURN, null, WAIT_LIMIT_MS);
       } catch (error) {
         if (!(error instanceof Trouble)) throw error;
       }

@@ -21,6 +21,10 @@ import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { StopWatch } from "./stop-watch.ts";
+import { peerCall } from "../../peer/peer-call.ts";
+
+/** Says that the sender is taking over the broker `nodeId`. */
+export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
 
 export interface PeerWatchOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "newestSlot" | "onChange" | "reach">;
@@ -89,8 +93,7 @@ export class PeerWatch {
       if (broker !== undefined) this.lost.set(nodeId, broker.brokerEpoch);
       this.look();
     });
-    peers.handle("takeover", async (_from, body) => {
-      const { nodeId } = body as { readonly nodeId: number };
+    peers.handle(TAKEOVER, async (_from, { nodeId }) => {
       this.leftUntilMs.set(nodeId, options.clock.monotonicMs() + TAKEOVER_NEWS_MS);
     });
     metadata.onChange(() => this.arrange());
@@ -259,7 +262,7 @@ export class PeerWatch {
   /** To the other living brokers: their processes could not get the lock, and would take CPU time when there is least of it. */
   private tellTakeover(nodeId: number): void {
     const { metadata, peers, nodeId: ownId } = this.options;
-    for (const place of listPeers(metadata.image, ownId)) if (place.nodeId !== nodeId) peers.tell(place.nodeId, "takeover", { nodeId });
+    for (const place of listPeers(metadata.image, ownId)) if (place.nodeId !== nodeId) peers.tell(place.nodeId, TAKEOVER, { nodeId });
   }
 
   private tellSilent(nodeId: number, suspect: Suspect): void {

@@ -12,6 +12,7 @@ import type { Faults } from "../world/faults.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimNetwork } from "../world/sim-network.ts";
 import { SimPeerTransport } from "../world/sim-peer-transport.ts";
+import { CONTROLLER } from "../../../src/controller/controller-link.ts";
 
 const NODE_ID = 99;
 const EVERY_MS = 1_000;
@@ -49,7 +50,7 @@ export async function runOutsider({ process, network, faults, topic, readImage, 
       changes: [{ kind: "delete-topic", topicId }],
     };
     faults.strikes.hit("peer.outsider");
-    await peers.request(image.controllerNodeId, "controller", request, EVERY_MS).catch((error: unknown) => {
+    await peers.request(image.controllerNodeId, CONTROLLER, request, EVERY_MS).catch((error: unknown) => {
       if (!(error instanceof Trouble)) throw error;
     });
   }

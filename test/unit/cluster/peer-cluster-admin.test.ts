@@ -3,8 +3,9 @@ import { expect, test } from "bun:test";
 import type { MoveQueue, PartitionMove } from "../../../src/cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../../../src/cluster/peer-cluster-admin.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
-import { type PeerHandler, type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";
+import { type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 
 const DEADLINE_MS = 1_000;
 
@@ -42,11 +43,11 @@ class Stage {
     const peers: Pick<PeerNetwork, "handle" | "request" | "getState"> = {
       getState: (other) =>
         other === nodeId ? undefined : { isConnected: other !== 2 || this.isTwoReachable, silentMs: 0, loopDelayMs: 0 },
-      handle: (kind, handler) => void this.#handlers.set(`${nodeId} ${kind}`, handler),
+      handle: (kind, handler) => void this.#handlers.set(`${nodeId} ${kind}`, handler as PeerHandler),
       request: async (toNodeId, kind, body) => {
         const handler = this.#handlers.get(`${toNodeId} ${kind}`);
         if (handler === undefined || (toNodeId === 2 && !this.isTwoReachable)) throw unreachable(toNodeId, "refused");
-        return handler(nodeId, body);
+        return handler(nodeId, body) as Promise<never>;
       },
     };
     return new PeerClusterAdmin({

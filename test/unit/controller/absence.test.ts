@@ -24,7 +24,7 @@ class Peer {
       getState: () => this.state,
       request: async (nodeId, _kind, _body, deadlineMs) => {
         if (this.behaviour === "refuses") throw unreachable(nodeId, "connection refused");
-        if (this.behaviour === "answers") return {};
+        if (this.behaviour === "answers") return { loopDelayMs: 0 } as never;
         await this.clock.sleep(deadlineMs);
         throw new Trouble({ code: "peer-timeout", message: "no answer", retryable: true });
       },

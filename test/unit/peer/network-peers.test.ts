@@ -1,17 +1,18 @@
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { encodeFrame, MESSAGE_BYTES_MAX } from "../../../src/peer/messages.ts";
-import type { PeerRequestKind } from "../../../src/peer/peer-network.ts";
+import type { PeerCallKind } from "../../../src/peer/peer-call.ts";
 import { introduce, SimPeers } from "./sim-peers.ts";
+import { untyped } from "./untyped-call.ts";
 
 const never = new Promise<never>(() => {});
 
 test("a request is answered, with bytes and maps in it", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  two.peers.handle("controller", async (from, body) => new Map([[from, body]]));
+  two.peers.handle(untyped("controller"), async (from, body) => new Map([[from, body]]));
   const body = { slot: 7, bytes: new Uint8Array([0, 255]), names: new Map([["a", [1, null, true]]]) };
-  expect(sim.settle(one.peers.request(2, "controller", body, 1000))).toEqual(new Map([[1, body]]));
+  expect(sim.settle(one.peers.request(2, untyped("controller"), body, 1000))).toEqual(new Map([[1, body]]));
   expect(one.logger.names()).toEqual(["peer.connected"]);
 });
 
@@ -19,9 +20,9 @@ test("what is told arrives without an answer", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
   const told: unknown[] = [];
-  two.peers.handle("nudge", async (_, body) => told.push(body));
-  one.peers.tell(2, "nudge", { slot: 9 });
-  one.peers.tell(3, "nudge", { slot: 9 });
+  two.peers.handle(untyped("nudge"), async (_, body) => told.push(body));
+  one.peers.tell(2, untyped("nudge"), { slot: 9 });
+  one.peers.tell(3, untyped("nudge"), { slot: 9 });
   sim.runUntil(() => told.length > 0);
   expect(told).toEqual([{ slot: 9 }]);
 });
@@ -29,25 +30,25 @@ test("what is told arrives without an answer", () => {
 test("requests made before the connection is open are answered too", () => {
   const sim = new SimPeers();
   const [one, two] = [sim.start(1), sim.start(2)];
-  two.peers.handle("verify", async () => "yes");
+  two.peers.handle(untyped("verify"), async () => "yes");
   introduce([one, two]);
-  expect(sim.settle(one.peers.request(2, "verify", null, 1000))).toBe("yes");
+  expect(sim.settle(one.peers.request(2, untyped("verify"), null, 1000))).toBe("yes");
 });
 
 test("a request ends with a trouble that says why", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  const ask = (nodeId: number, kind: PeerRequestKind, body: unknown = null) => sim.settle(one.peers.request(nodeId, kind, body, 1000));
-  two.peers.handle("markers", () => never);
-  two.peers.handle("verify", async () => {
+  const ask = (nodeId: number, kind: PeerCallKind, body: unknown = null) => sim.settle(one.peers.request(nodeId, untyped(kind), body, 1000));
+  two.peers.handle(untyped("markers"), () => never);
+  two.peers.handle(untyped("verify"), async () => {
     throw new Trouble({ code: "not-now", message: "later", retryable: true });
   });
-  two.peers.handle("moved", async () => "x".repeat(MESSAGE_BYTES_MAX));
+  two.peers.handle(untyped("status"), async () => "x".repeat(MESSAGE_BYTES_MAX));
   expect(ask(3, "markers")).toBe("peer-unreachable");
   expect(ask(2, "controller")).toBe("peer-unsupported");
   expect(ask(2, "verify")).toBe("not-now");
   expect(ask(2, "controller", "x".repeat(MESSAGE_BYTES_MAX))).toBe("peer-message-too-large");
-  expect(ask(2, "moved")).toBe("peer-message-too-large");
+  expect(ask(2, "status")).toBe("peer-message-too-large");
   const startMs = sim.scheduler.nowMs;
   expect(ask(2, "markers")).toBe("peer-timeout");
   expect(sim.scheduler.nowMs - startMs).toBeWithin(1000, 1001);
@@ -57,10 +58,10 @@ test("a request ends with a trouble that says why", () => {
 test("what a handler throws that is no trouble is a bug", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  two.peers.handle("verify", async () => {
+  two.peers.handle(untyped("verify"), async () => {
     throw new TypeError("oops");
   });
-  one.peers.tell(2, "verify", null);
+  one.peers.tell(2, untyped("verify"), null);
   sim.runUntil(() => sim.bugs.length > 0);
   expect(String(sim.bugs[0])).toContain("oops");
 });
@@ -68,15 +69,15 @@ test("what a handler throws that is no trouble is a bug", () => {
 test("a killed peer is reported once and at once, and open requests end", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  two.peers.handle("markers", () => never);
-  const open = one.peers.request(2, "markers", null, 60_000);
+  two.peers.handle(untyped("markers"), () => never);
+  const open = one.peers.request(2, untyped("markers"), null, 60_000);
   sim.run(100);
   const startMs = sim.scheduler.nowMs;
   two.process.kill("test");
   expect(sim.settle(open)).toBe("peer-unreachable");
   sim.runUntil(() => one.lost.length > 0);
   expect(sim.scheduler.nowMs - startMs).toBeLessThan(100);
-  expect(sim.settle(one.peers.request(2, "markers", null, 60_000))).toBe("peer-unreachable");
+  expect(sim.settle(one.peers.request(2, untyped("markers"), null, 60_000))).toBe("peer-unreachable");
   sim.run(30_000);
   expect(one.lost).toEqual([2]);
   expect(one.logger.names()).toEqual(["peer.connected", "peer.disconnected", "peer.lost"]);
@@ -156,9 +157,9 @@ test("a peer that has registered a moment ago is let in after the log was read",
     reads++;
     one.peers.setPeers([one.place, two.place]);
   });
-  one.peers.handle("verify", async () => "yes");
+  one.peers.handle(untyped("verify"), async () => "yes");
   two.peers.setPeers([one.place, two.place]);
-  expect(sim.settle(two.peers.request(1, "verify", null, 1000))).toBe("yes");
+  expect(sim.settle(two.peers.request(1, untyped("verify"), null, 1000))).toBe("yes");
   expect(reads).toBe(1);
   expect(one.logger.names()).not.toContain("peer.refused");
 });
@@ -171,9 +172,9 @@ test("a stranger is refused after the log was read, and cannot make us read it a
     reads++;
   });
   const served: unknown[] = [];
-  one.peers.handle("nudge", async (_, body) => served.push(body));
+  one.peers.handle(untyped("nudge"), async (_, body) => served.push(body));
   stranger.peers.setPeers([one.place]);
-  stranger.peers.tell(1, "nudge", "let me in");
+  stranger.peers.tell(1, untyped("nudge"), "let me in");
   sim.run(10_000);
   expect(served).toEqual([]);
   expect(reads).toBeWithin(2, 41);
@@ -186,10 +187,10 @@ test("a stranger that says nothing wrong but its certificate is not taken for a 
   const sim = new SimPeers();
   const [one] = sim.startPair();
   const served: unknown[] = [];
-  one.peers.handle("nudge", async (_, body) => served.push(body));
+  one.peers.handle(untyped("nudge"), async (_, body) => served.push(body));
   const stranger = sim.start(2);
   stranger.peers.setPeers([one.place]);
-  stranger.peers.tell(1, "nudge", "let me in");
+  stranger.peers.tell(1, untyped("nudge"), "let me in");
   sim.run(5_000);
   expect(served).toEqual([]);
   expect(one.logger.names()).toContain("peer.refused");
@@ -293,7 +294,7 @@ test("a newer release may say more, and speaks the older version", () => {
 test("a closed network lets nobody in and keeps nothing open", async () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  const open = one.peers.request(2, "markers", null, 1000);
+  const open = one.peers.request(2, untyped("markers"), null, 1000);
   await one.peers.close();
   expect(sim.settle(open)).toBe("peer-unreachable");
   sim.runUntil(() => two.lost.length > 0);

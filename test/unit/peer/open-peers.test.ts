@@ -8,6 +8,7 @@ import type { PeerNetwork, PeerPlace } from "../../../src/peer/peer-network.ts";
 import { TlsTransport } from "../../../src/peer/tls-transport.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
+import { untyped } from "./untyped-call.ts";
 
 const opened: PeerNetwork[] = [];
 
@@ -29,16 +30,16 @@ function open(nodeId: number, config: Partial<Config> = {}): { readonly peers: P
 
 test("two brokers talk over TLS, a large message too", async () => {
   const [one, two] = [open(1), open(2)];
-  two.peers.handle("controller", async (from, body) => ({ from, body }));
+  two.peers.handle(untyped("controller"), async (from, body) => ({ from, body }));
   for (const { peers } of [one, two]) peers.setPeers([one.place, two.place]);
   const body = new Uint8Array(8 * 1024 ** 2).fill(7);
-  expect(await one.peers.request(2, "controller", body, 60_000)).toEqual({ from: 1, body });
+  expect(await one.peers.request(2, untyped("controller"), body, 60_000)).toEqual({ from: 1, body });
 });
 
 test("what a newcomer sends is not looked at until the metadata log names it, and not lost", async () => {
   const [one, newcomer] = [open(1), open(2)];
   const served: string[] = [];
-  one.peers.handle("verify", async () => served.push("request"));
+  one.peers.handle(untyped("verify"), async () => served.push("request"));
   const asked = Promise.withResolvers<void>();
   const learnt = Promise.withResolvers<void>();
   one.peers.onDoubt(async () => {
@@ -48,7 +49,7 @@ test("what a newcomer sends is not looked at until the metadata log names it, an
     one.peers.setPeers([newcomer.place]);
   });
   newcomer.peers.setPeers([one.place]);
-  const answer = newcomer.peers.request(1, "verify", null, 60_000);
+  const answer = newcomer.peers.request(1, untyped("verify"), null, 60_000);
   await asked.promise;
   learnt.resolve();
   await answer;
@@ -58,10 +59,10 @@ test("what a newcomer sends is not looked at until the metadata log names it, an
 test("the certificate of an earlier process of the same node is refused", async () => {
   const [one, old, current] = [open(1), open(2), open(2)];
   one.peers.setPeers([current.place]);
-  one.peers.handle("verify", async () => "yes");
+  one.peers.handle(untyped("verify"), async () => "yes");
   for (const { peers } of [old, current]) peers.setPeers([one.place]);
-  expect(await current.peers.request(1, "verify", null, 60_000)).toBe("yes");
-  await expect(old.peers.request(1, "verify", null, 60_000)).rejects.toMatchObject({ code: "peer-unreachable" });
+  expect(await current.peers.request(1, untyped("verify"), null, 60_000)).toBe("yes");
+  await expect(old.peers.request(1, untyped("verify"), null, 60_000)).rejects.toMatchObject({ code: "peer-unreachable" });
 });
 
 test("a broker on every interface is reached where its clients reach it", () => {

@@ -2,8 +2,8 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { MoveTurns } from "../../../../src/cluster/moves/move-turns.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
-import type { PeerHandler } from "../../../../src/peer/peer-network.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
 
 /** Brokers 1 to 3. Their work ends when the test says so. */
 function makeStage(machines = ["a", "a", "a"]) {
@@ -16,14 +16,14 @@ function makeStage(machines = ["a", "a", "a"]) {
   const handlers = new Map<number, PeerHandler>();
   const request = (to: number, _kind: string, _body: unknown, deadlineMs: number) =>
     Promise.race([
-      handlers.get(to)!(0, null),
+      handlers.get(to)!(0, null) as Promise<never>,
       clock.sleep(deadlineMs).then(() => Promise.reject(new Trouble({ code: "peer-timeout", message: "no answer", retryable: true }))),
     ]);
   const turns = nodeIds.map(
     (nodeId) =>
       new MoveTurns({
         ...{ nodeId, clock, metadata: { image: image as unknown as ClusterImage } },
-        peers: { handle: (_kind, handler) => handlers.set(nodeId, handler), request },
+        peers: { handle: (_kind, handler) => handlers.set(nodeId, handler as PeerHandler), request },
         neighbours: { isNear: ({ machineId }) => machineId === machines[nodeId - 1] },
       }),
   );

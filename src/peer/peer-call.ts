@@ -1,0 +1,40 @@
+/**
+ * A call between brokers: its name in the frame, with the types of its request and its reply. Each call is declared once, beside its
+ * handler, and both ends take their types from that declaration.
+ *
+ * Both types are sent as JSON (`body-codec.ts`), and brokers of different releases talk to each other during a rolling upgrade. So the
+ * names of their fields are part of the protocol, and a new field must be optional. `test/unit/peer/recorded-frames.test.ts` compares
+ * every call with its recorded frames.
+ */
+
+export const PEER_CALL_KINDS = [
+  "ping",
+  "nudge",
+  "controller",
+  "markers",
+  "verify",
+  "review",
+  "reassign",
+  "status",
+  "takeover",
+  "turn",
+] as const;
+export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
+
+/** At run time a call is only its kind. */
+export type PeerCall<Request, Reply> = PeerCallKind & { readonly __signature: (request: Request) => Reply };
+
+/** Rejects with a Trouble, which the caller receives. Any other error is a bug. */
+export type PeerHandler<Request = unknown, Reply = unknown> = (fromNodeId: number, request: Request) => Promise<Reply>;
+
+export function peerCall<Request, Reply>(kind: PeerCallKind): PeerCall<Request, Reply> {
+  return kind as PeerCall<Request, Reply>;
+}
+
+export interface Pulse {
+  /** How late the sender's event loop is. */
+  readonly loopDelayMs: number;
+}
+
+/** The network answers this call itself. */
+export const PING = peerCall<Pulse, Pulse>("ping");

@@ -1,0 +1,146 @@
+/**
+ * A request and a reply of every call between brokers, with every optional field and every kind of change.
+ *
+ * The compiler compares the samples with the types of the calls, and `recorded-frames.test.ts` compares them with the recorded bytes. So a
+ * field that is renamed or added fails the type check first, and the test after its sample was corrected.
+ */
+import { NUDGE } from "../../../src/cluster/membership.ts";
+import { TURN } from "../../../src/cluster/moves/move-turns.ts";
+import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
+import { TAKEOVER } from "../../../src/cluster/takeover/peer-watch.ts";
+import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
+import { CONTROLLER } from "../../../src/controller/controller-link.ts";
+import type { PeerMessage } from "../../../src/peer/messages.ts";
+import { type PeerCall, type PeerCallKind, PING } from "../../../src/peer/peer-call.ts";
+import { VERIFY } from "../../../src/transaction/cluster-gate.ts";
+import { MARKERS } from "../../../src/transaction/cluster-marker-writer.ts";
+import { REVIEW } from "../../../src/transaction/reconciliation.ts";
+
+/** The type without optional fields, at any depth. */
+type Complete<Value> = Value extends Uint8Array | ReadonlyMap<unknown, unknown>
+  ? Value
+  : Value extends object
+    ? { readonly [Key in keyof Value]-?: Complete<Exclude<Value[Key], undefined>> }
+    : Value;
+
+/** One sample for each member of a union. */
+type EachKind<Union extends { readonly kind: string }> = { readonly [Kind in Union["kind"]]: Complete<Extract<Union, { kind: Kind }>> };
+
+export interface CallSample {
+  readonly kind: PeerCallKind;
+  readonly messages: readonly PeerMessage[];
+}
+
+function asked<Request, Reply>(
+  kind: PeerCall<Request, Reply>,
+  request: NoInfer<Complete<Request>>,
+  ...replies: NoInfer<Complete<Reply>>[]
+): CallSample {
+  const answers = replies.map((body): PeerMessage => ({ type: "answer", id: 1, body }));
+  return { kind, messages: [{ type: "request", id: 1, kind, body: request }, ...answers] };
+}
+
+function told<Request>(kind: PeerCall<Request, void>, request: NoInfer<Complete<Request>>): CallSample {
+  return { kind, messages: [{ type: "tell", kind, body: request }] };
+}
+
+const topicId = "AAAAAAAAAAAAAAAAAAAAAg";
+const stream = { topicId, partition: 3 };
+const producer = { producerId: 1000, producerEpoch: 2 };
+const copy = { slot: 9, bytes: new Uint8Array([0, 1, 255]) };
+const object = { objectKey: "object-2", sizeBytes: 4096, walId: "wal-1" };
+const range = { stream, baseOffset: 10, endOffset: 20, maxTimestampMs: 1_700_000_000_000, sizeBytes: 512 };
+const placement = { owners: [2], assignments: [[2, 1]] };
+const sets = [{ name: "retention.ms", expected: "1", value: "2" }];
+
+const CHANGES: EachKind<Change> = {
+  "create-topic": {
+    kind: "create-topic",
+    topicId,
+    topic: {
+      name: "orders",
+      partitionCount: 1,
+      replicationFactor: 2,
+      configs: new Map([["cleanup.policy", "compact"]]),
+      ...placement,
+      fork: { sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw", endOffsets: [20], isUncleaned: true },
+    },
+  },
+  "delete-topic": { kind: "delete-topic", topicId },
+  "create-partitions": { kind: "create-partitions", growth: { topicId, totalCount: 2, ...placement } },
+  "commit-object": {
+    kind: "commit-object",
+    ...object,
+    walCommitted: { lsn: 8192, predecessorChecksum: 77, walEpoch: 1 },
+    ranges: [{ ...range, term: 4, hasCheckpoint: true }],
+  },
+  "replace-ranges": {
+    kind: "replace-ranges",
+    ...object,
+    replacedAtMs: 1_700_000_001_000,
+    replacements: [{ ...range, objectKeys: ["object-1"], checkpointKey: "object-1" }],
+    cleaning: { policy: "compact", endOffset: 20, forkLimit: 15 },
+  },
+  "release-uncleaned": { kind: "release-uncleaned", releases: [{ ...stream, lastSlot: 7 }] },
+  "write-off-object": { kind: "write-off-object", objectKey: "object-3", walId: "wal-1" },
+  "remove-objects": { kind: "remove-objects", objectKeys: ["object-1"] },
+  "advance-log-starts": { kind: "advance-log-starts", starts: [{ ...stream, term: 4, offset: 10, releaseBelow: 5 }] },
+  "alter-configs": { kind: "alter-configs", change: { resource: { kind: "topic", topicId }, sets } },
+  "update-features": { kind: "update-features", updates: [{ name: "transaction.version", expected: 1, level: 2 }] },
+  "raise-format": { kind: "raise-format", level: 5 },
+  "take-producer-ids": { kind: "take-producer-ids", count: 1000 },
+  "open-wal": { kind: "open-wal", walId: "wal-1", walEpoch: 2, sealedLsn: 8192 },
+  "hand-over": { kind: "hand-over", partitions: [{ ...stream, term: 4, endOffset: 20 }], toNodeId: 2 },
+  "abandon-wal": { kind: "abandon-wal", walId: "wal-0" },
+  leave: { kind: "leave", reason: "drained" },
+  "remove-broker": { kind: "remove-broker", nodeId: 3 },
+};
+
+const BROKER_CONFIG: Complete<Change> = { kind: "alter-configs", change: { resource: { kind: "other", type: 4, name: "1" }, sets } };
+
+const OUTCOMES: EachKind<ChangeOutcome> = {
+  done: { kind: "done" },
+  topic: { kind: "topic", outcome: "invalid-partitions", message: "too few" },
+  ranges: { kind: "ranges", accepted: [true, false] },
+  "producer-ids": { kind: "producer-ids", firstId: 1000, count: 1000 },
+  config: { kind: "config", outcome: "conflict" },
+  refused: { kind: "refused", code: "object-known", message: "object-3 is in the log" },
+};
+
+export const CALL_SAMPLES: readonly CallSample[] = [
+  asked(PING, { loopDelayMs: 3 }, { loopDelayMs: 5 }),
+  told(NUDGE, copy),
+  asked(
+    CONTROLLER,
+    { kind: "changes", nodeId: 1, brokerEpoch: 6, sequence: 2, changes: [...Object.values(CHANGES), BROKER_CONFIG] },
+    { kind: "outcomes", outcomes: Object.values(OUTCOMES), slot: 9, copy },
+    { kind: "stale", slot: 9, copy },
+    { kind: "fenced", message: "broker 1 has left the cluster", slot: 9, copy },
+  ),
+  asked(
+    MARKERS,
+    {
+      marker: { ...producer, isCommit: true, coordinatorEpoch: 4, transactionVersion: 2, onlyFirstOffset: 10 },
+      partitions: [{ topic: "orders", partition: 3 }],
+    },
+    ["written", "gone", "not-owner", "stale-epoch", "coordinator-fenced", "not-now"],
+  ),
+  asked(VERIFY, { transactionalId: "payments", ...producer, partitions: [{ topicName: "orders", ...stream }], mode: "add" }, [0]),
+  asked(
+    REVIEW,
+    { ...producer, topic: "orders", partition: 3, isAtGap: true, abortsOngoing: false },
+    { review: { transactionalId: "payments", isActive: false, endings: ["commit", "abort", "ongoing", "unknown"] }, searched: [0, 1] },
+  ),
+  asked(REASSIGN, [{ ...stream, toNodeId: 2 }], ["accepted", "idle", "elsewhere"]),
+  asked(STATUS, null, {
+    slot: 9,
+    features: [{ name: "transaction.version", min: 0, max: 2 }],
+    startedAtMs: 1_700_000_000_000,
+    moves: [{ ...stream, toNodeId: 2 }],
+    isLeaving: false,
+    hasClaimed: true,
+    stance: "acls",
+  }),
+  told(TAKEOVER, { nodeId: 3 }),
+  asked(TURN, null, undefined),
+];
