@@ -3,14 +3,14 @@
  * What gets lost is found by the next poll.
  */
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import { isServing } from "../controller/placement.ts";
-import { hasSignedOff } from "../controller/registration.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
-import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { PeerNetwork, PeerPlace } from "../peer/peer-network.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { peerCall } from "../peer/peer-call.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
+import { findPeerListener } from "../metadata/broker-status.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 
 export interface MembershipOptions {
   readonly metadata: BrokerMetadata;
@@ -33,10 +33,10 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
         logger.info("broker.ended", `broker ${id} has left the cluster; others own its partitions`, { peer: id });
     }
     // When this broker has left, the others cut it off: there is nobody to miss.
-    const hasLeft = image.getBroker(nodeId)?.isFenced === true;
-    if (!hasLeft) peers.setPeers(listPeers(image, nodeId));
+    const isCutOff = ended.has(nodeId);
+    if (!isCutOff) peers.setPeers(listPeers(image, nodeId));
     if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
-    if (hasLeft) peers.setPeers([]);
+    if (isCutOff) peers.setPeers([]);
   };
   peers.handle(NUDGE, async (_from, { slot, bytes }) => {
     await (bytes === undefined ? metadata.reach(slot) : metadata.accept({ slot, bytes }));
@@ -76,12 +76,7 @@ export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }:
 }
 
 function listEnded(image: ClusterImage): ReadonlySet<number> {
-  return new Set([...image.parts.brokersById.values()].filter(({ isFenced }) => isFenced).map(({ nodeId }) => nodeId));
-}
-
-/** All that own partitions or may be given some, by node id. One that was killed is among them until its WAL is evacuated. */
-export function listServing(image: ClusterImage): readonly BrokerState[] {
-  return [...image.parts.brokersById.values()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
+  return new Set([...image.parts.brokersById.values()].filter(hasLeft).map(({ nodeId }) => nodeId));
 }
 
 /** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */
@@ -90,13 +85,13 @@ export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getS
   return [...image.parts.wals.values()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));
 }
 
-/** The other living brokers that can be reached. */
+/** The other running brokers that have a peer listener. */
 export function listPeers(image: ClusterImage, nodeId: number): readonly PeerPlace[] {
   const places: PeerPlace[] = [];
   for (const broker of image.parts.brokersById.values()) {
-    const member = broker.nodeId === nodeId || hasSignedOff(broker) ? undefined : image.getMember(broker.nodeId);
-    if (member === undefined || member.peerPort === 0) continue;
-    places.push({ nodeId: broker.nodeId, host: member.peerHost, port: member.peerPort, fingerprint: member.fingerprint });
+    if (broker.nodeId === nodeId || !isRunning(broker)) continue;
+    const listener = findPeerListener(image.getMember(broker.nodeId));
+    if (listener !== undefined) places.push({ nodeId: broker.nodeId, ...listener });
   }
   return places;
 }

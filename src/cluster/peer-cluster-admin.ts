@@ -6,7 +6,6 @@
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import { hasSignedOff } from "../controller/registration.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
@@ -15,6 +14,7 @@ import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequ
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
 import { type PeerCall, peerCall } from "../peer/peer-call.ts";
+import { statusOf } from "../metadata/broker-status.ts";
 
 export interface ClusterAdminOptions {
   readonly metadata: BrokerMetadata;
@@ -198,8 +198,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
 }
 
 function conditionOf(broker: BrokerState, status: Status | undefined): BrokerCondition {
-  if (broker.isFenced) return "left";
-  if (hasSignedOff(broker)) return "stopped";
+  const logged = statusOf(broker);
+  if (logged === "left") return "left";
+  if (logged === "signed-off") return "stopped";
   if (status === undefined) return "silent";
   return status.isLeaving ? "draining" : "serving";
 }

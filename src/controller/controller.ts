@@ -23,6 +23,7 @@ import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Reques
 import { Evaluation } from "./evaluate.ts";
 import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
 
 export interface ControllerDependencies {
   readonly log: MetadataLog;
@@ -268,7 +269,7 @@ function applyChanges(evaluation: Evaluation, request: Extract<Request, { kind: 
   }
   if (sequence === asker.lastSequence) return { kind: "outcomes", outcomes: decodeOutcomes(asker.lastOutcomes) };
   if (sequence !== asker.lastSequence + 1) return { kind: "stale" };
-  if (asker.isFenced) return { kind: "fenced", message: `broker ${nodeId} has left the cluster` };
+  if (hasLeft(asker)) return { kind: "fenced", message: `broker ${nodeId} has left the cluster` };
   const outcomes = changes.map((change) => evaluation.evaluate(change, asker));
   evaluation.add({ type: "change-outcome", nodeId, brokerEpoch, sequence, outcomes: encodeOutcomes(outcomes) });
   return { kind: "outcomes", outcomes };

@@ -20,6 +20,7 @@ import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeK
 import { findForkError } from "./fork-check.ts";
 import { PartitionPlacer } from "./placement.ts";
 import { tryRaiseFormat } from "./registration.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
@@ -340,7 +341,7 @@ export class Evaluation {
   #removeBroker(nodeId: number): ChangeOutcome {
     const broker = this.draft.getBroker(nodeId);
     if (broker === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
-    if (!broker.isFenced) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
+    if (!hasLeft(broker)) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
     // The message goes to a client, which may have no right to the topic's name.
     const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
     if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);

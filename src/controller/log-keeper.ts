@@ -16,7 +16,7 @@ import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
-import { hasSignedOff } from "./registration.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LogKeeperDependencies {
   readonly log: MetadataLog;
@@ -125,7 +125,7 @@ export class LogKeeper {
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
     if (log.image.formatLevel < MEMBERS_FORMAT) return false;
-    return [...log.image.parts.brokersById.values()].some((broker) => broker.nodeId !== nodeId && !hasSignedOff(broker));
+    return [...log.image.parts.brokersById.values()].some((broker) => broker.nodeId !== nodeId && isRunning(broker));
   }
 
   async #poll(): Promise<void> {

@@ -77,7 +77,7 @@ export interface RegisterOptions {
   readonly signal?: AbortSignal;
 }
 
-const UNKNOWN_MEMBER = { machineId: "", walPlace: "", processId: 0, processStart: "", peerHost: "", peerPort: 0, fingerprint: "" };
+const UNKNOWN_MEMBER = { machineId: "", walPlace: "", processId: 0, processStart: "", ...NO_PEER_LISTENER };
 
 const DEFAULT_GARBAGE_GRACE_MS = 60_000;
 const DEFAULT_REPLACED_RETENTION_MS = 86_400_000;

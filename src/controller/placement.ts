@@ -1,14 +1,14 @@
 /**
  * Which living broker gets a partition: the one with the fewest. The partitions of one topic go round all of them, so that each shares its load.
  *
- * Living, as far as the log knows: registered with listeners, not ended, and with an open WAL. The log learns of a death only when the WAL of that broker is
+ * A living broker has the status "serving" (`metadata/broker-status.ts`). The log learns of a death only when the WAL of that broker is
  * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`absence.ts`).
  */
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import type { Placement } from "../metadata/record-parts.ts";
 import type { IsAbsent } from "./absence.ts";
-import { hasSignedOff } from "./registration.ts";
+import { isServing } from "../metadata/broker-status.ts";
 
 /** A topic with more partitions is placed in longer runs, which bounds its record. */
 const RUNS_PER_BROKER = 64;
@@ -89,9 +89,4 @@ export class PartitionPlacer {
     this.#counts ??= new Map(Array.from(this.#draft.brokers(), ({ nodeId }) => [nodeId, this.#draft.countPartitionsOf(nodeId)]));
     return this.#counts;
   }
-}
-
-/** A broker's first change after its registration says that its WAL is open. */
-export function isServing(broker: BrokerState): boolean {
-  return !hasSignedOff(broker) && broker.lastSequence > 0;
 }

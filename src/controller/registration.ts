@@ -18,6 +18,8 @@ import type { ImageDraft } from "../metadata/image-draft.ts";
 import { walPlaceNote } from "../metadata/wal-places.ts";
 import type { Request, Verdict } from "./changes.ts";
 import type { Evaluation } from "./evaluate.ts";
+import { isRunning } from "../metadata/broker-status.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
 
 export function register(evaluation: Evaluation, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
@@ -42,7 +44,7 @@ export function register(evaluation: Evaluation, { registration }: Extract<Reque
   const brokerEpoch = draft.slot;
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   // Nobody writes under the epoch of a sign-off.
-  if (current !== undefined && !current.isFenced && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
+  if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   evaluation.forgetWalPlace(walId);
   evaluation.add({ type: "broker-registered", ...registered });
@@ -73,7 +75,7 @@ function adoptPartitions(evaluation: Evaluation, nodeId: number, walId: string):
 
 /** The newest of `others` that may still run a release which does not read the next format. */
 function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): BrokerState | undefined {
-  const old = others.filter((other) => !hasSignedOff(other) && readMemberNote(draft, other.nodeId)?.brokerEpoch !== other.brokerEpoch);
+  const old = others.filter((other) => isRunning(other) && readMemberNote(draft, other.nodeId)?.brokerEpoch !== other.brokerEpoch);
   return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
 }
 
@@ -83,7 +85,7 @@ export function tryRaiseFormat(evaluation: Evaluation, level: number): boolean {
   if (draft.formatLevel >= level) return true;
   const canRead = (broker: BrokerState): boolean => {
     const state = draft.getMember(broker.nodeId);
-    return hasSignedOff(broker) || (state?.brokerEpoch === broker.brokerEpoch && state.member.formatLevel >= level);
+    return !isRunning(broker) || (state?.brokerEpoch === broker.brokerEpoch && state.member.formatLevel >= level);
   };
   if (draft.formatLevel > FIRST_FORMAT && ![...draft.brokers()].every(canRead)) return false;
   raiseFormat(evaluation, level);
@@ -100,11 +102,6 @@ function raiseFormat(evaluation: Evaluation, level: number): void {
     evaluation.add(memberNote(nodeId, undefined));
     if (note.brokerEpoch === brokerEpoch) evaluation.add({ type: "broker-member", ...note });
   }
-}
-
-/** It said at its end that it stops, or another broker has recovered what it left. */
-export function hasSignedOff({ listeners, isFenced }: Pick<BrokerState, "listeners" | "isFenced">): boolean {
-  return listeners.length === 0 || isFenced;
 }
 
 export const REGISTRATION_CHANGED = "registration-changed";
@@ -133,7 +130,7 @@ export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nod
 export function signOff(evaluation: Evaluation, { nodeId, brokerEpoch, isWalEmpty }: Extract<Request, { kind: "sign-off" }>): Verdict {
   const current = evaluation.draft.getBroker(nodeId);
   // Otherwise the registration of a process that has replaced the asker would go.
-  if (current?.brokerEpoch === brokerEpoch && !current.isFenced) {
+  if (current?.brokerEpoch === brokerEpoch && !hasLeft(current)) {
     const { incarnation, walId, rack } = current;
     const state = evaluation.draft.getMember(nodeId);
     evaluation.add(endedEpochNote(brokerEpoch));

@@ -10,7 +10,7 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { LOG_PREFIX, slotKey } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { hasSignedOff } from "./registration.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 
 /** Why a node id may not register. */
 export interface Occupation {
@@ -25,7 +25,7 @@ export function findOccupation(image: ClusterImage, nodeId: number): Occupation 
   const brokers = [...image.parts.brokersById.values()].sort((left, right) => right.brokerEpoch - left.brokerEpoch);
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
-  if (!hasSignedOff(newest)) return { by: newest, topicNames: undefined };
+  if (isRunning(newest)) return { by: newest, topicNames: undefined };
   // Whoever has data here comes back to it.
   if (listTopics(image, nodeId).length > 0) return undefined;
   for (const by of brokers) {

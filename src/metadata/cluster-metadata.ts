@@ -42,6 +42,8 @@ export interface BrokerView {
   /** Advertised listeners by name. */
   readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number; readonly securityProtocol: string }[];
   readonly isFenced: boolean;
+  /** Sequence number of its last request in the log, or 0. For what these fields mean together, use `broker-status.ts`. */
+  readonly lastSequence: number;
 }
 
 export interface ImageView {

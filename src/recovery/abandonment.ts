@@ -11,7 +11,6 @@ import { Trouble } from "../base/trouble.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
-import { listServing } from "../cluster/membership.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
@@ -33,6 +32,7 @@ import { formatWal } from "../storage/wal/open-wal.ts";
 import { findCluster, getStartRetry, refused, watchFence } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
+import { listServing } from "../metadata/broker-status.ts";
 
 export { SKIPPED_OFFSETS };
 
@@ -119,7 +119,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
   const header = await formatWal(device, world.crc32c, world.random);
   limitSizes(config, world, header);
-  const member = { ...world.describeProcess(config), walPlace: "memory:", peerHost: "", peerPort: 0, fingerprint: "" };
+  const member = { ...world.describeProcess(config), walPlace: "memory:", ...NO_PEER_LISTENER };
   const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch });
   const undo = new Undo();
   try {

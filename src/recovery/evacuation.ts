@@ -28,6 +28,7 @@ import { handOverInWaves } from "./evacuation-waves.ts";
 import { refused, watchFence } from "./existing-cluster.ts";
 import { OutageWatch, STORE_STALLED } from "./outage-watch.ts";
 import { Standby } from "./standby.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
 
 export interface EvacuationResult {
   readonly movedCount: number;
@@ -81,7 +82,7 @@ async function attempt(
     const { clusterId } = cluster.image;
     const broker = cluster.previous;
     if (broker === undefined) throw refused("broker-unknown", `node.id=${nodeId} is not registered in cluster ${clusterId}`);
-    if (broker.isFenced) return { movedCount: 0, tookMs: 0, steps: steps.fields };
+    if (hasLeft(broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
     steps.done("readLogMs");
 
     const member = findMember(cluster, broker, world.describeProcess(config).machineId);
@@ -90,7 +91,7 @@ async function attempt(
     const device = await world.openWalDevice(parseWal(member.walPlace, `the registration of broker ${nodeId}`));
     const deviceUndo = undo.push(() => device.close());
     limitSizes(config, world, await readOwnHeader(device, world, broker, clusterId));
-    const place = { ...world.describeProcess(config), walPlace: member.walPlace, peerHost: "", peerPort: 0, fingerprint: "" };
+    const place = { ...world.describeProcess(config), walPlace: member.walPlace, ...NO_PEER_LISTENER };
     const outage = new OutageWatch(cluster.clusterStore, world);
     undo.push(async () => outage.close());
     // The lock proves the death of this registration only. The broker may have been started again with another WAL.

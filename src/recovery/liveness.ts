@@ -14,12 +14,13 @@ import { acceptsConnections, askListeners } from "../broker/peer-check.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
-import { hasSignedOff } from "../controller/registration.ts";
 import { readMemberNote } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { getStartRetry, refused } from "./existing-cluster.ts";
 import { WalSearch } from "./wal-search.ts";
+import { findPeerListener } from "../metadata/broker-status.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LivenessOptions {
   readonly config: Config;
@@ -55,7 +56,7 @@ export class Liveness {
     const { world } = this.#options;
     const { nodeId, listeners } = broker;
     const image = this.#image;
-    const isActive = !hasSignedOff(broker);
+    const isActive = isRunning(broker);
     const member = image.getMember(nodeId) ?? readMemberNote(image, nodeId)?.member;
     const condition = member !== undefined && isActive ? world.neighbours.look(member) : "unknown";
     if (condition === "running") throw this.#alive(nodeId, `it is process ${member?.processId} on this machine`);
@@ -64,7 +65,7 @@ export class Liveness {
     const wal = await this.#wals.find(broker.walId);
     if (wal.kind === "locked") throw this.#alive(nodeId, `a process has locked its WAL at ${wal.place}`);
     const hasEnded = condition === "gone" || wal.kind === "free";
-    const peerPlace = isActive && !hasEnded && member?.peerPort ? { host: member.peerHost, port: member.peerPort } : undefined;
+    const peerPlace = isActive && !hasEnded ? findPeerListener(member) : undefined;
     const [addresses, hasPeerPort] = await Promise.all([
       askListeners({ clusterId: image.clusterId, nodeId, listeners }, world, ANSWER_WITHIN_MS),
       peerPlace !== undefined && acceptsConnections(peerPlace, world, ANSWER_WITHIN_MS),

@@ -7,8 +7,8 @@
 
 import type { World } from "../broker/world.ts";
 import { type CheckPresence, PRESENCE_WITHIN_MS } from "../controller/absence.ts";
-import type { MemberInfo } from "../metadata/record-parts.ts";
 import type { PeerTransport } from "../peer/peer-transport.ts";
+import { findPeerListener, type PeerListener } from "../metadata/broker-status.ts";
 
 const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 
@@ -18,11 +18,11 @@ export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTran
   /** By fingerprint. An evacuation hands over in several waves, and only the first one waits for a silent broker. */
   const missed = new Set<string>();
 
-  const shakeHands = ({ peerHost: host, peerPort: port, fingerprint }: MemberInfo): Promise<boolean> => {
+  const shakeHands = (listener: PeerListener): Promise<boolean> => {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const timer = clock.schedule(PRESENCE_WITHIN_MS, () => resolve(false));
     transport ??= world.makePeerTransport();
-    transport.connect({ host, port, fingerprint }, PRESENCE_WITHIN_MS, IGNORED).then(
+    transport.connect(listener, PRESENCE_WITHIN_MS, IGNORED).then(
       (connection) => {
         connection.terminate();
         resolve(true);
@@ -36,8 +36,9 @@ export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTran
     if (member === undefined) return false;
     const condition = neighbours.isNear(member) ? neighbours.look(member) : "unknown";
     if (condition !== "unknown") return condition === "running";
-    if (member.peerPort === 0 || missed.has(member.fingerprint)) return false;
-    const isPresent = await shakeHands(member);
+    const listener = findPeerListener(member);
+    if (listener === undefined || missed.has(member.fingerprint)) return false;
+    const isPresent = await shakeHands(listener);
     if (!isPresent) missed.add(member.fingerprint);
     return isPresent;
   };

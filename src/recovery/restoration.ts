@@ -6,7 +6,6 @@ import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
-import { hasSignedOff } from "../controller/registration.ts";
 import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -14,6 +13,7 @@ import { continueWithout, type LostPartition, listPartitions } from "./abandonme
 import { findCluster } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LostWal {
   readonly walId: string;
@@ -90,7 +90,7 @@ async function findLostWals(image: ClusterImage, liveness: Liveness): Promise<re
 function listUnreleased(image: ClusterImage, broker: BrokerState): readonly string[] {
   const isNeeded = (walId: string): boolean => {
     if (walId !== broker.walId) return image.hasPartitionsOf(walId);
-    return !isEmptyWalNoted(image, broker) && (!hasSignedOff(broker) || image.hasPartitionsOf(walId));
+    return !isEmptyWalNoted(image, broker) && (isRunning(broker) || image.hasPartitionsOf(walId));
   };
   return [...image.parts.wals.values()]
     .filter(({ nodeId, walId }) => nodeId === broker.nodeId && isNeeded(walId))

@@ -26,8 +26,9 @@ import type { SerialHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { getReplicationFactor, isRunning, Replicas } from "../topics/replicas.ts";
+import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { findAssignmentError } from "../topics/topic-creation.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
 
 interface Reassignment extends MoveRequest {
   /** Null: the one that is under way is cancelled. */

@@ -6,6 +6,7 @@
  */
 import type { BrokerView, ImageView, PartitionView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
 
 /** What Metadata and DescribeTopicPartitions say of a partition. Partitions share the lists, which must not be changed. */
 export interface PartitionReplicas {
@@ -72,10 +73,6 @@ export class Replicas {
 export function getReplicationFactor(image: ImageView, { topicId, replicationFactor }: TopicView, partition = 0): number {
   const term = image.getPartition(topicId, partition)?.term ?? 0;
   return getAssignment(image, topicId, partition, term).replicas?.length ?? replicationFactor;
-}
-
-export function isRunning({ isFenced, listeners }: BrokerView): boolean {
-  return !isFenced && listeners.length > 0;
 }
 
 function firstReplicaOf({ ownerNodeId, offlineOwnerNodeId }: PartitionView): number {

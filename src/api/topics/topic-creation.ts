@@ -9,8 +9,8 @@ import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-m
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
-import { isRunning } from "./replicas.ts";
 import { findTopicNameError, hasCollisionChars, unifyCollisionChars } from "./topic-names.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
 
 export interface TopicRequest {
   readonly name: string;
@@ -147,10 +147,10 @@ function badAssignment(message: string): ApiError {
   return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
 }
 
-/** The first broker of an assignment that serves. */
+/** The first broker of an assignment that runs. The controller replaces one that is still starting. */
 export function findOwner(image: ImageView, brokerIds: readonly number[]): number | undefined {
-  const serving = new Set(image.brokers().flatMap((broker) => (isRunning(broker) ? [broker.nodeId] : [])));
-  return brokerIds.find((nodeId) => serving.has(nodeId));
+  const running = new Set(image.brokers().flatMap((broker) => (isRunning(broker) ? [broker.nodeId] : [])));
+  return brokerIds.find((nodeId) => running.has(nodeId));
 }
 
 export function allFenced(partitionIndex: number): ApiError {

@@ -9,7 +9,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { StreamId } from "../../storage/types.ts";
-import { listServing } from "../membership.ts";
+import { listServing } from "../../metadata/broker-status.ts";
 
 /** A broker that lacks no more than this part of its share has enough: moves cost a pause. */
 const LITTLE = 0.1;

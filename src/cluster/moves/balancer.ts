@@ -8,10 +8,10 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
-import { listServing } from "../membership.ts";
 import type { PeerClusterAdmin } from "../peer-cluster-admin.ts";
 import { planBalance } from "./balance-plan.ts";
 import type { MoveQueue } from "./move-queue.ts";
+import { listServing } from "../../metadata/broker-status.ts";
 
 export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;

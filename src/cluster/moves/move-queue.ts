@@ -9,12 +9,12 @@ import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { isServing } from "../../controller/placement.ts";
 import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MoveTurns } from "./move-turns.ts";
+import { isServing } from "../../metadata/broker-status.ts";
 
 export interface PartitionMove {
   readonly topicId: string;

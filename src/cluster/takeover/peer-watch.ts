@@ -12,7 +12,6 @@
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import { hasSignedOff } from "../../controller/registration.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
 import { findRemoteWalTrouble } from "../../machine/network-file-system.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -22,6 +21,8 @@ import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { StopWatch } from "./stop-watch.ts";
 import { peerCall } from "../../peer/peer-call.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
+import { hasLeft } from "../../metadata/broker-status.ts";
 
 /** Says that the sender is taking over the broker `nodeId`. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
@@ -109,7 +110,7 @@ export class PeerWatch {
   /** Other registrations that have not ended. */
   private listOthers(): readonly BrokerState[] {
     const { metadata, nodeId } = this.options;
-    return [...metadata.image.parts.brokersById.values()].filter((broker) => broker.nodeId !== nodeId && !broker.isFenced);
+    return [...metadata.image.parts.brokersById.values()].filter((broker) => broker.nodeId !== nodeId && !hasLeft(broker));
   }
 
   private arrange(): void {
@@ -128,7 +129,7 @@ export class PeerWatch {
     if ([...this.suspects.values()].some(({ isRunning }) => isRunning)) this.standbyFromMs = clock.monotonicMs() + STANDBY_AFTER_MS;
     const near = this.listOthers().filter((other) => {
       const member = metadata.image.getMember(other.nodeId);
-      return member !== undefined && !hasSignedOff(other) && neighbours.isNear(member);
+      return member !== undefined && isRunning(other) && neighbours.isNear(member);
     });
     if (near.length === 0 || near.filter((other) => other.nodeId < nodeId).length >= STANDBY_BROKERS) neighbours.standBy(undefined);
     else if (clock.monotonicMs() >= this.standbyFromMs) neighbours.standBy(metadata.image.slot);
@@ -163,7 +164,7 @@ export class PeerWatch {
   private findGrace(broker: BrokerState): number | undefined {
     const { peers, metadata } = this.options;
     const { nodeId, walId, brokerEpoch } = broker;
-    if (hasSignedOff(broker)) return metadata.image.hasPartitionsOf(walId) ? COMING_BACK_MS : undefined;
+    if (!isRunning(broker)) return metadata.image.hasPartitionsOf(walId) ? COMING_BACK_MS : undefined;
     const state = peers.getState(nodeId);
     if (state === undefined) return undefined;
     if (!state.isConnected) return this.lost.get(nodeId) === brokerEpoch ? 0 : FIRST_CONTACT_MS;
@@ -224,7 +225,7 @@ export class PeerWatch {
     return this.listOthers().filter(
       (other) =>
         other.nodeId < nodeId &&
-        !hasSignedOff(other) &&
+        isRunning(other) &&
         !this.suspects.has(other.nodeId) &&
         metadata.image.getMember(other.nodeId)?.machineId === machineId,
     ).length;

@@ -4,7 +4,6 @@
  *   two-owners    a partition has another owner under the same term, or a lower one
  *   missing-tail  what was acknowledged above a partition's committed end does not lie in the WAL that the log names, or lies in another one as well
  */
-import { hasSignedOff } from "../../../src/controller/registration.ts";
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
 import type { PartitionState } from "../../../src/metadata/entities.ts";
@@ -25,6 +24,7 @@ import type { Target } from "../workloads/sim-routes.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimDisk } from "../world/sim-disk.ts";
 import type { LogModel } from "./history.ts";
+import { isRunning } from "../../../src/metadata/broker-status.ts";
 
 type Find = (anomaly: string, detail: string) => void;
 type Image = MetadataLog["image"];
@@ -84,7 +84,7 @@ export class OwnershipWatch {
   /** No partition waits for the WAL that this node was last registered with, and none can be given to it any more. */
   isEmptyHanded(nodeId: number): boolean {
     const broker = this.image?.getBroker(nodeId);
-    return broker !== undefined && hasSignedOff(broker) && this.image?.hasPartitionsOf(broker.walId) === false;
+    return broker !== undefined && !isRunning(broker) && this.image?.hasPartitionsOf(broker.walId) === false;
   }
 
   /** Of all partitions, those of coordinators too. `logs`: what clients know of some. Takes no time. */

@@ -40,7 +40,7 @@ export class FakeMetadata implements ClusterMetadata {
   constructor(nodeId = 1) {
     this.nodeId = nodeId;
     const listeners = [{ name: "PLAINTEXT", host: "127.0.0.1", port: 9092, securityProtocol: "PLAINTEXT" }];
-    this.brokers = [{ nodeId, brokerEpoch: 1, rack: undefined, listeners, isFenced: false }];
+    this.brokers = [{ nodeId, brokerEpoch: 1, rack: undefined, listeners, isFenced: false, lastSequence: 1 }];
   }
 
   get image(): ImageView {

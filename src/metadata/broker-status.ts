@@ -1,0 +1,68 @@
+/**
+ * The status of a broker in the metadata log. It is derived from the registration, and is not stored.
+ *
+ * | Status       | The registration                                           | Receives partitions |
+ * |--------------|------------------------------------------------------------|---------------------|
+ * | `starting`   | has listeners, and the log has no request under its epoch  | no                  |
+ * | `serving`    | has listeners, and the log has a request under its epoch   | yes                 |
+ * | `signed-off` | has no listeners                                           | no                  |
+ * | `left`       | was ended by the record `broker-ended`                     | no                  |
+ *
+ * The log does not notice a death. A killed broker keeps its status until it registers again or its WAL is evacuated.
+ */
+import type { BrokerView } from "./cluster-metadata.ts";
+import type { MemberInfo } from "./record-parts.ts";
+
+export type BrokerStatus =
+  /** It is opening its WAL. Its first request to the controller says that the WAL is open. */
+  | "starting"
+  | "serving"
+  /**
+   * No process serves clients under this node id, and partitions may still depend on its WAL. Either the broker has stopped, or another
+   * process acts in its name, as an evacuation does.
+   */
+  | "signed-off"
+  /** It was drained or evacuated, and has handed over its partitions. */
+  | "left";
+
+type Registration = Pick<BrokerView, "listeners" | "isFenced" | "lastSequence">;
+
+export function statusOf({ listeners, isFenced, lastSequence }: Registration): BrokerStatus {
+  if (isFenced) return "left";
+  if (listeners.length === 0) return "signed-off";
+  return lastSequence > 0 ? "serving" : "starting";
+}
+
+/** It is starting or serving. */
+export function isRunning(broker: Registration): boolean {
+  const status = statusOf(broker);
+  return status === "starting" || status === "serving";
+}
+
+export function isServing(broker: Registration): boolean {
+  return statusOf(broker) === "serving";
+}
+
+export function hasLeft(broker: Registration): boolean {
+  return statusOf(broker) === "left";
+}
+
+/** The brokers that may receive partitions, in order of node id. */
+export function listServing<Broker extends BrokerView>(image: { brokers(): Iterable<Broker> }): readonly Broker[] {
+  return [...image.brokers()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
+}
+
+/** What a process registers when it accepts no connections from other brokers. */
+export const NO_PEER_LISTENER = { peerHost: "", peerPort: 0, fingerprint: "" } as const;
+
+export interface PeerListener {
+  readonly host: string;
+  readonly port: number;
+  readonly fingerprint: string;
+}
+
+/** Where other brokers reach the process. Undefined if it has no peer listener, or if its registration is too old to name one. */
+export function findPeerListener(member: MemberInfo | undefined): PeerListener | undefined {
+  if (member === undefined || member.peerPort === NO_PEER_LISTENER.peerPort) return undefined;
+  return { host: member.peerHost, port: member.peerPort, fingerprint: member.fingerprint };
+}
