@@ -45,13 +45,13 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   const before = log.image;
   const summary = { all: newCount(), referenced: newCount(), keptAfterMerge: newCount(), garbage: newCount() };
   const uncleaned = countUncleanedReferences(before);
-  const isFound = new Uint8Array(before.parts.counters.nextObjectNumber);
+  const isFound = new Uint8Array(before.nextObjectNumber);
   const uncommitted: ObjectInfo[] = [];
   const changed: ObjectInfo[] = [];
   for await (const objects of listPages(store, DATA_PREFIX)) {
     for (const object of objects) {
       countObject(summary.all, object.sizeBytes);
-      const state = before.parts.objects.get(object.key);
+      const state = before.getObject(object.key);
       if (state === undefined) uncommitted.push(object);
       else {
         isFound[state.object.number] = 1;
@@ -63,9 +63,9 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
   }
   await log.readToEnd();
 
-  const isReferenced = (key: string): boolean => (log.image.parts.objects.get(key)?.references ?? 0) > 0;
+  const isReferenced = (key: string): boolean => log.image.isReferenced(key);
   const absent: ObjectState[] = [];
-  for (const state of before.parts.objects.values())
+  for (const state of before.objects())
     if (state.references > 0 && isFound[state.object.number] === 0 && isReferenced(state.object.key)) absent.push(state);
   const missing = await select(absent, async ({ object }) => (await store.head(object.key)) === undefined);
   const corrupt = changed.filter(({ key }) => isReferenced(key));
@@ -81,13 +81,13 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
     });
   }
   for (const { key, sizeBytes } of corrupt) {
-    const detail = `it has ${sizeBytes} bytes instead of ${log.image.parts.objects.get(key)?.object.sizeBytes}`;
+    const detail = `it has ${sizeBytes} bytes instead of ${log.image.getObject(key)?.object.sizeBytes}`;
     report({ finding: "corrupt", key, sizeBytes, detail, unreadable: references.get(key) ?? [] });
   }
 
   for (const object of await awaitCommits(uncommitted, before, { cluster, clock, onProgress })) report(describeOrphan(object, log.image));
   for (const { key, sizeBytes } of uncommitted) {
-    const state = log.image.parts.objects.get(key);
+    const state = log.image.getObject(key);
     if (state !== undefined) countObject(summary[classify(state, uncleaned)], sizeBytes);
   }
   return summary;
@@ -99,7 +99,7 @@ async function awaitCommits(
   before: ClusterImage,
   { cluster: { store, log }, clock, onProgress }: Pick<AuditOptions, "cluster" | "clock" | "onProgress">,
 ): Promise<readonly ObjectInfo[]> {
-  const isCommitted = ({ key }: ObjectInfo): boolean => log.image.parts.objects.get(key) !== undefined;
+  const isCommitted = ({ key }: ObjectInfo): boolean => log.image.getObject(key) !== undefined;
   const isBeingWritten = ({ key }: ObjectInfo): boolean => {
     const epoch = writerEpochOf(key);
     return epoch !== undefined && epoch <= log.image.slot && !hasEnded(epoch, before);

@@ -24,7 +24,7 @@ const PARALLEL_REQUESTS = 32;
 /** Rejects with a Trouble of the store. */
 export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgress }: LiveBytesOptions): Promise<LiveBytes> {
   const uses = new Map<SegmentObject, UsedPart[]>();
-  for (const topic of log.image.parts.topicsById.values()) {
+  for (const topic of log.image.topics()) {
     for (let partition = 0; partition < topic.partitionCount; partition += 1) {
       forEachUse(topic, partition, ({ object, isUncleaned, storedAs, isCheckpoint, fromOffset, endOffset }) => {
         if (isUncleaned) return;

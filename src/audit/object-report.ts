@@ -62,10 +62,10 @@ export async function reportObject(key: string, { store, log }: AuditedCluster, 
   const [info, bytes] = [await store.head(key), await store.get(key)];
   const { image } = log;
   if (info === undefined || bytes === undefined) throw missing(key, image);
-  const state = image.parts.objects.get(key);
+  const state = image.getObject(key);
   const segment = await checkSegment(key, bytes, world.crc32c, world.jobs);
   const walPart = walPartOf(key);
-  const wal = [...image.parts.wals.values()].find(({ walId }) => walPart !== undefined && walId.startsWith(walPart));
+  const wal = [...image.wals()].find(({ walId }) => walPart !== undefined && walId.startsWith(walPart));
   return {
     key,
     sizeBytes: bytes.length,
@@ -81,7 +81,7 @@ export async function reportObject(key: string, { store, log }: AuditedCluster, 
 }
 
 function describeUse(key: string, image: ClusterImage): ObjectUse {
-  const state = image.parts.objects.get(key);
+  const state = image.getObject(key);
   if (state === undefined) return "not committed";
   if (state.references > (countUncleanedReferences(image).get(state.object.number) ?? 0)) return "referenced";
   if (state.references > 0) return "kept after compaction";

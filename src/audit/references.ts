@@ -21,14 +21,14 @@ export interface Reference {
 }
 
 /** Of all objects of `keys`, with one pass over all ranges of the cluster. Without records that are below the log start. */
-export function findReferences({ parts }: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
+export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
   const add = (key: string, reference: Reference): void => {
     const known = found.get(key);
     if (known === undefined) found.set(key, [reference]);
     else known.push(reference);
   };
-  for (const state of parts.topicsById.values()) {
+  for (const state of image.topics()) {
     const { topicId, name: topic, partitions } = state;
     const storedIn = (object: SegmentObject): string => findSourceId(state, object) ?? topicId;
     for (const [partition, partitionState] of partitions.entries()) {
@@ -51,9 +51,9 @@ export function findReferences({ parts }: ClusterImage, keys: ReadonlySet<string
 }
 
 /** By object number: how many of its references are only the way back from log compaction. */
-export function countUncleanedReferences({ parts }: ClusterImage): ReadonlyMap<number, number> {
+export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<number, number> {
   const counts = new Map<number, number>();
-  for (const { partitions } of parts.topicsById.values()) {
+  for (const { partitions } of image.topics()) {
     for (const { object } of partitions.flatMap(listUncleanedRanges)) counts.set(object.number, (counts.get(object.number) ?? 0) + 1);
   }
   return counts;

@@ -40,7 +40,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const pace = new Pace(world.clock, bytesPerSecond);
   const damagedKeys = new Set<string>();
   const verified = { objects: 0, bytes: 0, ...state?.verified };
-  const isWanted = (key: string): boolean => (log.image.parts.objects.get(key)?.references ?? 0) > 0 && !known.has(key);
+  const isWanted = (key: string): boolean => log.image.isReferenced(key) && !known.has(key);
   const verify = async (key: string): Promise<number> => {
     const { isDamaged, sizeBytes } = await verifyObject(key, options);
     if (isDamaged) damagedKeys.add(key);
@@ -80,7 +80,7 @@ async function verifyObject(
   }
   // It may have been merged, expired and deleted meanwhile.
   await log.readToEnd();
-  const stated = log.image.parts.objects.get(key);
+  const stated = log.image.getObject(key);
   if (stated === undefined || stated.references === 0) return { isDamaged: false, sizeBytes };
   const references = findReferences(log.image, new Set([key])).get(key) ?? [];
   if (segment === undefined) {

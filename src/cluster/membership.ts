@@ -76,19 +76,19 @@ export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }:
 }
 
 function listEnded(image: ClusterImage): ReadonlySet<number> {
-  return new Set([...image.parts.brokersById.values()].filter(hasLeft).map(({ nodeId }) => nodeId));
+  return new Set(image.brokers().filter(hasLeft).map(({ nodeId }) => nodeId));
 }
 
 /** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */
 export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
   if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;
-  return [...image.parts.wals.values()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));
+  return [...image.wals()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));
 }
 
 /** The other running brokers that have a peer listener. */
 export function listPeers(image: ClusterImage, nodeId: number): readonly PeerPlace[] {
   const places: PeerPlace[] = [];
-  for (const broker of image.parts.brokersById.values()) {
+  for (const broker of image.brokers()) {
     if (broker.nodeId === nodeId || !isRunning(broker)) continue;
     const listener = findPeerListener(image.getMember(broker.nodeId));
     if (listener !== undefined) places.push({ nodeId: broker.nodeId, ...listener });

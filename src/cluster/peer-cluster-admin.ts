@@ -120,7 +120,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
   async describeBrokers(deadlineMs: number): Promise<readonly BrokerReport[]> {
     const { image } = this.#options.metadata;
     const statuses = await this.#askAll(deadlineMs);
-    const brokers = [...image.parts.brokersById.values()].sort((left, right) => left.nodeId - right.nodeId);
+    const brokers = image.brokers().toSorted((left, right) => left.nodeId - right.nodeId);
     return brokers.map((broker) => {
       const { nodeId, walId } = broker;
       const status = statuses.get(nodeId);

@@ -37,7 +37,7 @@ export function findPresent(
       (request) =>
         request.kind === "changes" && request.nodeId !== broker.nodeId && request.changes.some((change) => mayReceive(broker, change)),
     );
-  const others = [...image.parts.brokersById.values()].filter((broker) => broker.nodeId !== nodeId && isServing(broker));
+  const others = image.brokers().filter((broker) => broker.nodeId !== nodeId && isServing(broker));
   const candidates = others.filter(mayReceiveAny);
   if (candidates.length === 0) return undefined;
   return Promise.all(candidates.map((broker) => checkPresence(broker, image.getMember(broker.nodeId)))).then((answers) => {

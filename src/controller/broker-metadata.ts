@@ -254,7 +254,7 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   }
 
   describeObject(objectKey: string): ObjectSummary | undefined {
-    const state = this.image.parts.objects.get(objectKey);
+    const state = this.image.getObject(objectKey);
     if (state === undefined) return undefined;
     const { object, references } = state;
     return { number: object.number, sizeBytes: object.sizeBytes, references };

@@ -125,7 +125,7 @@ export class LogKeeper {
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
     if (log.image.formatLevel < MEMBERS_FORMAT) return false;
-    return [...log.image.parts.brokersById.values()].some((broker) => broker.nodeId !== nodeId && isRunning(broker));
+    return log.image.brokers().some((broker) => broker.nodeId !== nodeId && isRunning(broker));
   }
 
   async #poll(): Promise<void> {

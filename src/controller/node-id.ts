@@ -11,10 +11,10 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 const CLAIM_ATTEMPTS = 10;
 
 /** `clusterStore`: scoped to the cluster's folder. Rejects with a Trouble of the store. */
-export async function claimNodeId(clusterStore: ObjectStore, { parts }: ClusterImage, walId: string): Promise<number> {
-  for (const broker of parts.brokersById.values()) if (broker.walId === walId) return broker.nodeId;
+export async function claimNodeId(clusterStore: ObjectStore, image: ClusterImage, walId: string): Promise<number> {
+  for (const broker of image.brokers()) if (broker.walId === walId) return broker.nodeId;
   let nodeId = 1;
-  while (parts.brokersById.has(nodeId) || !(await claim(clusterStore, nodeKey(nodeId), walId))) nodeId++;
+  while (image.getBroker(nodeId) !== undefined || !(await claim(clusterStore, nodeKey(nodeId), walId))) nodeId++;
   return nodeId;
 }
 

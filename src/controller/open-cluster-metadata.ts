@@ -132,7 +132,7 @@ export class OpenedCluster {
   getOrphanedWals(walId: string): readonly WalState[] {
     const { image } = this.#log;
     const isOrphaned = (wal: WalState): boolean => wal.nodeId === this.nodeId && wal.walId !== walId && image.hasPartitionsOf(wal.walId);
-    return [...image.parts.wals.values()].filter(isOrphaned);
+    return [...image.wals()].filter(isOrphaned);
   }
 
   /**

@@ -22,7 +22,7 @@ export interface Occupation {
 const TOPICS_NAMED = 3;
 
 export function findOccupation(image: ClusterImage, nodeId: number): Occupation | undefined {
-  const brokers = [...image.parts.brokersById.values()].sort((left, right) => right.brokerEpoch - left.brokerEpoch);
+  const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
@@ -36,7 +36,7 @@ export function findOccupation(image: ClusterImage, nodeId: number): Occupation 
 }
 
 function listTopics(image: ClusterImage, nodeId: number): readonly string[] {
-  const topics = [...image.parts.topicsById.values()];
+  const topics = [...image.topics()];
   return topics.filter(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId)).map(({ name }) => name);
 }
 

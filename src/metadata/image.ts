@@ -5,7 +5,7 @@
  * of what it holds; a difference is fatal, so "image = snapshot + log" is checked all the time.
  */
 import { formatLevelOf, isOwnFeature, UNCLEANED_FORMAT } from "./cluster-format.ts";
-import type { BrokerView, ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
+import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
 import {
   type BrokerState,
@@ -69,6 +69,7 @@ export function emptyParts(clusterId: string): ImageParts {
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class ClusterImage implements ImageView {
+  /** For this room, which makes, hashes and stores images. Other rooms use the queries below. */
   readonly parts: ImageParts;
   #kafkaFeatures: ReadonlyMap<string, number> | undefined;
 
@@ -138,11 +139,11 @@ export class ClusterImage implements ImageView {
     return state === undefined ? undefined : this.#whyOffline(state);
   }
 
-  topics(): Iterable<TopicView> {
+  topics(): Iterable<TopicState> {
     return this.parts.topicsById.values();
   }
 
-  brokers(): readonly BrokerView[] {
+  brokers(): readonly BrokerState[] {
     return [...this.parts.brokersById.values()];
   }
 
@@ -168,6 +169,35 @@ export class ClusterImage implements ImageView {
 
   getWal(walId: string): WalState | undefined {
     return this.parts.wals.get(walId);
+  }
+
+  /** Every WAL that was ever registered. */
+  wals(): Iterable<WalState> {
+    return this.parts.wals.values();
+  }
+
+  /** Undefined if the object was never committed or written off, or has been removed from the log. */
+  getObject(key: string): ObjectState | undefined {
+    return this.parts.objects.get(key);
+  }
+
+  objects(): Iterable<ObjectState> {
+    return this.parts.objects.values();
+  }
+
+  /** Whether a range or a checkpoint lies in the object. */
+  isReferenced(key: string): boolean {
+    return (this.getObject(key)?.references ?? 0) > 0;
+  }
+
+  /** The objects that nothing refers to, by key. */
+  get garbage(): CowMap<ObjectState> {
+    return this.parts.garbage;
+  }
+
+  /** Objects are numbered in the order in which the log learns of them. */
+  get nextObjectNumber(): number {
+    return this.parts.counters.nextObjectNumber;
   }
 
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string> {

@@ -85,7 +85,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
 function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
   const broker = image.getBroker(nodeId);
   const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
-  const walIds = [...image.parts.wals.values()].filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
+  const walIds = [...image.wals()].filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
   return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && findWalPlace(image, walId) === "memory:");
 }
 
@@ -175,7 +175,7 @@ function findWal(image: ClusterImage, walId: string): WalState {
 }
 
 export function listPartitions(image: ClusterImage, walId: string): readonly LostPartition[] {
-  return [...image.parts.topicsById.values()].flatMap(({ topicId, name: topic, partitions }) =>
+  return [...image.topics()].flatMap(({ topicId, name: topic, partitions }) =>
     partitions.flatMap(({ ownerWalId, committedEndOffset }, partition) =>
       ownerWalId === walId ? [{ topicId, topic, partition, committedEndOffset }] : [],
     ),
@@ -184,7 +184,7 @@ export function listPartitions(image: ClusterImage, walId: string): readonly Los
 
 /** Also such as depend on another WAL of the broker. */
 function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
-  return [...image.parts.topicsById.values()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
+  return [...image.topics()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
 }
 
 interface SkipStep {

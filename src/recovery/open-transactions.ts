@@ -105,7 +105,7 @@ class TransactionFinder {
   }
 
   async #findOpen(): Promise<readonly Found[]> {
-    const ids = [...this.#image.parts.topicsById.values()].flatMap(({ topicId, name, partitions }) =>
+    const ids = [...this.#image.topics()].flatMap(({ topicId, name, partitions }) =>
       name === TRANSACTIONS_TOPIC ? [] : partitions.map((_, partition) => ({ topicId, partition, topic: name })),
     );
     const waiting = ids.filter((id) => this.#isLost(id) && this.#ranges.getCommittedEnd(id) > 0).values();

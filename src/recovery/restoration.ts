@@ -51,7 +51,7 @@ export async function restoreCluster(
     if (!accept({ clusterId: image.clusterId, wals, transactions })) return;
     await liveness.refuseWriting();
     // Under the first cluster format, an older registration can be renewed only when the newest one has signed off.
-    const brokers = [...image.parts.brokersById.values()].sort((left, right) => right.brokerEpoch - left.brokerEpoch);
+    const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
     const troubles: Trouble[] = [];
     for (const { nodeId, brokerEpoch: expectedEpoch } of brokers) {
       const walIds = wals.filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
@@ -70,7 +70,7 @@ export async function restoreCluster(
 }
 
 async function findLostWals(image: ClusterImage, liveness: Liveness): Promise<readonly LostWal[]> {
-  const brokers = [...image.parts.brokersById.values()].filter((broker) => listUnreleased(image, broker).length > 0);
+  const brokers = image.brokers().filter((broker) => listUnreleased(image, broker).length > 0);
   const wals: LostWal[] = [];
   for (const broker of brokers) await liveness.refuseRunning(broker);
   for (const broker of brokers) {
@@ -92,7 +92,7 @@ function listUnreleased(image: ClusterImage, broker: BrokerState): readonly stri
     if (walId !== broker.walId) return image.hasPartitionsOf(walId);
     return !isEmptyWalNoted(image, broker) && (isRunning(broker) || image.hasPartitionsOf(walId));
   };
-  return [...image.parts.wals.values()]
+  return [...image.wals()]
     .filter(({ nodeId, walId }) => nodeId === broker.nodeId && isNeeded(walId))
     .map(({ walId }) => walId);
 }

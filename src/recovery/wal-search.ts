@@ -30,13 +30,13 @@ export class WalSearch {
   constructor(config: Config, world: World, image: ClusterImage) {
     this.#world = world;
     this.#image = image;
-    this.#configured = listConfiguredPlaces(config, image.parts.brokersById.size);
+    this.#configured = listConfiguredPlaces(config, image.brokers().length);
   }
 
   async find(walId: string): Promise<WalFinding> {
     const image = this.#image;
     const expected = [findWalPlace(image, walId), ...this.#configured];
-    const others = Array.from(image.parts.wals.values(), (wal) => findWalPlace(image, wal.walId));
+    const others = Array.from(image.wals(), (wal) => findWalPlace(image, wal.walId));
     let finding: WalFinding = { kind: "absent" };
     for (const place of new Set([...expected, ...others])) {
       if (place === undefined || !/^(?:file|block):/.test(place)) continue;

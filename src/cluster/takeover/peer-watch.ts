@@ -90,7 +90,7 @@ export class PeerWatch {
     const { peers, metadata, metrics } = options;
     this.takeovers = metrics.counter("weir_takeovers_total", "Dead brokers whose partitions this broker has had handed over.");
     peers.onLost((nodeId) => {
-      const broker = metadata.image.parts.brokersById.get(nodeId);
+      const broker = metadata.image.getBroker(nodeId);
       if (broker !== undefined) this.lost.set(nodeId, broker.brokerEpoch);
       this.look();
     });
@@ -110,7 +110,7 @@ export class PeerWatch {
   /** Other registrations that have not ended. */
   private listOthers(): readonly BrokerState[] {
     const { metadata, nodeId } = this.options;
-    return [...metadata.image.parts.brokersById.values()].filter((broker) => broker.nodeId !== nodeId && !hasLeft(broker));
+    return metadata.image.brokers().filter((broker) => broker.nodeId !== nodeId && !hasLeft(broker));
   }
 
   private arrange(): void {

@@ -46,12 +46,12 @@ export class GarbageCollector {
     metrics.observedGauge(
       "weir_unreferenced_objects",
       "Segment objects that nothing refers to any more and that are not deleted yet.",
-      () => [...log.image.parts.garbage.values()].filter((state) => !this.#isKept(state)).length,
+      () => [...log.image.garbage.values()].filter((state) => !this.#isKept(state)).length,
     );
     metrics.observedGauge(
       "weir_replaced_objects",
       "Segment objects whose data was copied into others, and that are kept for replaced.object.retention.ms.",
-      () => [...log.image.parts.garbage.values()].filter((state) => this.#isKept(state)).length,
+      () => [...log.image.garbage.values()].filter((state) => this.#isKept(state)).length,
     );
     log.onImage(() => this.#arm());
     this.#arm();
@@ -69,7 +69,7 @@ export class GarbageCollector {
   /** One timer per pass: what is garbage when it starts is old enough when it rings. The image's map does not change, so nothing is copied. */
   #arm(): void {
     const { log, clock, graceMs } = this.#deps;
-    const { garbage } = log.image.parts;
+    const { garbage } = log.image;
     if (this.#closing.signal.aborted || this.#timer !== undefined || garbage.size === 0) return;
     this.#timer = clock.schedule(graceMs, () => {
       void this.#collect(garbage).finally(() => {
@@ -89,7 +89,7 @@ export class GarbageCollector {
     const { log, store, channel, logger, clock, isReigning } = this.#deps;
     const { signal } = this.#closing;
     // Most are kept, and those cost no lookup.
-    const isGarbage = (state: ObjectState): boolean => !this.#isKept(state) && log.image.parts.garbage.get(state.object.key) !== undefined;
+    const isGarbage = (state: ObjectState): boolean => !this.#isKept(state) && log.image.garbage.get(state.object.key) !== undefined;
     const onDeleted = async (objectKeys: readonly string[]): Promise<void> => {
       await channel.submit({ kind: "remove-objects", objectKeys });
     };

@@ -135,5 +135,5 @@ async function* listOrphans(
 
 export function isOrphan(key: string, image: ClusterImage): boolean {
   const epoch = writerEpochOf(key);
-  return epoch !== undefined && image.parts.objects.get(key) === undefined && hasEnded(epoch, image);
+  return epoch !== undefined && image.getObject(key) === undefined && hasEnded(epoch, image);
 }

@@ -97,7 +97,7 @@ export class UncleanedExpiry {
     const turns = new Turns(clock);
     const releases: UncleanedRelease[] = [];
     let keptBytes = 0;
-    for (const { topicId, partitions } of log.image.parts.topicsById.values()) {
+    for (const { topicId, partitions } of log.image.topics()) {
       for (const [partition, { uncleaned }] of partitions.entries()) {
         if (uncleaned === undefined) continue;
         for (const { ranges } of uncleaned) for (const { sizeBytes } of ranges) keptBytes += sizeBytes;

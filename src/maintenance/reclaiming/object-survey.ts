@@ -106,7 +106,7 @@ export class ObjectSurvey {
       objects.push({ key, sizeBytes, liveBytes, copyBytes, deletion, expiryMs, isPinned, isMovable, isCounted });
     }
     this.#deletions = deletions;
-    this.#last = { atMs, nextObjectNumber: image.parts.counters.nextObjectNumber, keys };
+    this.#last = { atMs, nextObjectNumber: image.nextObjectNumber, keys };
     return objects;
   }
 
@@ -179,7 +179,7 @@ export class ObjectSurvey {
 
   async #forEachPartition(image: ClusterImage, visit: (topic: TopicState, partition: number) => void): Promise<void> {
     const turns = new Turns(this.#options.clock);
-    for (const topic of image.parts.topicsById.values()) {
+    for (const topic of image.topics()) {
       for (let partition = 0; partition < topic.partitionCount; partition += 1) {
         visit(topic, partition);
         if (turns.isOver) await turns.next();

@@ -76,7 +76,7 @@ export class Reclaimer {
 
     const streams = await this.#freeState(listStreams(), chosen, overdue, signal);
     await this.#releaseRanges(streams);
-    const isUsed = ({ key }: SurveyedObject): boolean => (metadata.image.parts.objects.get(key)?.references ?? 0) > 0;
+    const isUsed = ({ key }: SurveyedObject): boolean => metadata.image.isReferenced(key);
     const inputs = new Set(chosen.filter(isUsed).map(({ key }) => key));
     const result = await merger.merge(streams, inputs, signal);
     this.#survey.noteRewritten(overdue.slice(0, chosen.length));

@@ -70,7 +70,7 @@ class Stage {
         ownerNodeId: (ofNodeId === 1 ? this.ownersSeenByOne : this.owners)[partition],
       }),
       getMember: (nodeId: number) => ({ walPlace: `file:/wal-${nodeId}`, peerHost: "127.0.0.1", peerPort: 1, fingerprint: "" }),
-      parts: { brokersById: new Map(brokers.map((broker) => [broker.nodeId, broker])) },
+      brokers: () => brokers,
     };
     const reach = async (): Promise<void> => {
       if (ofNodeId === 1) this.ownersSeenByOne = [...this.owners];

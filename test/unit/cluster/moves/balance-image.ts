@@ -20,6 +20,6 @@ export function makeBalanceImage(
     getTopicById: (id: string) => views.find(({ topicId }) => topicId === id),
     getPartition: (topicId: string, partition: number) => ({ ownerNodeId: topics[topicId]?.[partition] }),
     getConfigs: (_type: number, resource: string) => new Map(Object.entries(assigned[resource.replace(/:0$/, "")] ?? [])),
-    parts: { brokersById: new Map(states.map((state) => [state.nodeId, state])) },
+    brokers: () => states,
   } as unknown as ClusterImage;
 }

@@ -10,7 +10,7 @@ function makeStage(machines = ["a", "a", "a"]) {
   const clock = new ManualClock();
   const nodeIds = [1, 2, 3];
   const image = {
-    parts: { brokersById: new Map(nodeIds.map((nodeId) => [nodeId, { nodeId, listeners: [{}], isFenced: false }])) },
+    brokers: () => nodeIds.map((nodeId) => ({ nodeId, listeners: [{}], isFenced: false, lastSequence: 1 })),
     getMember: (nodeId: number) => ({ machineId: machines[nodeId - 1], peerPort: 1 }),
   };
   const handlers = new Map<number, PeerHandler>();

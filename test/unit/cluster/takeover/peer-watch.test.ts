@@ -39,7 +39,8 @@ class Watching {
     }
     const image = {
       slot: 9,
-      parts: { brokersById: this.brokers },
+      brokers: () => [...this.brokers.values()],
+      getBroker: (id: number) => this.brokers.get(id),
       getMember: (id: number) => ({ ...MEMBER, processId: id, peerPort: 9 }),
       hasPartitionsOf: () => true,
     };
