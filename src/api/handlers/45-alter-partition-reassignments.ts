@@ -4,7 +4,8 @@
  * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's replication factor from then
  * on. The request is answered when the owner has taken the move. The move goes on in the background, and ListPartitionReassignments shows it until it ends.
  *
- * Checks and messages are those of ReplicationControlManager of 4.4. A list with a broker that does not run is refused, where Kafka waits for that broker.
+ * Checks and messages are those of ReplicationControlManager of 4.4. A list with a broker that does not run is refused, and so is a move to
+ * a broker that is still starting. Kafka waits for such a broker.
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";
@@ -29,6 +30,7 @@ import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { findAssignmentError } from "../topics/topic-creation.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
+import { statusOf } from "../../metadata/broker-status.ts";
 
 interface Reassignment extends MoveRequest {
   /** Null: the one that is under way is cancelled. */
@@ -52,6 +54,8 @@ export class AlterPartitionReassignmentsHandler
     const { metadata } = this.#services;
     if (request.topics.length === 0) return newAlterPartitionReassignmentsResponse({ errorMessage: "" });
     await readOnIfUnknown(metadata, request.topics);
+    // The broker may have begun to serve a moment ago, before this one has read that slot.
+    if (namesStartingBroker(metadata.image, request)) await metadata.readOn();
     const { allowReplicationFactorChange } = request;
     const { image } = metadata;
     const fixed = allowReplicationFactorChange ? undefined : new Replicas(image);
@@ -120,13 +124,15 @@ function planReassignment(
   const topic = image.getTopic(name);
   if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find a topic named ${name}.` };
   const { topicId } = topic;
-  if (image.getPartition(topicId, partition) === undefined)
+  const view = image.getPartition(topicId, partition);
+  if (view === undefined)
     return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find partition ${name}:${partition}.` };
   if (replicas === null) return { topicId, partition, toNodeId: undefined, replicas };
   const error =
     findAssignmentError(image, replicas, undefined) ??
     (fixed && findFactorChange(image, fixed, topic, partition, replicas.length)) ??
-    findStoppedBroker(image, replicas);
+    findStoppedBroker(image, replicas) ??
+    findStartingTarget(image, replicas[0], view.ownerNodeId);
   return error ?? { topicId, partition, toNodeId: replicas[0], replicas };
 }
 
@@ -142,6 +148,22 @@ function findStoppedBroker(image: ImageView, replicas: readonly number[]): ApiEr
   if (stopped === undefined) return undefined;
   const message = `The manual partition assignment includes broker ${stopped.nodeId}, but that broker is not running.`;
   return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
+}
+
+/** The owner would drop a move to a broker whose WAL is not open yet. */
+function findStartingTarget(image: ImageView, toNodeId: number | undefined, ownerNodeId: number): ApiError | undefined {
+  if (toNodeId === ownerNodeId || !listStarting(image).some((nodeId) => nodeId === toNodeId)) return undefined;
+  const message = `The manual partition assignment begins with broker ${toNodeId}, but that broker is still starting.`;
+  return { code: ErrorCodes.INVALID_REPLICA_ASSIGNMENT, message };
+}
+
+function namesStartingBroker(image: ImageView, { topics }: AlterPartitionReassignmentsRequest): boolean {
+  const isTarget = (nodeId: number) => topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas?.[0] === nodeId));
+  return listStarting(image).some(isTarget);
+}
+
+function listStarting(image: ImageView): readonly number[] {
+  return image.brokers().flatMap((broker) => (statusOf(broker) === "starting" ? [broker.nodeId] : []));
 }
 
 /** Undefined: the topic has been deleted meanwhile. */

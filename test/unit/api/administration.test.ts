@@ -74,6 +74,19 @@ test("all brokers of a target are running", async () => {
   expect(api.admin.moves).toEqual([]);
 });
 
+test("a move to a broker that is still starting is refused, unless the log says by now that it serves", async () => {
+  const api = makeCluster();
+  const setSequenceOfTwo = (lastSequence: number): void => {
+    api.metadata.brokers = api.metadata.brokers.map((broker) => (broker.nodeId === 2 ? { ...broker, lastSequence } : broker));
+  };
+  setSequenceOfTwo(0);
+  expect(await reassign(api, [2], [1, 2])).toEqual([ErrorCodes.INVALID_REPLICA_ASSIGNMENT, 0]);
+  expect(api.admin.moves).toEqual([]);
+  api.metadata.onReadOn = () => setSequenceOfTwo(1);
+  expect(await reassign(api, [2])).toEqual([0]);
+  expect(api.admin.moves).toMatchObject([{ partition: 0, toNodeId: 2 }]);
+});
+
 test("an owner that does not answer is told as a timeout", async () => {
   const api = makeCluster();
   api.admin.silent.add(1);
