@@ -270,7 +270,7 @@ function applyChanges(evaluation: Evaluation, request: Extract<Request, { kind: 
   if (sequence === asker.lastSequence) return { kind: "outcomes", outcomes: decodeOutcomes(asker.lastOutcomes) };
   if (sequence !== asker.lastSequence + 1) return { kind: "stale" };
   if (hasLeft(asker)) return { kind: "fenced", message: `broker ${nodeId} has left the cluster` };
-  const outcomes = changes.map((change) => evaluation.evaluate(change, asker));
+  const outcomes = evaluation.evaluateAll(changes, asker);
   evaluation.add({ type: "change-outcome", nodeId, brokerEpoch, sequence, outcomes: encodeOutcomes(outcomes) });
   return { kind: "outcomes", outcomes };
 }

@@ -44,8 +44,16 @@ export class Evaluation {
     this.records.push(record);
   }
 
-  /** `asker` is a current registration in the draft. */
-  evaluate(change: Change, asker: BrokerState): ChangeOutcome {
+  /**
+   * The outcomes of one request, in its order. `asker` is a current registration in the draft. A "leave" is decided last, because the
+   * changes behind it would otherwise give partitions to a broker that has left.
+   */
+  evaluateAll(changes: readonly Change[], asker: BrokerState): readonly ChangeOutcome[] {
+    const outcomes = changes.map((change) => (change.kind === "leave" ? undefined : this.#evaluate(change, asker)));
+    return changes.map((change, index) => outcomes[index] ?? this.#evaluate(change, asker));
+  }
+
+  #evaluate(change: Change, asker: BrokerState): ChangeOutcome {
     switch (change.kind) {
       case "create-topic":
         return this.#createTopic(change, asker);

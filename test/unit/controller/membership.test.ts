@@ -266,6 +266,21 @@ describe("partitions", () => {
     const again = await bucket.start(1);
     expect(ownersOf(again, await bucket.drive(createTopic(again, "last")))).toEqual([1]);
   });
+
+  test("of a topic that is created in the request in which their owner leaves keep it in the cluster", async () => {
+    const bucket = new Bucket();
+    const [first] = await bucket.startAll(1, 2);
+    const [refusal, topicId] = await bucket.drive(Promise.all([first!.leave("drained"), createTopic(first!, "t", 2)]));
+    expect([0, 1].map((partition) => first!.image.getPartition(topicId, partition)?.ownerNodeId)).toEqual([1, 2]);
+    expect(refusal).toContain("wal-1");
+  });
+});
+
+test("a broker is not removed by the request in which it leaves", async () => {
+  const bucket = new Bucket();
+  const [first] = await bucket.startAll(1, 2);
+  const refusals = await bucket.drive(Promise.all([first!.leave("drained"), first!.removeBroker(1, DEADLINE_MS)]));
+  expect(refusals).toEqual([undefined, "broker 1 has not left the cluster"]);
 });
 
 describe("brokers that write one slot each, in turn", () => {
