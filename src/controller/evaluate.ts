@@ -9,7 +9,7 @@ import { endedEpochNote } from "../metadata/ended-epochs.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
-import type { CommittedRangeRecord, ReplacementRecord } from "../metadata/record-parts.ts";
+import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import { assignmentRecords, orphanRemovals } from "../metadata/replica-assignments.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
@@ -21,6 +21,8 @@ import { findForkError } from "./fork-check.ts";
 import { PartitionPlacer } from "./placement.ts";
 import { tryRaiseFormat } from "./registration.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
+import { assert } from "../base/assert.ts";
+import { isServing } from "../metadata/broker-status.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
@@ -110,7 +112,7 @@ export class Evaluation {
     const forkError = fork === undefined ? undefined : findForkError(this.draft, fork, partitionCount);
     if (forkError !== undefined) return topicOutcome("invalid-fork", forkError);
     const isInternal = INTERNAL_TOPICS.has(name);
-    const placements = this.#placer.place(partitionCount, asker, topic.owners);
+    const placements = this.#place(partitionCount, asker, topic.owners);
     this.add({ type: "topic-created", topicId, name, replicationFactor: Math.max(1, replicationFactor), isInternal, configs, placements });
     for (const record of assignmentRecords(topicId, 0, topic.assignments ?? [])) this.add(record);
     if (fork !== undefined) {
@@ -137,11 +139,36 @@ export class Evaluation {
       return topicOutcome("invalid-partitions", message);
     }
     if (totalCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(totalCount);
-    this.add({ type: "partitions-added", topicId, placements: this.#placer.place(added, asker, owners) });
+    this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, owners) });
     // The asker may have planned for another number of new partitions.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
     return topicOutcome("done");
+  }
+
+  #place(count: number, asker: BrokerState, owners: readonly number[] | undefined): readonly Placement[] {
+    const placements = this.#placer.place(count, asker, owners);
+    for (const { nodeId, walId } of placements) this.#assertMayOwn(nodeId, walId);
+    return placements;
+  }
+
+  /** Otherwise the partition would be offline from the start. */
+  #assertMayOwn(nodeId: number, walId: string): void {
+    const owner = this.draft.getBroker(nodeId);
+    assert(owner !== undefined && !hasLeft(owner), `broker ${nodeId} is given a partition, but is not in the cluster`);
+    assert(owner.walId === walId, `broker ${nodeId} is given a partition for WAL ${walId}, but has WAL ${owner.walId}`);
+  }
+
+  /** Every change of owner takes the next term, which fences the commits of the former owner. */
+  #changeOwner(topicId: string, index: number, nodeId: number, walId: string): void {
+    const read = (): PartitionState => this.draft.getTopic(topicId)!.partitions[index]!;
+    const before = read();
+    this.#assertMayOwn(nodeId, walId);
+    assert(walId !== before.ownerWalId, `${topicId}-${index} is moved to WAL ${walId}, on which it depends already`);
+    this.add({ type: "partition-owner", topicId, partition: index, nodeId, walId, term: before.term + 1 });
+    const after = read();
+    assert(after.term > before.term, `the new owner of ${topicId}-${index} has term ${after.term} after ${before.term}`);
+    assert(after.committedEndOffset === before.committedEndOffset, `a change of owner moved the committed end of ${topicId}-${index}`);
   }
 
   /**
@@ -309,9 +336,11 @@ export class Evaluation {
     const partition = this.draft.getTopic(topicId)?.partitions[index];
     if (partition === undefined || partition.term !== term || partition.ownerWalId !== asker.walId) return false;
     if (partition.committedEndOffset !== endOffset) return false;
+    assert(partition.ownerNodeId === asker.nodeId, `broker ${asker.nodeId} hands over a partition of broker ${partition.ownerNodeId}`);
     const owner = this.#placer.pickOther(asker, toNodeId);
     if (owner === undefined) return false;
-    this.add({ type: "partition-owner", topicId, partition: index, nodeId: owner.nodeId, walId: owner.walId, term: term + 1 });
+    assert(isServing(owner), `${topicId}-${index} is handed to broker ${owner.nodeId}, which does not serve`);
+    this.#changeOwner(topicId, index, owner.nodeId, owner.walId);
     return true;
   }
 
@@ -328,11 +357,11 @@ export class Evaluation {
     if (readWalPlaceNote(this.draft, walId) !== undefined) this.add(walPlaceNote(walId, undefined));
   }
 
-  /** Every partition that depends on `fromWalId`: it begins anew at its committed end, under the next term. */
+  /** Every partition that depends on `fromWalId`: it begins again at its committed end, under the next term. */
   moveToWal(fromWalId: string, nodeId: number, walId: string): void {
     for (const { topicId, partitions } of [...this.draft.topics()]) {
-      for (const [partition, { ownerWalId, term }] of partitions.entries()) {
-        if (ownerWalId === fromWalId) this.add({ type: "partition-owner", topicId, partition, nodeId, walId, term: term + 1 });
+      for (const [partition, { ownerWalId }] of partitions.entries()) {
+        if (ownerWalId === fromWalId) this.#changeOwner(topicId, partition, nodeId, walId);
       }
     }
   }

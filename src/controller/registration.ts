@@ -20,6 +20,7 @@ import type { Request, Verdict } from "./changes.ts";
 import type { Evaluation } from "./evaluate.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
+import { assert } from "../base/assert.ts";
 
 export function register(evaluation: Evaluation, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
@@ -42,7 +43,10 @@ export function register(evaluation: Evaluation, { registration }: Extract<Reque
     if (old === undefined && others.length > 0) raiseFormat(evaluation, MEMBERS_FORMAT);
   }
   const brokerEpoch = draft.slot;
+  // The higher epoch is what fences the process that is replaced.
+  assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
+  assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
   // Nobody writes under the epoch of a sign-off.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
@@ -70,7 +74,10 @@ function noteFormerWal(evaluation: Evaluation, { nodeId, walId }: BrokerState): 
 function adoptPartitions(evaluation: Evaluation, nodeId: number, walId: string): void {
   const { draft } = evaluation;
   const stopped = [...draft.brokers()].filter((other) => other.nodeId !== nodeId && isEmptyWalNoted(draft, other));
-  for (const other of stopped) evaluation.moveToWal(other.walId, nodeId, walId);
+  for (const other of stopped) {
+    assert(!isRunning(other), `broker ${nodeId} adopts the partitions of broker ${other.nodeId}, which runs`);
+    evaluation.moveToWal(other.walId, nodeId, walId);
+  }
 }
 
 /** The newest of `others` that may still run a release which does not read the next format. */

@@ -233,11 +233,11 @@ export class ImageDraft {
         this.#brokers.setMember(record);
         return;
       case "broker-ended":
-        this.#requireFormat();
-        this.#brokers.end(record);
+        this.#endBroker(record);
         return;
       case "broker-removed":
         this.#requireFormat();
+        assert(this.countPartitionsOf(record.nodeId) === 0, `broker ${record.nodeId} is removed while it owns partitions`);
         this.#brokers.remove(record.nodeId);
         return;
       case "ranges-replaced":
@@ -281,6 +281,14 @@ export class ImageDraft {
     for (const topic of this.#base.topicsById.values()) {
       if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.changedTopicIds.add(topic.topicId);
     }
+  }
+
+  /** Partitions may still depend on a former WAL of the broker. */
+  #endBroker(record: RecordBodies["broker-ended"]): void {
+    this.#requireFormat();
+    this.#brokers.end(record);
+    const { walId } = this.#brokers.get(record.nodeId)!;
+    assert(!this.#partitionCounts.has(walId), `broker ${record.nodeId} leaves while partitions depend on its WAL ${walId}`);
   }
 
   #openWal({ walId, nodeId, walEpoch, sealedLsn }: RecordBodies["wal-opened"]): void {
@@ -363,6 +371,7 @@ export class ImageDraft {
   #setOwner({ topicId, partition: index, nodeId, walId, term }: RecordBodies["partition-owner"]): void {
     const partition = this.#requirePartition(topicId, index);
     assert(term > partition.term, `term ${term} of ${topicId}-${index} after ${partition.term}`);
+    assert(this.#wals.get(walId)?.nodeId === nodeId, `${topicId}-${index} is given to broker ${nodeId}, which has no WAL ${walId}`);
     this.#countPartitions(partition.ownerWalId, -1);
     this.#countPartitions(walId, 1);
     this.#setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, term });

@@ -182,6 +182,10 @@ export class PartitionRegistry {
     return frozen;
   }
 
+  isFrozen(id: StreamId): boolean {
+    return this.#frozen.has(streamKey(id));
+  }
+
   /** The metadata log may name another owner from now on, whose records, and offsets of groups, are not known here. Readers wait too, until `unfreeze`. */
   markHandedOver(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {

@@ -10,6 +10,7 @@ import { getAssignment } from "../../metadata/replica-assignments.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { listServing } from "../../metadata/broker-status.ts";
+import { assert } from "../../base/assert.ts";
 
 /** A broker that lacks no more than this part of its share has enough: moves cost a pause. */
 const LITTLE = 0.1;
@@ -47,7 +48,8 @@ export function planBalance(image: ClusterImage, nodeId: number, hasBegun: boole
   if (lacking <= (hasBegun ? 0 : share * LITTLE)) return [];
 
   const most = Math.max(...counts);
-  const giver = [...holdings.values()].find((holding) => countOf(holding) === most)!;
+  const giver = [...holdings.values()].find((holding) => countOf(holding) === most);
+  assert(giver !== undefined && giver !== own, `broker ${nodeId} lacks partitions, but no other broker has more`);
   return cutBatch(image, listMostUneven(giver, own).slice(0, Math.min(lacking, most - share, BATCH_PARTITIONS)));
 }
 

@@ -15,6 +15,7 @@ import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MoveTurns } from "./move-turns.ts";
 import { isServing } from "../../metadata/broker-status.ts";
+import { assert } from "../../base/assert.ts";
 
 export interface PartitionMove {
   readonly topicId: string;
@@ -99,6 +100,7 @@ export class MoveQueue {
   }
 
   async #run(): Promise<void> {
+    assert(!this.#isRunning, "the move queue runs twice");
     this.#isRunning = true;
     // So that moves asked for in one turn pause once.
     await Promise.resolve();
@@ -112,6 +114,7 @@ export class MoveQueue {
 
   /** False: it has to be tried again. */
   async #moveNextBatch(): Promise<boolean> {
+    assert(this.#batch.length === 0, "a batch of moves begins before the last one has ended");
     const batch = this.#takeBatch();
     if (batch.length === 0 || this.#isClosed) return true;
     const end = Promise.withResolvers<void>();
@@ -152,8 +155,11 @@ export class MoveQueue {
 
   /** False: nothing or not everything was moved. The rest waits. */
   async #move(batch: readonly PartitionMove[]): Promise<boolean> {
-    const { handOver, logger } = this.#options;
+    const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;
+    // Without a target the controller would choose one.
+    assert(toNodeId !== undefined && toNodeId !== nodeId, `broker ${nodeId} moves partitions to broker ${toNodeId}`);
+    assert(batch.every((move) => move.toNodeId === toNodeId), "a batch of moves has more than one target");
     try {
       const { kept } = await handOver.handOver(
         batch.map(({ topicId, partition }) => ({ topicId, partition })),

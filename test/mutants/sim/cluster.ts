@@ -34,6 +34,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     replace: "",
     also: [
       { find: "      this.#frozen.set(key, { ended, end, timer, isHandedOver: false });\n", replace: "" },
+      { find: "    return this.#frozen.has(streamKey(id));", replace: "    return id.partition >= 0;" },
       { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.term >= 0," },
     ],
   },
