@@ -4,13 +4,11 @@
  */
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
+import { findPeerListener, hasLeft, isRunning } from "../metadata/broker-status.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork, PeerPlace } from "../peer/peer-network.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
-import { peerCall } from "../peer/peer-call.ts";
-import { hasLeft } from "../metadata/broker-status.ts";
-import { findPeerListener } from "../metadata/broker-status.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 export interface MembershipOptions {
   readonly metadata: BrokerMetadata;
@@ -76,7 +74,12 @@ export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }:
 }
 
 function listEnded(image: ClusterImage): ReadonlySet<number> {
-  return new Set(image.brokers().filter(hasLeft).map(({ nodeId }) => nodeId));
+  return new Set(
+    image
+      .brokers()
+      .filter(hasLeft)
+      .map(({ nodeId }) => nodeId),
+  );
 }
 
 /** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */

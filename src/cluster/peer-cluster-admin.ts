@@ -6,15 +6,15 @@
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
+import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { AuthorizerMode } from "./access-watch.ts";
 import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
-import { type PeerCall, peerCall } from "../peer/peer-call.ts";
-import { statusOf } from "../metadata/broker-status.ts";
 
 export interface ClusterAdminOptions {
   readonly metadata: BrokerMetadata;
@@ -187,7 +187,12 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /** undefined: no answer. */
-  async #ask<Request, Reply>(toNodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply | undefined> {
+  async #ask<Request, Reply>(
+    toNodeId: number,
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    deadlineMs: number,
+  ): Promise<Reply | undefined> {
     try {
       return await this.#options.peers.request(toNodeId, call, request, deadlineMs);
     } catch (error) {

@@ -4,11 +4,11 @@
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { TokenStore } from "../security/token-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 const NOTE_NAME = "token-key";
 /** A broker leaves its mark after it has registered. Until then it looks like one without a key. */

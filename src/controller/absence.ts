@@ -8,13 +8,13 @@
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
+import { isServing } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
+import { PING } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { Change, Request } from "./changes.ts";
-import { PING } from "../peer/peer-call.ts";
-import { isServing } from "../metadata/broker-status.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
 

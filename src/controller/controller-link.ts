@@ -6,12 +6,12 @@
  */
 import { Trouble } from "../base/trouble.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
+import { peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { ControllerLink } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
 import type { Answer, Request } from "./changes.ts";
 import { type Controller, NOT_CONTROLLER, notController } from "./controller.ts";
-import { peerCall } from "../peer/peer-call.ts";
 
 export interface ControllerLinkOptions {
   readonly log: MetadataLog;

@@ -10,6 +10,7 @@ import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
+import { hasLeft } from "../metadata/broker-status.ts";
 import { FIRST_FORMAT } from "../metadata/cluster-format.ts";
 import { electionNotes } from "../metadata/ended-epochs.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";
@@ -23,7 +24,6 @@ import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Reques
 import { Evaluation } from "./evaluate.ts";
 import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
-import { hasLeft } from "../metadata/broker-status.ts";
 
 export interface ControllerDependencies {
   readonly log: MetadataLog;

@@ -3,6 +3,8 @@
  * give the same records. Nothing here awaits, so a batch is one consistent decision.
  */
 
+import { assert } from "../base/assert.ts";
+import { hasLeft, isServing } from "../metadata/broker-status.ts";
 import { ACL_FORMAT, FIRST_FORMAT, MEMBERS_FORMAT, MERGE_FORMAT, UNCLEANED_FORMAT } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { endedEpochNote } from "../metadata/ended-epochs.ts";
@@ -20,9 +22,6 @@ import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeK
 import { findForkError } from "./fork-check.ts";
 import { PartitionPlacer } from "./placement.ts";
 import { tryRaiseFormat } from "./registration.ts";
-import { hasLeft } from "../metadata/broker-status.ts";
-import { assert } from "../base/assert.ts";
-import { isServing } from "../metadata/broker-status.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;

@@ -11,12 +11,12 @@
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 import { MEMBERS_FORMAT } from "../metadata/cluster-format.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LogKeeperDependencies {
   readonly log: MetadataLog;

@@ -11,6 +11,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { type Random, randomUuid } from "../base/random.ts";
+import { NO_PEER_LISTENER } from "../metadata/broker-status.ts";
 import { NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import type { BrokerState, WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";

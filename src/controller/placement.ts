@@ -4,11 +4,12 @@
  * A living broker has the status "serving" (`metadata/broker-status.ts`). The log learns of a death only when the WAL of that broker is
  * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`absence.ts`).
  */
+
+import { isServing } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import type { Placement } from "../metadata/record-parts.ts";
 import type { IsAbsent } from "./absence.ts";
-import { isServing } from "../metadata/broker-status.ts";
 
 /** A topic with more partitions is placed in longer runs, which bounds its record. */
 const RUNS_PER_BROKER = 64;

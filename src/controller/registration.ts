@@ -2,7 +2,10 @@
  * Who may register, and under which cluster format (`metadata/cluster-format.ts`). The registration of a second node id raises the format to the first one that
  * knows several brokers, if the processes of all other registrations can read it.
  */
+
+import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
+import { hasLeft, isRunning } from "../metadata/broker-status.ts";
 import {
   emptyWalNote,
   FIRST_FORMAT,
@@ -18,9 +21,6 @@ import type { ImageDraft } from "../metadata/image-draft.ts";
 import { walPlaceNote } from "../metadata/wal-places.ts";
 import type { Request, Verdict } from "./changes.ts";
 import type { Evaluation } from "./evaluate.ts";
-import { isRunning } from "../metadata/broker-status.ts";
-import { hasLeft } from "../metadata/broker-status.ts";
-import { assert } from "../base/assert.ts";
 
 export function register(evaluation: Evaluation, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;

@@ -6,11 +6,11 @@
  * two brokers that start at the same moment one is refused.
  */
 import { Trouble } from "../base/trouble.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { LOG_PREFIX, slotKey } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 /** Why a node id may not register. */
 export interface Occupation {

@@ -15,6 +15,8 @@
  *
  * Neighbours: `partition-registry.ts` freezes; `storage/storage.ts` (`MovableStorage`) uploads; `controller/evaluate.ts` decides.
  */
+
+import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -22,7 +24,6 @@ import type { MovableStorage } from "../storage/storage.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { FrozenPartition, PartitionRegistry } from "./partition-registry.ts";
-import { assert } from "../base/assert.ts";
 
 export interface HandOverOptions {
   readonly partitions: PartitionRegistry;
@@ -173,7 +174,10 @@ export class HandOver {
     if (batch.answer !== undefined) return batch.answer;
     // An append after the end offset was read would be acknowledged here and unknown to the next owner.
     assert(!batch.isAbandoned, "a hand-over is sent after its freeze has ended");
-    assert(batch.frozen.every(({ id }) => partitions.isFrozen(id)), "a partition is handed over that is not frozen");
+    assert(
+      batch.frozen.every(({ id }) => partitions.isFrozen(id)),
+      "a partition is handed over that is not frozen",
+    );
     const handed = batch.frozen.map(({ id, term }) => ({ ...id, term, endOffset: storage.getCutOffset(id) }));
     partitions.markHandedOver(batch.frozen);
     batch.answer = handed.length === 0 ? Promise.resolve([]) : metadata.handOver(handed, batch.toNodeId);

@@ -13,13 +13,13 @@ import type { HostAndPort } from "../config/config.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { LoopWatch } from "./loop-watch.ts";
 import { Newcomers } from "./newcomers.ts";
+import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 import { PeerChannel } from "./peer-channel.ts";
 import { PeerGuest } from "./peer-guest.ts";
 import { PeerLink } from "./peer-link.ts";
 import { PeerMetrics } from "./peer-metrics.ts";
 import { type PeerNetwork, type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
 import type { PeerTransport } from "./peer-transport.ts";
-import { type PeerCall, type PeerCallKind, type PeerHandler, PING } from "./peer-call.ts";
 
 /** Connections whose certificate is not known yet. More are refused. */
 const STRANGERS_MAX = 64;
@@ -99,7 +99,12 @@ export class NetworkPeers implements PeerNetwork {
     this.loop.run(this.links.size > 0);
   }
 
-  async request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
+  async request<Request, Reply>(
+    nodeId: number,
+    call: PeerCall<Request, Reply>,
+    request: NoInfer<Request>,
+    deadlineMs: number,
+  ): Promise<Reply> {
     const kind: PeerCallKind = call;
     const { clock } = this.options;
     const startMs = clock.monotonicMs();

@@ -2,8 +2,8 @@
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";
-import type { PeerChannel } from "./peer-channel.ts";
 import type { PeerHandler } from "./peer-call.ts";
+import type { PeerChannel } from "./peer-channel.ts";
 
 const HELLO_MS = 5000;
 /** It pings twice a second. Silent for so long, its connection is dead. */

@@ -10,10 +10,10 @@ import type { Random } from "../base/random.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";
+import { type PeerCall, type PeerCallKind, PING, type Pulse } from "./peer-call.ts";
 import { PeerChannel, QUEUED_BYTES_MAX } from "./peer-channel.ts";
 import { type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
 import type { PeerTransport } from "./peer-transport.ts";
-import { type PeerCall, type PeerCallKind, PING, type Pulse } from "./peer-call.ts";
 
 const CONNECT_MS = 2000;
 /** Longer: a peer that does not know us yet reads the metadata log first. */

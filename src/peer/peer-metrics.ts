@@ -1,7 +1,7 @@
 /** What the connections between brokers tell the operator. */
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
-import { type PeerState } from "./peer-network.ts";
 import { PEER_CALL_KINDS, type PeerCallKind } from "./peer-call.ts";
+import type { PeerState } from "./peer-network.ts";
 
 const SECONDS_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 /** No broker sends "moved". Its series stay at 0, so that queries which name the label still match. */

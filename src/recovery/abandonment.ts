@@ -16,6 +16,7 @@ import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { listServing, NO_PEER_LISTENER } from "../metadata/broker-status.ts";
 import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -32,7 +33,6 @@ import { formatWal } from "../storage/wal/open-wal.ts";
 import { findCluster, getStartRetry, refused, watchFence } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
-import { listServing } from "../metadata/broker-status.ts";
 
 export { SKIPPED_OFFSETS };
 

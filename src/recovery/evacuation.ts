@@ -19,6 +19,7 @@ import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { REGISTRATION_CHANGED } from "../controller/registration.ts";
 import { findRemoteWalTrouble } from "../machine/network-file-system.ts";
+import { hasLeft, NO_PEER_LISTENER } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 import { readHeader } from "../storage/wal/header-store.ts";
@@ -28,7 +29,6 @@ import { handOverInWaves } from "./evacuation-waves.ts";
 import { refused, watchFence } from "./existing-cluster.ts";
 import { OutageWatch, STORE_STALLED } from "./outage-watch.ts";
 import { Standby } from "./standby.ts";
-import { hasLeft } from "../metadata/broker-status.ts";
 
 export interface EvacuationResult {
   readonly movedCount: number;

@@ -14,13 +14,12 @@ import { acceptsConnections, askListeners } from "../broker/peer-check.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { findPeerListener, isRunning } from "../metadata/broker-status.ts";
 import { readMemberNote } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { getStartRetry, refused } from "./existing-cluster.ts";
 import { WalSearch } from "./wal-search.ts";
-import { findPeerListener } from "../metadata/broker-status.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LivenessOptions {
   readonly config: Config;

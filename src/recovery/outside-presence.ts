@@ -7,8 +7,8 @@
 
 import type { World } from "../broker/world.ts";
 import { type CheckPresence, PRESENCE_WITHIN_MS } from "../controller/absence.ts";
-import type { PeerTransport } from "../peer/peer-transport.ts";
 import { findPeerListener, type PeerListener } from "../metadata/broker-status.ts";
+import type { PeerTransport } from "../peer/peer-transport.ts";
 
 const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 

@@ -6,6 +6,7 @@ import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
+import { isRunning } from "../metadata/broker-status.ts";
 import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -13,7 +14,6 @@ import { continueWithout, type LostPartition, listPartitions } from "./abandonme
 import { findCluster } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
-import { isRunning } from "../metadata/broker-status.ts";
 
 export interface LostWal {
   readonly walId: string;
@@ -92,7 +92,5 @@ function listUnreleased(image: ClusterImage, broker: BrokerState): readonly stri
     if (walId !== broker.walId) return image.hasPartitionsOf(walId);
     return !isEmptyWalNoted(image, broker) && (isRunning(broker) || image.hasPartitionsOf(walId));
   };
-  return [...image.wals()]
-    .filter(({ nodeId, walId }) => nodeId === broker.nodeId && isNeeded(walId))
-    .map(({ walId }) => walId);
+  return [...image.wals()].filter(({ nodeId, walId }) => nodeId === broker.nodeId && isNeeded(walId)).map(({ walId }) => walId);
 }

@@ -2,10 +2,10 @@
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
+import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
-import { peerCall } from "../peer/peer-call.ts";
 
 export interface ClusterGateOptions {
   readonly local: TransactionCoordinator;

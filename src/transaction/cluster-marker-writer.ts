@@ -4,8 +4,8 @@ import type { MarkerResult, MarkerWriter } from "../coordinator/marker-writer.ts
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
 import { peerCall } from "../peer/peer-call.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export interface ClusterMarkerWriterOptions {
   readonly local: MarkerWriter;

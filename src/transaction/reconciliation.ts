@@ -20,6 +20,7 @@ import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
 import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { OpenTransaction } from "../partition/transaction-ports.ts";
+import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";
@@ -27,7 +28,6 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
 import { findCandidates, isProvenCommit } from "./transaction-history.ts";
 import type { ProducerReview, ReviewAnswer, ReviewRequest } from "./transaction-types.ts";
-import { peerCall } from "../peer/peer-call.ts";
 
 export interface ReconciliationOptions {
   readonly nodeId: number;

@@ -9,6 +9,7 @@
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";
+import { isRunning, statusOf } from "../../metadata/broker-status.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ANY_BROKER, type AssignmentEdit, getAssignment, planAssignments } from "../../metadata/replica-assignments.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -29,8 +30,6 @@ import { readOnIfUnknown } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { findAssignmentError } from "../topics/topic-creation.ts";
-import { isRunning } from "../../metadata/broker-status.ts";
-import { statusOf } from "../../metadata/broker-status.ts";
 
 interface Reassignment extends MoveRequest {
   /** Null: the one that is under way is cancelled. */
@@ -125,8 +124,7 @@ function planReassignment(
   if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find a topic named ${name}.` };
   const { topicId } = topic;
   const view = image.getPartition(topicId, partition);
-  if (view === undefined)
-    return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find partition ${name}:${partition}.` };
+  if (view === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `Unable to find partition ${name}:${partition}.` };
   if (replicas === null) return { topicId, partition, toNodeId: undefined, replicas };
   const error =
     findAssignmentError(image, replicas, undefined) ??

@@ -4,9 +4,10 @@
  *
  * The answer depends only on the image, so all brokers give the same one.
  */
+
+import { isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerView, ImageView, PartitionView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
-import { isRunning } from "../../metadata/broker-status.ts";
 
 /** What Metadata and DescribeTopicPartitions say of a partition. Partitions share the lists, which must not be changed. */
 export interface PartitionReplicas {

@@ -5,12 +5,12 @@
 
 import { findBatchSizeError } from "../../config/limits.ts";
 import { findTopicConfigError } from "../../config/topic-settings.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { findTopicNameError, hasCollisionChars, unifyCollisionChars } from "./topic-names.ts";
-import { isRunning } from "../../metadata/broker-status.ts";
 
 export interface TopicRequest {
   readonly name: string;

@@ -5,12 +5,12 @@
  * A partition that a client has assigned to a broker stays with that broker, and returns to it first when it comes back.
  */
 
+import { assert } from "../../base/assert.ts";
+import { listServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { StreamId } from "../../storage/types.ts";
-import { listServing } from "../../metadata/broker-status.ts";
-import { assert } from "../../base/assert.ts";
 
 /** A broker that lacks no more than this part of its share has enough: moves cost a pause. */
 const LITTLE = 0.1;

@@ -6,12 +6,12 @@
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { PeerClusterAdmin } from "../peer-cluster-admin.ts";
 import { planBalance } from "./balance-plan.ts";
 import type { MoveQueue } from "./move-queue.ts";
-import { listServing } from "../../metadata/broker-status.ts";
 
 export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;

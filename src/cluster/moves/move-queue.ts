@@ -5,17 +5,18 @@
  * One batch at a time is handed over; its partitions pause together. A move that fails, because the object store is away for example, is tried again until it
  * succeeds, is cancelled, or its target has left the cluster.
  */
+
+import { assert } from "../../base/assert.ts";
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import { isServing } from "../../metadata/broker-status.ts";
 import { BATCH_PARTITIONS, type HandOver } from "../../partition/hand-over.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MoveTurns } from "./move-turns.ts";
-import { isServing } from "../../metadata/broker-status.ts";
-import { assert } from "../../base/assert.ts";
 
 export interface PartitionMove {
   readonly topicId: string;
@@ -159,7 +160,10 @@ export class MoveQueue {
     const toNodeId = batch[0]?.toNodeId;
     // Without a target the controller would choose one.
     assert(toNodeId !== undefined && toNodeId !== nodeId, `broker ${nodeId} moves partitions to broker ${toNodeId}`);
-    assert(batch.every((move) => move.toNodeId === toNodeId), "a batch of moves has more than one target");
+    assert(
+      batch.every((move) => move.toNodeId === toNodeId),
+      "a batch of moves has more than one target",
+    );
     try {
       const { kept } = await handOver.handOver(
         batch.map(({ topicId, partition }) => ({ topicId, partition })),

@@ -8,9 +8,9 @@ import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Neighbours } from "../../machine/neighbours.ts";
+import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import { listPeers } from "../membership.ts";
-import { peerCall } from "../../peer/peer-call.ts";
 
 export interface MoveTurnsOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;

@@ -14,15 +14,14 @@ import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
 import { findRemoteWalTrouble } from "../../machine/network-file-system.ts";
+import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { MemberInfo } from "../../metadata/record-parts.ts";
+import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
 import { StopWatch } from "./stop-watch.ts";
-import { peerCall } from "../../peer/peer-call.ts";
-import { isRunning } from "../../metadata/broker-status.ts";
-import { hasLeft } from "../../metadata/broker-status.ts";
 
 /** Says that the sender is taking over the broker `nodeId`. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");

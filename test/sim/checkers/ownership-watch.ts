@@ -6,6 +6,7 @@
  */
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
+import { isRunning } from "../../../src/metadata/broker-status.ts";
 import type { PartitionState } from "../../../src/metadata/entities.ts";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
@@ -24,7 +25,6 @@ import type { Target } from "../workloads/sim-routes.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimDisk } from "../world/sim-disk.ts";
 import type { LogModel } from "./history.ts";
-import { isRunning } from "../../../src/metadata/broker-status.ts";
 
 type Find = (anomaly: string, detail: string) => void;
 type Image = MetadataLog["image"];

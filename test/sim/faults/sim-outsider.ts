@@ -5,6 +5,7 @@
 import { Trouble } from "../../../src/base/trouble.ts";
 import { listPeers } from "../../../src/cluster/membership.ts";
 import type { Request } from "../../../src/controller/changes.ts";
+import { CONTROLLER } from "../../../src/controller/controller-link.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { NetworkPeers } from "../../../src/peer/network-peers.ts";
 import { NO_METRICS, RecordingLogger } from "../../unit/support/recording-telemetry.ts";
@@ -12,7 +13,6 @@ import type { Faults } from "../world/faults.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimNetwork } from "../world/sim-network.ts";
 import { SimPeerTransport } from "../world/sim-peer-transport.ts";
-import { CONTROLLER } from "../../../src/controller/controller-link.ts";
 
 const NODE_ID = 99;
 const EVERY_MS = 1_000;

@@ -37,7 +37,10 @@ const OTHER = { name: "PLAINTEXT", host: "other", port: 9093, securityProtocol: 
 function harness(): { api: ApiHarness; topicId: string } {
   const api = new ApiHarness();
   const { topicId } = api.metadata.addTopic("t", 2);
-  api.metadata.brokers = [...api.metadata.brokers, { nodeId: 2, brokerEpoch: 2, rack: undefined, listeners: [OTHER], isFenced: false, lastSequence: 1 }];
+  api.metadata.brokers = [
+    ...api.metadata.brokers,
+    { nodeId: 2, brokerEpoch: 2, rack: undefined, listeners: [OTHER], isFenced: false, lastSequence: 1 },
+  ];
   return { api, topicId };
 }
 

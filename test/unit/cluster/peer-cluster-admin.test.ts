@@ -3,9 +3,9 @@ import { expect, test } from "bun:test";
 import type { MoveQueue, PartitionMove } from "../../../src/cluster/moves/move-queue.ts";
 import { PeerClusterAdmin } from "../../../src/cluster/peer-cluster-admin.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
+import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 import { type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 
 const DEADLINE_MS = 1_000;
 

@@ -7,11 +7,11 @@ import { type ControllerLinkOptions, linkToController } from "../../../src/contr
 import { FaultyStore, NO_FAULTS } from "../../../src/objectstore/faulty-store.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
+import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 import { type PeerNetwork, unreachable } from "../../../src/peer/peer-network.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { countRequests, createTopic, DEADLINE_MS, drive, LISTENERS, openCluster } from "./cluster-harness.ts";
-import type { PeerHandler } from "../../../src/peer/peer-call.ts";
 
 const REQUEST: Request = { kind: "changes", nodeId: 1, brokerEpoch: 3, sequence: 1, changes: [] };
 const ANSWER: Answer = { kind: "outcomes", slot: 9, outcomes: [] };

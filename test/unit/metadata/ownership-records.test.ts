@@ -19,7 +19,14 @@ function apply(...records: MetadataRecord[]): ImageDraft {
 const MOVED = { type: "partition-owner", topicId: uuid(1), partition: 0, nodeId: 2, walId: "wal-2", term: 1 } as const;
 const ENDED = { type: "broker-ended", nodeId: 1, brokerEpoch: 1, reason: "drained" } as const;
 const REMOVED = { type: "broker-removed", nodeId: 1 } as const;
-const STARTED = { type: "broker-registered", nodeId: 1, incarnation: uuid(2), walId: "wal-new", rack: undefined, listeners: LISTENERS } as const;
+const STARTED = {
+  type: "broker-registered",
+  nodeId: 1,
+  incarnation: uuid(2),
+  walId: "wal-new",
+  rack: undefined,
+  listeners: LISTENERS,
+} as const;
 
 test("a new owner has a higher term and a WAL of its own", () => {
   expect(() => apply({ ...MOVED, term: 0 })).toThrow("term 0");

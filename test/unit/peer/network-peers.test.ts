@@ -38,7 +38,8 @@ test("requests made before the connection is open are answered too", () => {
 test("a request ends with a trouble that says why", () => {
   const sim = new SimPeers();
   const [one, two] = sim.startPair();
-  const ask = (nodeId: number, kind: PeerCallKind, body: unknown = null) => sim.settle(one.peers.request(nodeId, untyped(kind), body, 1000));
+  const ask = (nodeId: number, kind: PeerCallKind, body: unknown = null) =>
+    sim.settle(one.peers.request(nodeId, untyped(kind), body, 1000));
   two.peers.handle(untyped("markers"), () => never);
   two.peers.handle(untyped("verify"), async () => {
     throw new Trouble({ code: "not-now", message: "later", retryable: true });

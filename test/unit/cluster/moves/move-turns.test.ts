@@ -2,8 +2,8 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { MoveTurns } from "../../../../src/cluster/moves/move-turns.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
 import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 /** Brokers 1 to 3. Their work ends when the test says so. */
 function makeStage(machines = ["a", "a", "a"]) {

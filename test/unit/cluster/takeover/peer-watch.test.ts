@@ -3,11 +3,11 @@ import { PeerWatch } from "../../../../src/cluster/takeover/peer-watch.ts";
 import type { Neighbours, ProcessCondition } from "../../../../src/machine/neighbours.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
+import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
 import type { PeerState } from "../../../../src/peer/peer-network.ts";
 import { LISTENERS, MEMBER } from "../../controller/cluster-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
-import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
 
 const WELL: PeerState = { isConnected: true, silentMs: 0, loopDelayMs: 0 };
 
