@@ -6,7 +6,9 @@
  *   bun test/chaos/cluster.ts SCENARIO... [--server weir|kafka] [--rounds 10] [--seconds 5] [--seed 1] [--partitions 200] [--rate 20] (MB/s)
  *                             [--brokers 3] [--store file|minio|versitygw] [--transactions] [--logs] [--json FILE]
  *
- * SCENARIO is a name in cluster/scenarios.ts, or "all".
+ * SCENARIO is a name in cluster/scenarios.ts, or "all". The scenario "upgrade" (cluster/upgrade.ts) also needs an earlier executable:
+ *
+ *   bun test/chaos/cluster.ts upgrade --earlier FILE --rounds 2 --transactions
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,6 +22,7 @@ import { LoadClients, largestRecordBytes } from "./cluster/load-clients.ts";
 import { type ClusterRunResult, formatRound, reportRuns } from "./cluster/report.ts";
 import { type RoundFigures, type Scenario, scenarios } from "./cluster/scenarios.ts";
 import { Stage } from "./cluster/stage.ts";
+import { Upgrade } from "./cluster/upgrade.ts";
 
 export interface ClusterRunOptions {
   readonly server: ServerKind;
@@ -40,7 +43,7 @@ export interface ClusterRunOptions {
   readonly log?: (line: string) => void;
 }
 
-/** Another way to start brokers and other faults, for runs in a network of their own (`cuts.ts`). */
+/** Another way to start brokers and other faults, as for an upgrade or for runs in a network of their own (`cuts.ts`). */
 export interface ClusterRunParts {
   readonly scenario: Scenario | undefined;
   readonly start: (options: ClusterOptions) => Promise<Cluster>;
@@ -91,11 +94,16 @@ export async function runCluster(
       // What was acknowledged until then is judged all the same.
       stage.findings.push(`the run broke off: ${error}`);
     }
-    const history = await clients.finish().catch((error: unknown) => ({ partitions: [], copies: [], findings: [`no history: ${error}`] }));
+    const history = await clients
+      .finish()
+      .catch((error: unknown) => ({ partitions: [], copies: [], clientErrors: {}, findings: [`no history: ${error}`] }));
+    const clientErrors = Object.entries(history.clientErrors).map(([text, count]) => `${count} times at a client: ${text}`);
+    say(`errors at clients: ${clientErrors.length === 0 ? "none" : clientErrors.slice(0, 20).join("; ")}`);
     const findings = [
       ...stage.findings,
       ...cluster.brokers.filter((broker) => broker.log().includes(" broker.crashed ")).map(({ nodeId }) => `broker ${nodeId} crashed`),
       ...history.findings,
+      ...(scenario.forbidsClientErrors === true ? clientErrors : []),
       ...history.partitions.flatMap((partition, index) => checkHistory(index, partition, retention)),
       ...history.copies.flatMap((copy, index) => checkCopy(index, copy)),
     ];
@@ -143,12 +151,17 @@ async function main(): Promise<number> {
       transactions: { type: "boolean", default: false },
       logs: { type: "boolean", default: false },
       json: { type: "string" },
+      earlier: { type: "string" },
     },
   });
   const names = positionals.includes("all") ? Object.keys(scenarios) : positionals;
   if (names.length === 0) throw new Error(`name a scenario: ${Object.keys(scenarios).join(", ")} or all`);
-  const run = (scenario: string): Promise<ClusterRunResult> =>
-    runCluster({
+  if (names.includes("upgrade") !== (values.earlier !== undefined))
+    throw new Error("the scenario upgrade and --earlier FILE need each other");
+  if (values.earlier !== undefined && values.server !== "weir") throw new Error("only Weir can be upgraded");
+  const upgrade = values.earlier === undefined ? undefined : new Upgrade(values.earlier);
+  const run = (scenario: string): Promise<ClusterRunResult> => {
+    const options: ClusterRunOptions = {
       scenario,
       server: parseServerKind(values.server),
       rounds: Number(values.rounds),
@@ -161,7 +174,9 @@ async function main(): Promise<number> {
       transactions: values.transactions,
       logs: values.logs,
       log: (line) => console.log(line),
-    });
+    };
+    return runCluster(options, scenario === "upgrade" ? upgrade : undefined);
+  };
   return reportRuns(names, run, values.json);
 }
 

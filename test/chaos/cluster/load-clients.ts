@@ -55,6 +55,8 @@ export interface LoadHistory {
   readonly copies: readonly CopyHistory[];
   readonly findings: readonly string[];
   readonly reread: number;
+  /** The errors that producers, consumers and transactions received in the whole run, after all retries: text and count. */
+  readonly clientErrors: Readonly<Record<string, number>>;
 }
 
 export interface LoadOptions {

@@ -13,6 +13,8 @@ export type RoundFigures = Readonly<Record<string, number>>;
 
 export interface Scenario {
   readonly about: string;
+  /** Any error that reaches a client is a finding. */
+  readonly forbidsClientErrors?: boolean;
   readonly round: (stage: Stage, round: number) => Promise<RoundFigures>;
 }
 

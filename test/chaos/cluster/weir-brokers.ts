@@ -13,7 +13,7 @@ export interface Surroundings {
   /** Put before the executable. */
   readonly wrapperOf: (nodeId: number) => readonly string[];
   /** What a broker has beside the settings of all. Asked at each start, so that a restart can change it. */
-  readonly ownOf?: (nodeId: number, kafkaPort: number) => Pick<WeirOptions, "settings" | "args">;
+  readonly ownOf?: (nodeId: number, kafkaPort: number) => Pick<WeirOptions, "settings" | "args" | "executable">;
 }
 
 class WeirBroker implements ClusterBroker {
@@ -41,7 +41,7 @@ class WeirBroker implements ClusterBroker {
     };
     this.launch = () => {
       const own = surroundings.ownOf?.(nodeId, kafkaPort);
-      return WeirProcess.start({ ...start, args: own?.args ?? [], settings: { ...settings, ...own?.settings } });
+      return WeirProcess.start({ ...start, ...own, settings: { ...settings, ...own?.settings } });
     };
   }
 

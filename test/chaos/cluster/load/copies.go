@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -53,7 +52,7 @@ func startCopies(o options) (*copies, error) {
 			for ctx.Err() == nil {
 				// A session that was fenced or lost its transaction begins anew from what is committed.
 				if err := copyOn(ctx, o, fmt.Sprintf("copier-%d", n)); err != nil && ctx.Err() == nil {
-					fmt.Fprintln(os.Stderr, "copier:", err)
+					clientErrors.note("copier", err)
 					time.Sleep(50 * time.Millisecond)
 				}
 			}
@@ -86,6 +85,7 @@ func copyOn(ctx context.Context, o options, name string) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		clientErrors.noteFetches("copier", fetches)
 		if fetches.Empty() {
 			continue
 		}
@@ -96,6 +96,7 @@ func copyOn(ctx context.Context, o options, name string) error {
 		fetches.EachRecord(func(r *kgo.Record) {
 			session.Produce(ctx, &kgo.Record{Topic: loopOutput, Partition: r.Partition, Key: r.Key, Value: r.Value}, promise.Promise())
 		})
+		clientErrors.note("copier", promise.Err())
 		if _, err := session.End(ctx, promise.Err() == nil); err != nil {
 			return err
 		}
@@ -108,6 +109,7 @@ func (c *copies) read() {
 		if fetches.IsClientClosed() {
 			return
 		}
+		clientErrors.noteFetches("reader of the copies", fetches)
 		c.Lock()
 		fetches.EachRecord(func(r *kgo.Record) {
 			_, counter := decodeKey(r.Key)

@@ -270,5 +270,11 @@ func (l *load) finish(ctx context.Context) (any, error) {
 	for partition, state := range l.producers.partitions {
 		history = append(history, partitionHistory{state.acknowledged, state.failed, l.group.partitions[partition].records, log[partition], starts[partition], ends[partition]})
 	}
-	return map[string]any{"partitions": history, "copies": copied, "findings": append(findings, l.group.findings...), "reread": l.group.reread}, nil
+	return map[string]any{
+		"partitions":   history,
+		"copies":       copied,
+		"findings":     append(findings, l.group.findings...),
+		"reread":       l.group.reread,
+		"clientErrors": clientErrors.all(),
+	}, nil
 }

@@ -133,6 +133,7 @@ func (p *producers) settled(record *kgo.Record, err error) {
 	now := time.Now()
 	_, counter := decodeKey(record.Key)
 	state := p.partitions[record.Partition]
+	clientErrors.note("producer", err)
 	p.window.Lock()
 	began, fault := p.window.began, p.window.fault
 	if err != nil {

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -50,6 +49,7 @@ func (g *group) join(o options) error {
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.AutoCommitInterval(time.Second),
+		kgo.AutoCommitCallback(clientErrors.noteCommit),
 		kgo.FetchMaxWait(250*time.Millisecond),
 	)...)
 	if err != nil {
@@ -92,9 +92,7 @@ func (g *group) follow(client *kgo.Client) {
 		if fetches.IsClientClosed() {
 			return
 		}
-		fetches.EachError(func(_ string, partition int32, err error) {
-			fmt.Fprintf(os.Stderr, "member: partition %d: %v\n", partition, err)
-		})
+		clientErrors.noteFetches("member", fetches)
 		g.Lock()
 		now := time.Now()
 		fetches.EachRecord(func(record *kgo.Record) { g.take(record, now) })
@@ -180,6 +178,7 @@ func readLog(ctx context.Context, o options, ends []int64) ([]runs, error) {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%d partitions could not be read to their ends", left)
 		}
+		clientErrors.noteFetches("reader of the log", fetches)
 		fetches.EachRecord(func(record *kgo.Record) {
 			if record.Offset >= ends[record.Partition] {
 				return
