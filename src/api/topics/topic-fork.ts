@@ -72,6 +72,8 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
   try {
     const endOffsets = await findEndOffsets(services, source, ends, options);
     if (endOffsets === undefined) return TIMED_OUT;
+    const refusal = checkFirstBatches(services.metadata.image, source, ends, endOffsets);
+    if (refusal !== undefined) return refusal;
     const isSourceHidden = !options.mayDescribeConfigs(sourceName);
     const inherits = !isSourceHidden || !options.mayDescribeConfigs(request.name);
     const inherited = inherits ? source.configs : KEEP_EVERYTHING;
@@ -153,6 +155,24 @@ async function findEndOffsets(
       return offset >= end ? offset : storage.findBorder({ topicId, partition }, offset);
     }),
   );
+}
+
+/** The controller sees only the start of the batch. It would refuse the fork and name a first possible offset that is refused too. */
+function checkFirstBatches(
+  image: ImageView,
+  { name, topicId }: TopicView,
+  ends: readonly WantedEnd[],
+  endOffsets: readonly number[],
+): ApiError | undefined {
+  for (const [partition, { offset }] of ends.entries()) {
+    const logStartOffset = image.getPartition(topicId, partition)?.logStartOffset ?? 0;
+    if (offset < logStartOffset || endOffsets[partition]! >= logStartOffset) continue;
+    return refuse(
+      `Partition ${name}-${partition} is no longer complete below offset ${logStartOffset}, where its log begins. ` +
+        `Offset ${offset} is inside its first batch, and a fork cannot split a batch. Choose an offset after that batch.`,
+    );
+  }
+  return undefined;
 }
 
 function refuse(message: string): ApiError {

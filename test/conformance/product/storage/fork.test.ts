@@ -1,6 +1,6 @@
 /** `weir topic fork` on the executable: a topic that shares the objects of another one, and does not need it. */
 import { expect } from "bun:test";
-import { createTopicRaw, deleteTopicRaw, fetchAll, produceBatch, produceValues } from "../../../support/raw-client.ts";
+import { createTopicRaw, deleteRecordsRaw, deleteTopicRaw, fetchAll, produceBatch, produceValues } from "../../../support/raw-client.ts";
 import { encodeBatch } from "../../../support/record-batch.ts";
 import { isExternal, ServerUnderTest, serverMissing } from "../../../support/server-under-test.ts";
 import { hasTool, mustRunTool, runTool, testIf } from "../../../support/tools.ts";
@@ -90,4 +90,17 @@ run("a compacted topic is not forked where keys have lost their values", async (
   const latest = (await fetchAll(connection, "present", 0)).map(({ value }) => String(value));
   expect(latest).toEqual(["3"]);
   expect((await fetchAll(connection, "whole", 0)).at(-1)?.offset).toBe(2);
+});
+
+run("a fork inside the batch in which the log starts is refused with that reason", async () => {
+  using connection = await server.connect();
+  await createTopicRaw(connection, "halved", { configs: { "retention.ms": "-1" } });
+  for (let batch = 0; batch < 3; batch++) await produceValues(connection, "halved", 0, Array<string>(10).fill("value"));
+  await deleteRecordsRaw(connection, "halved", 15);
+  const refuse = async (at: string): Promise<string> => (await weir("topic", "fork", "halved", "halved-fork", "--at", at)).stderr;
+  for (const at of ["15", "17"]) {
+    expect(await refuse(at)).toContain(`below offset 15, where its log begins. Offset ${at} is inside its first batch`);
+  }
+  expect(await refuse("14")).toContain("halved-0 is no longer complete below offset 15, which is the first one");
+  expect(await fork("halved", "halved-fork", "--at", "20")).toEqual([20]);
 });
