@@ -82,9 +82,13 @@ export function renderBrokerSettings(settings: readonly DumpedSetting[]): string
 import type { KafkaSetting } from "./setting.ts";
 
 // biome-ignore format: one setting a line
-export const KAFKA_SETTINGS: readonly KafkaSetting[] = [
+const DEFINITIONS = [
 ${renderLines(settings)}
-];
+] as const;
+
+export type KafkaSettingName = (typeof DEFINITIONS)[number]["name"];
+
+export const KAFKA_SETTINGS: readonly KafkaSetting<KafkaSettingName>[] = DEFINITIONS;
 `;
 }
 
@@ -95,10 +99,11 @@ export function renderGroupSettings(settings: readonly DumpedSetting[]): string 
  * Every group configuration of Apache Kafka 4.4.0 with its type, default, limits, the broker setting that gives its default, and documentation text, read from
  * GroupConfig of the published jars (Apache License 2.0).
  */
+import type { KafkaSettingName } from "./kafka-settings.ts";
 import type { GroupSetting } from "./setting.ts";
 
 // biome-ignore format: one setting a line
-export const KAFKA_GROUP_SETTINGS: readonly GroupSetting[] = [
+export const KAFKA_GROUP_SETTINGS: readonly GroupSetting<KafkaSettingName>[] = [
 ${renderLines(settings)}
 ];
 `;

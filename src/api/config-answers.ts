@@ -169,11 +169,9 @@ function describeBrokerSetting(config: Config, name: string): ConfigFields {
   const isSensitive = !isKnown || (setting !== undefined && holdsSecret(config, name, setting));
   const names = ofListener === undefined ? listSynonyms(name) : [name, ofListener.name];
   const synonyms = describeBrokerSynonyms(config, names).map((one) => (isSensitive ? { ...one, value: null } : one));
-  const hasValue =
-    !isSensitive && (config.isSet(name) || (setting !== undefined && (setting.default !== null || setting.origin === "weir")));
   return {
     name,
-    value: hasValue ? config.get(name) : null,
+    value: isSensitive ? null : findBrokerValue(config, name),
     source: synonyms[0]?.source ?? ConfigSource.DEFAULT,
     synonyms,
     type: setting !== undefined ? CONFIG_TYPES[setting.type] : isKnown ? CONFIG_TYPES.long : 0,
@@ -181,6 +179,16 @@ function describeBrokerSetting(config: Config, name: string): ConfigFields {
     isSensitive,
     doc: setting?.doc ?? null,
   };
+}
+
+/** Null if the setting is not set and has no default. A key of one listener never has a default. */
+function findBrokerValue(config: Config, name: string): string | null {
+  const setting = SETTINGS.get(name);
+  if (setting === undefined) {
+    const { own, forAll } = config.getDynamic(name);
+    return own ?? forAll ?? config.getStatic(name) ?? null;
+  }
+  return config.isSet(setting.name) || setting.default !== null || setting.origin === "weir" ? config.get(setting.name) : null;
 }
 
 /** Every client learns these from Metadata. */
@@ -195,8 +203,9 @@ function holdsSecret(config: Config, name: string, { type, limits }: Setting): b
 
 /** A group's settings in order of name; internal ones only where they, or the broker's that give their defaults, are set. */
 export function describeGroupConfigs(config: Config, configs: ReadonlyMap<string, string>): ConfigFields[] {
-  const isSet = ({ name, synonym }: GroupSetting) => configs.has(name) || (synonym !== null && config.isSet(synonym));
-  const shown = [...groupSettings()].filter((setting) => !setting.isInternal || isSet(setting));
+  const shown = [...groupSettings()].filter(
+    ({ name, isInternal, synonym }) => !isInternal || configs.has(name) || (synonym !== null && config.isSet(synonym)),
+  );
   return shown.map((setting) => {
     const { name, synonym } = setting;
     const said = configs.get(name);

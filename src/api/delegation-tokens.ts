@@ -46,7 +46,7 @@ export async function changeExpiry(
   const { tokens, metadata, clock, logger } = services;
   if (!tokens.isEnabled) return refuse(ErrorCodes.DELEGATION_TOKEN_AUTH_DISABLED);
   await metadata.readOn();
-  const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" };
+  const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" } as const;
   const outcome = await retryConflicts(services, attempts, async ({ deadlineMs, endMs }) => {
     const found = findByHmac(tokens, hmac);
     if (found === undefined) return refuse(ErrorCodes.DELEGATION_TOKEN_NOT_FOUND);

@@ -1,6 +1,8 @@
 /** Changes of the metadata log that depend on what it says now: they are planned again when somebody else was quicker. */
+
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import type { EventName } from "../telemetry/events.ts";
 import type { LogFields } from "../telemetry/telemetry.ts";
 import { type ApiError, clampDeadline, TIMED_OUT } from "./answers.ts";
 import type { ApiServices } from "./services.ts";
@@ -11,7 +13,7 @@ export interface Attempts {
   /** What is changed, for people: "settings". */
   readonly subject: string;
   /** Name of the log line that says why the metadata log could not be written. */
-  readonly failedEvent: string;
+  readonly failedEvent: EventName;
   readonly fields?: LogFields;
   /** Of the request; else request.timeout.ms. */
   readonly timeoutMs?: number;

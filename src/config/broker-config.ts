@@ -7,7 +7,7 @@ import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } f
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { parseObjectStore, parseWal, splitWal } from "./places.ts";
 import { readListenerSecurity, readTls, type SettingReader } from "./security/listener-security.ts";
-import { SETTINGS } from "./settings.ts";
+import { SETTINGS, type SettingName } from "./settings.ts";
 import { parseBrokerCount } from "./several-brokers.ts";
 import { badValue, type SetValue, splitList } from "./values.ts";
 
@@ -97,7 +97,7 @@ export class BrokerConfig implements Config {
 
   /** The finest unit that is set counts; 0 would keep nothing, and Kafka does not start with it either. */
   private checkRetention(): void {
-    const finest = ["ms", "minutes", "hours"].map((unit) => `log.retention.${unit}`).find((name) => this.isSet(name));
+    const finest = (["log.retention.ms", "log.retention.minutes", "log.retention.hours"] as const).find((name) => this.isSet(name));
     if (finest === undefined || this.getNumber(finest) !== 0) return;
     throw badValue(finest, this.get(finest), "-1, for no limit, or at least 1", this.sourceOf(finest));
   }
@@ -131,11 +131,11 @@ export class BrokerConfig implements Config {
   /** The settings of one listener: its own before the general ones. */
   private ofListener(name: string): SettingReader {
     const own = (key: string): string => `listener.name.${name.toLowerCase()}.${key}`;
-    const isOwn = (key: string): boolean => this.isSet(own(key));
+    const isOwn = (key: string): boolean => this.values.has(own(key));
     return {
       listener: name,
       isOwn,
-      isSet: (key) => isOwn(key) || this.isSet(key),
+      isSet: (key) => isOwn(key) || this.values.has(key),
       find: (key) => this.find(isOwn(key) ? own(key) : key),
       isIndirect: (key) => this.isIndirect(isOwn(key) ? own(key) : key),
       sourceOf: (key) => this.sourceOf(isOwn(key) ? own(key) : key),
@@ -154,11 +154,11 @@ export class BrokerConfig implements Config {
     return derived === undefined ? null : String(derived);
   }
 
-  get(name: string): string {
+  get(name: SettingName): string {
     return this.find(name) ?? "";
   }
 
-  getNumber(name: string): number {
+  getNumber(name: SettingName): number {
     const value = this.find(name);
     assert(value !== null, `${name} has no value`);
     const number = Number(value);
@@ -166,15 +166,15 @@ export class BrokerConfig implements Config {
     return number;
   }
 
-  getBoolean(name: string): boolean {
+  getBoolean(name: SettingName): boolean {
     return this.get(name) === "true";
   }
 
-  getList(name: string): readonly string[] {
+  getList(name: SettingName): readonly string[] {
     return splitList(this.get(name));
   }
 
-  isSet(name: string): boolean {
+  isSet(name: SettingName): boolean {
     return this.values.has(name);
   }
 

@@ -19,7 +19,8 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
   const namesWhere = (isMeant: (security: ListenerSecurity) => boolean): readonly string[] =>
     config.listeners.filter(({ security }) => security !== undefined && isMeant(security)).map(({ name }) => name);
   const isWithoutCertificates = ({ name, security }: BrokerConfig["listeners"][number]): boolean =>
-    (security?.tls?.clientAuth ?? "none") === "none" && !config.isSet(`listener.name.${name.toLowerCase()}.ssl.client.auth`);
+    (security?.tls?.clientAuth ?? "none") === "none" &&
+    config.getStatic(`listener.name.${name.toLowerCase()}.ssl.client.auth`) === undefined;
   return [
     {
       message: "these listeners accept PLAIN without TLS: passwords can be read on the network",

@@ -1,6 +1,8 @@
 /** The frozen configuration as the rooms see it. Settings are declared once in `settings.ts`; this is their typed view. */
+
 import type { SizeLimits } from "./limits.ts";
 import type { ListenerSecurity, TlsConfig } from "./security/listener-security.ts";
+import type { SettingName } from "./settings.ts";
 
 export interface ListenerConfig {
   /** "PLAINTEXT", "EXTERNAL", ... */
@@ -49,15 +51,15 @@ export type ObjectStoreConfig =
 
 export interface Config {
   /** Any Kafka setting by its name, after defaults: what DescribeConfigs answers. */
-  get(name: string): string;
-  getNumber(name: string): number;
-  getBoolean(name: string): boolean;
-  getList(name: string): readonly string[];
+  get(name: SettingName): string;
+  getNumber(name: SettingName): number;
+  getBoolean(name: SettingName): boolean;
+  getList(name: SettingName): readonly string[];
   /** True when file, environment, override or a client set it. */
-  isSet(name: string): boolean;
+  isSet(name: SettingName): boolean;
   /** Rises with every change at run time: what was parsed from an older one is stale. */
   readonly revision: number;
-  /** What clients have set at run time, for this broker and for all. */
+  /** What clients have set at run time, for this broker and for all. This and the next two also take keys such as `listener.name.*`. */
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
   /** What file, environment or override set. */
   getStatic(name: string): string | undefined;

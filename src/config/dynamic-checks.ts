@@ -13,7 +13,7 @@ const THREADS = [
   "num.recovery.threads.per.data.dir",
   "background.threads",
   "num.network.threads",
-];
+] as const;
 const CLEANER_THREADS = "log.cleaner.threads";
 const CORDONED = "cordoned.log.dirs";
 const DEDUPE_BUFFER = "log.cleaner.dedupe.buffer.size";

@@ -2,6 +2,7 @@
  * Settings of groups that are right one by one and wrong together: which settings of the broker bound them, and what Kafka's GroupCoordinatorConfig of 4.4 refuses
  * at the start. And the assignors of consumer groups by name. What is wrong with a group's own settings: `setting-errors.ts`.
  */
+import type { KafkaSettingName } from "./kafka-settings.ts";
 import { splitList } from "./values.ts";
 
 /** Kafka takes its own classes' names as well. */
@@ -23,28 +24,30 @@ export interface GroupBound {
   /** The group's own. */
   readonly name: string;
   /** The broker's, for groups that have none of their own. */
-  readonly forAll: string;
-  readonly least: string;
-  readonly most: string;
+  readonly forAll: KafkaSettingName;
+  readonly least: KafkaSettingName;
+  readonly most: KafkaSettingName;
   /** Whether `forAll` is held to the bounds when the broker starts. */
   readonly isCheckedAtStart: boolean;
 }
 
+const BOUNDED_FOR_ALL_TYPES = ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"] as const;
+const BOUNDED_FOR_SHARE_GROUPS = ["record.lock.duration.ms", "delivery.count.limit", "partition.max.record.locks"] as const;
+
 /** In the order in which they are checked. */
 export const GROUP_BOUNDS: readonly GroupBound[] = [
-  ...GROUP_TYPES.flatMap((type) =>
-    ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"].map((rest) => bound(type, rest, true)),
-  ),
-  ...["record.lock.duration.ms", "delivery.count.limit", "partition.max.record.locks"].map((rest) => bound("share", rest, false)),
+  ...GROUP_TYPES.flatMap((type) => BOUNDED_FOR_ALL_TYPES.map((rest) => bound(type, rest, true))),
+  ...BOUNDED_FOR_SHARE_GROUPS.map((rest) => bound("share", rest, false)),
 ];
 
-function bound(type: GroupType, rest: string, isCheckedAtStart: boolean): GroupBound {
+/** The return type is inferred, so that the compiler checks the names that are put together here. */
+function bound<Type extends GroupType, Rest extends string>(type: Type, rest: Rest, isCheckedAtStart: boolean) {
   const [least, most] = [`group.${type}.min.${rest}`, `group.${type}.max.${rest}`] as const;
-  return { type, name: `${type}.${rest}`, forAll: `group.${type}.${rest}`, least, most, isCheckedAtStart };
+  return { type, name: `${type}.${rest}`, forAll: `group.${type}.${rest}`, least, most, isCheckedAtStart } as const;
 }
 
 export interface SettingMistake {
-  readonly key: string;
+  readonly key: KafkaSettingName;
   /** After "KEY must be". */
   readonly expected: string;
 }
@@ -54,7 +57,7 @@ export function readConsumerAssignors(value: string): readonly string[] {
   return splitList(value).flatMap((name) => ASSIGNOR_NAMES.get(name) ?? []);
 }
 
-export function findGroupMistake(get: (name: string) => string): SettingMistake | undefined {
+export function findGroupMistake(get: (name: KafkaSettingName) => string): SettingMistake | undefined {
   const names = splitList(get(ASSIGNORS));
   if (
     names.length === 0 ||
@@ -70,7 +73,7 @@ export function findGroupMistake(get: (name: string) => string): SettingMistake 
   return undefined;
 }
 
-function findBoundMistake(type: GroupType, get: (name: string) => number): SettingMistake | undefined {
+function findBoundMistake(type: GroupType, get: (name: KafkaSettingName) => number): SettingMistake | undefined {
   for (const { forAll: key, least, most } of GROUP_BOUNDS.filter((each) => each.type === type && each.isCheckedAtStart)) {
     if (get(most) < get(least)) return { key: most, expected: `at least ${least} (${get(least)})` };
     if (get(key) < get(least)) return { key, expected: `at least ${least} (${get(least)})` };

@@ -4,10 +4,11 @@
  * Every group configuration of Apache Kafka 4.4.0 with its type, default, limits, the broker setting that gives its default, and documentation text, read from
  * GroupConfig of the published jars (Apache License 2.0).
  */
+import type { KafkaSettingName } from "./kafka-settings.ts";
 import type { GroupSetting } from "./setting.ts";
 
 // biome-ignore format: one setting a line
-export const KAFKA_GROUP_SETTINGS: readonly GroupSetting[] = [
+export const KAFKA_GROUP_SETTINGS: readonly GroupSetting<KafkaSettingName>[] = [
   { name: "consumer.assignment.interval.ms", type: "int", default: "1000", importance: "medium", isInternal: false, limits: { min: 0 }, synonym: "group.consumer.assignment.interval.ms", doc: "The interval between assignment updates for a consumer group." },
   { name: "consumer.assignor.offload.enable", type: "boolean", default: "true", importance: "medium", isInternal: true, limits: {}, synonym: "group.consumer.assignor.offload.enable", doc: "Whether to offload consumer group assignment to a group coordinator background thread." },
   { name: "consumer.heartbeat.interval.ms", type: "int", default: "5000", importance: "medium", isInternal: false, limits: { min: 1 }, synonym: "group.consumer.heartbeat.interval.ms", doc: "The heartbeat interval given to the members of a consumer group." },

@@ -7,7 +7,7 @@
 import type { KafkaSetting } from "./setting.ts";
 
 // biome-ignore format: one setting a line
-export const KAFKA_SETTINGS: readonly KafkaSetting[] = [
+const DEFINITIONS = [
   { name: "add.partitions.to.txn.retry.backoff.max.ms", type: "int", default: "100", importance: "high", isInternal: false, limits: { min: 0 }, updateMode: "read-only", doc: "The maximum allowed timeout for adding partitions to transactions on the server side. It only applies to the actual add partition operations, not the verification. It will not be effective if it is larger than request.timeout.ms" },
   { name: "add.partitions.to.txn.retry.backoff.ms", type: "int", default: "20", importance: "high", isInternal: false, limits: { min: 1 }, updateMode: "read-only", doc: "The server-side retry backoff when the server attemptsto add the partition to the transaction" },
   { name: "advertised.listeners", type: "list", default: null, importance: "high", isInternal: false, limits: {}, updateMode: "read-only", doc: "Specifies the listener addresses that the Kafka brokers will advertise to clients and other brokers. The config is useful where the actual listener configuration <code>listeners</code> does not represent the addresses that clients should use to connect, such as in cloud environments. The addresses are published to and managed by the controller, the brokers pull these data from the controller as needed. In IaaS environments, this may need to be different from the interface to which the broker binds. If this is not set, the value for <code>listeners</code> will be used. Unlike <code>listeners</code>, it is not valid to advertise the 0.0.0.0 meta-address.\n Also unlike <code>listeners</code>, there can be duplicated ports in this property, so that one listener can be configured to advertise another listener's address. This can be useful in some cases where external load balancers are used." },
@@ -387,4 +387,8 @@ export const KAFKA_SETTINGS: readonly KafkaSetting[] = [
   { name: "unclean.leader.election.interval.ms", type: "long", default: "300000", importance: "medium", isInternal: true, limits: { min: 1 }, updateMode: "read-only", doc: "The frequency with which the controller checks if it should perform an unclean leader election for leaderless partitions." },
   { name: "unstable.api.versions.enable", type: "boolean", default: "false", importance: "high", isInternal: true, limits: {}, updateMode: "read-only", doc: "" },
   { name: "unstable.feature.versions.enable", type: "boolean", default: "false", importance: "high", isInternal: true, limits: {}, updateMode: "read-only", doc: "" },
-];
+] as const;
+
+export type KafkaSettingName = (typeof DEFINITIONS)[number]["name"];
+
+export const KAFKA_SETTINGS: readonly KafkaSetting<KafkaSettingName>[] = DEFINITIONS;

@@ -5,8 +5,10 @@
  * Order, the strongest first: set for this broker, set for all brokers, what the broker started with. What a broker starts with and binds at once
  * (listeners, places, memory sizes) cannot be set so: `findBrokerConfigError` refuses it.
  */
+
 import type { Config, HostAndPort, HttpListenerConfig, ListenerConfig, ObjectStoreConfig, WalConfig, WalWriteMethod } from "./config.ts";
 import type { SizeLimits } from "./limits.ts";
+import type { SettingName } from "./settings.ts";
 import { splitList } from "./values.ts";
 
 const NOTHING: ReadonlyMap<string, string> = new Map();
@@ -64,26 +66,26 @@ export class LiveConfig implements Config {
     return this.#fixed.isIndirect(name);
   }
 
-  get(name: string): string {
+  get(name: SettingName): string {
     if (name === "node.id" && this.#nodeId !== undefined) return String(this.#nodeId);
     return this.#own.get(name) ?? this.#forAll.get(name) ?? this.#fixed.get(name);
   }
 
-  getNumber(name: string): number {
+  getNumber(name: SettingName): number {
     const set = this.#own.get(name) ?? this.#forAll.get(name);
     return set === undefined ? this.#fixed.getNumber(name) : Number(set);
   }
 
-  getBoolean(name: string): boolean {
+  getBoolean(name: SettingName): boolean {
     const set = this.#own.get(name) ?? this.#forAll.get(name);
     return set === undefined ? this.#fixed.getBoolean(name) : set.trim().toLowerCase() === "true";
   }
 
-  getList(name: string): readonly string[] {
+  getList(name: SettingName): readonly string[] {
     return splitList(this.get(name));
   }
 
-  isSet(name: string): boolean {
+  isSet(name: SettingName): boolean {
     return this.#own.has(name) || this.#forAll.has(name) || this.#fixed.isSet(name);
   }
 

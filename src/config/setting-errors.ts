@@ -2,17 +2,21 @@
  * What is wrong with settings that a client sends for a broker or a group, in Kafka's words: DynamicBrokerConfig.validateConfigs and
  * GroupConfig.validate of 4.4. Topics have their own in `topic-settings.ts`.
  */
+
 import { LISTENER_LIMITS, listenerKeyOf } from "./accept-limits.ts";
 import type { Config } from "./config.ts";
 import { findProposalError, proposeConfig } from "./dynamic-checks.ts";
 import { GROUP_BOUNDS, GROUP_TYPES } from "./group-checks.ts";
 import { KAFKA_GROUP_SETTINGS } from "./kafka-group-settings.ts";
+import type { KafkaSettingName } from "./kafka-settings.ts";
 import type { GroupSetting, Setting } from "./setting.ts";
 import { atLeast, between, betweenOr, findValueError, listOf, oneOf, type SettingCheck, type SettingValueType } from "./setting-checks.ts";
 import { SETTINGS } from "./settings.ts";
 import { splitList } from "./values.ts";
 
-const GROUP_SETTINGS: ReadonlyMap<string, GroupSetting> = new Map(KAFKA_GROUP_SETTINGS.map((setting) => [setting.name, setting]));
+const GROUP_SETTINGS: ReadonlyMap<string, GroupSetting<KafkaSettingName>> = new Map(
+  KAFKA_GROUP_SETTINGS.map((setting) => [setting.name, setting]),
+);
 /** `listener.name.*` of these may be set for all brokers. */
 const CLUSTER_WIDE_LISTENER_SETTINGS: ReadonlySet<string> = new Set([...LISTENER_LIMITS, "num.network.threads"]);
 /** Settings of brokers that exist at run time only (DynamicConfig.Broker, KIP-73); replicas are not copied here, so none has a meaning. */
@@ -31,7 +35,7 @@ export function getGroupSetting(name: string): GroupSetting | undefined {
   return GROUP_SETTINGS.get(name);
 }
 
-export function groupSettings(): Iterable<GroupSetting> {
+export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();
 }
 
@@ -107,7 +111,7 @@ function findIntervalError(config: Config, configs: ReadonlyMap<string, string>)
     const name = `group.${type}.assignment.interval.ms`;
     const text = configs.get(name);
     if (text === undefined) continue;
-    const [least, most] = [`group.${type}.min.assignment.interval.ms`, `group.${type}.max.assignment.interval.ms`];
+    const [least, most] = [`group.${type}.min.assignment.interval.ms`, `group.${type}.max.assignment.interval.ms`] as const;
     if (Number(text) > config.getNumber(most)) return `${name} must be less than or equal to ${most}`;
     if (Number(text) < config.getNumber(least)) return `${name} must be greater than or equal to ${least}`;
   }
@@ -146,7 +150,7 @@ function findGroupBoundError(config: Config, configs: ReadonlyMap<string, string
     const [min, max, value] = [config.getNumber(least), config.getNumber(most), numberOf(name)];
     if (value < min || value > max) return `${name} must be in the range ${min} to ${max} inclusive.`;
   }
-  for (const replicas of ["standby.replicas", "warmup.replicas"]) {
+  for (const replicas of ["standby.replicas", "warmup.replicas"] as const) {
     const [name, most] = [`streams.num.${replicas}`, config.getNumber(`group.streams.max.${replicas}`)];
     if (configs.has(name) && numberOf(name) > most) return `${name} must be less than or equal to ${most}`;
   }

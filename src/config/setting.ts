@@ -12,8 +12,8 @@ export interface SettingLimits {
 }
 
 /** What every setting of Kafka has, of a broker or of a group. */
-interface KafkaDefinition {
-  readonly name: string;
+interface KafkaDefinition<Name extends string = string> {
+  readonly name: Name;
   readonly type: SettingType;
   /** As one would write it in a properties file; null: none. */
   readonly default: string | null;
@@ -27,14 +27,14 @@ interface KafkaDefinition {
 /** How a broker's setting may be changed at run time: not at all, for one broker only, or for one and for all (DynamicBrokerConfig, KIP-226). */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 
-export interface KafkaSetting extends KafkaDefinition {
+export interface KafkaSetting<Name extends string = string> extends KafkaDefinition<Name> {
   readonly updateMode: UpdateMode;
 }
 
 /** A setting of groups: ConfigResource.Type GROUP. */
-export interface GroupSetting extends KafkaDefinition {
+export interface GroupSetting<BrokerName extends string = string> extends KafkaDefinition {
   /** The broker's setting that gives the default; null: there is none. */
-  readonly synonym: string | null;
+  readonly synonym: BrokerName | null;
 }
 
 /**
@@ -43,7 +43,7 @@ export interface GroupSetting extends KafkaDefinition {
  */
 export type SettingMeaning = "used" | "reported" | "none" | "kraft";
 
-export interface Setting extends KafkaSetting {
+export interface Setting<Name extends string = string> extends KafkaSetting<Name> {
   readonly origin: "kafka" | "weir";
   readonly meaning: SettingMeaning;
   /** Ours: what it does here, and, where the default is not Kafka's, why. */

@@ -3,7 +3,7 @@
  * meaning. docs/configuration.md is generated from this table.
  */
 import { GROUP_BOUNDS } from "./group-checks.ts";
-import { KAFKA_SETTINGS } from "./kafka-settings.ts";
+import { KAFKA_SETTINGS, type KafkaSettingName } from "./kafka-settings.ts";
 import type { KafkaSetting, Setting, SettingMeaning } from "./setting.ts";
 
 interface Meaning {
@@ -243,14 +243,14 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
 
 const KRAFT_PREFIXES = ["controller.", "metadata.log.", "metadata.max."];
 
-const ours = (
-  name: string,
+const ours = <const Name extends string>(
+  name: Name,
   type: Setting["type"],
   defaultValue: string | null,
   note: string,
   limits: Setting["limits"] = {},
   importance: Setting["importance"] = "medium",
-): Setting => ({
+): Setting<Name> => ({
   name,
   type,
   default: defaultValue,
@@ -267,7 +267,7 @@ const ours = (
 const MEBIBYTE = 1024 ** 2;
 
 /** Settings that only Weir has. A "size" is a number of bytes, also written as 64MiB or 4GiB; null defaults derive from the memory limit. */
-export const WEIR_SETTINGS: readonly Setting[] = [
+export const WEIR_SETTINGS = [
   ours(
     "object.store",
     "string",
@@ -509,7 +509,10 @@ export const WEIR_SETTINGS: readonly Setting[] = [
   ours("drain.timeout.ms", "int", "25000", "Longest time between SIGTERM and exit.", { min: 0, max: 3_600_000 }),
   ours("logger.level", "string", "info", "Least severe level that is logged.", { values: ["debug", "info", "warn", "error"] }),
   ours("logger.format", "string", "text", "One line per event, for people (text) or for programs (json).", { values: ["text", "json"] }),
-];
+] as const;
+
+/** The name of a setting of the broker. A misspelled one does not compile. */
+export type SettingName = KafkaSettingName | (typeof WEIR_SETTINGS)[number]["name"];
 
 function meaningOf(setting: KafkaSetting): Meaning {
   const named = KAFKA_MEANINGS[setting.name];
@@ -518,14 +521,14 @@ function meaningOf(setting: KafkaSetting): Meaning {
   return { meaning: "none", note: "" };
 }
 
-function joinKafka(setting: KafkaSetting): Setting {
+function joinKafka(setting: KafkaSetting<KafkaSettingName>): Setting<SettingName> {
   const { meaning, note, default: ourDefault } = meaningOf(setting);
-  const joined: Setting = { ...setting, origin: "kafka", meaning, note };
+  const joined: Setting<SettingName> = { ...setting, origin: "kafka", meaning, note };
   return ourDefault === undefined ? joined : { ...joined, default: ourDefault, kafkaDefault: setting.default };
 }
 
 /** By name; Kafka's in Kafka's order, then ours. */
-export const SETTINGS: ReadonlyMap<string, Setting> = new Map(
+export const SETTINGS: ReadonlyMap<string, Setting<SettingName>> = new Map(
   [...KAFKA_SETTINGS.map(joinKafka), ...WEIR_SETTINGS].map((setting) => [setting.name, setting]),
 );
 

@@ -55,7 +55,9 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine): reado
   }
   checkPorts(config, count);
   const wals = listWals(config, count);
-  const memory = Object.entries(deriveMemoryDefaults(machine.memoryLimitBytes / count)).filter(([key]) => !config.isSet(key));
+  const memory = Object.entries(deriveMemoryDefaults(machine.memoryLimitBytes / count)).filter(
+    ([key]) => config.getStatic(key) === undefined,
+  );
   return wals.map((wal, index) => {
     const nodeId = config.nodeId + index;
     const settings: readonly (readonly [string, string | number])[] = [
@@ -100,9 +102,9 @@ function listWals(config: BrokerConfig, count: number): readonly string[] {
 /** Ports of one configuration that are close together would meet when they count up. */
 function checkPorts(config: BrokerConfig, count: number): void {
   const places = [
-    ...config.listeners.map(({ host, port }) => ({ key: "listeners", host, port })),
-    ...(config.httpListener === undefined ? [] : [{ key: "http.listener", ...config.httpListener }]),
-    { key: "peer.listener", ...config.peerListener },
+    ...config.listeners.map(({ host, port }) => ({ key: "listeners" as const, host, port })),
+    ...(config.httpListener === undefined ? [] : [{ key: "http.listener" as const, ...config.httpListener }]),
+    { key: "peer.listener" as const, ...config.peerListener },
   ].filter(({ port }) => port !== 0);
   for (const [index, { key, port }] of places.entries()) {
     const near = places.slice(0, index).find((other) => other.port !== port && Math.abs(other.port - port) < count);

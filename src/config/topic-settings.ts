@@ -4,6 +4,7 @@
  * `getEffectiveTopicSetting`. A setting that Weir gives no meaning (segment.index.bytes, ...) is kept and answered all the same.
  * The texts are those of Kafka's ConfigDef.
  */
+
 import type { Config } from "./config.ts";
 import {
   atLeast,
@@ -16,8 +17,9 @@ import {
   type TopicSettingType,
   throttledReplicas,
 } from "./setting-checks.ts";
+import type { SettingName } from "./settings.ts";
 
-export type TopicSynonym = string | { readonly name: string; readonly unit: "hours" | "minutes" | "ms" };
+export type TopicSynonym = SettingName | { readonly name: SettingName; readonly unit: "hours" | "minutes" | "ms" };
 
 export interface TopicSetting {
   readonly name: string;
@@ -341,7 +343,7 @@ export function getTopicSetting(name: string): TopicSetting | undefined {
   return BY_NAME.get(name);
 }
 
-export function getSynonymName(synonym: TopicSynonym): string {
+export function getSynonymName(synonym: TopicSynonym): SettingName {
   return typeof synonym === "string" ? synonym : synonym.name;
 }
 

@@ -1,5 +1,7 @@
 /** What the settings state about the limits of the WAL's volume. */
+
 import type { Config } from "./config.ts";
+import type { SettingName } from "./settings.ts";
 
 /** A limit that is undefined is measured. */
 export interface StatedVolumeLimits {
@@ -9,7 +11,7 @@ export interface StatedVolumeLimits {
 
 /** Undefined for a WAL in memory without stated limits: nothing is paced there. */
 export function readVolumeLimits(config: Config): StatedVolumeLimits | undefined {
-  const read = (name: string): number | undefined => (config.isSet(name) ? config.getNumber(name) : undefined);
+  const read = (name: SettingName): number | undefined => (config.isSet(name) ? config.getNumber(name) : undefined);
   const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
   return config.wal.kind === "memory" && (iops ?? bytesPerSecond) === undefined ? undefined : { iops, bytesPerSecond };
 }

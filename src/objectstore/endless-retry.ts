@@ -2,18 +2,20 @@
  * Repeats a call for as long as it fails with a Trouble: with S3 away a broker goes on and waits.
  * One log line when it begins to fail, repeated at a low rate where asked for, and one when it works again. The state between is readable.
  */
+
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
+import type { EventName } from "../telemetry/events.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 5_000, shares: [0.5, 1] };
 
 /** Names of the log events: "upload.waiting" and "upload.resumed", ... */
 export interface RetryEvents {
-  readonly failing: string;
-  readonly working: string;
+  readonly failing: EventName;
+  readonly working: EventName;
   /** The attempt from which a failing call is said to fail; default the first. */
   readonly fromAttempt?: number;
   /** What the failure means for users; begins its line. */

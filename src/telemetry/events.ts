@@ -1,4 +1,6 @@
 /** Every log event with its meaning. The names are fixed, because scripts wait for them. A test compares the list with the events that are logged. */
+import type { OlderEventName } from "./older-names.ts";
+
 export const EVENTS = {
   "broker.started":
     "The broker serves clients. One line names version, cluster id, node id, listeners, WAL, object store and what was probed.",
@@ -234,5 +236,8 @@ export const EVENTS = {
   "topic.grow-failed": "Partitions could not be added to a topic.",
 } as const satisfies Readonly<Record<string, string>>;
 
+/** What code may log. The logger adds the older names itself. */
+export type EventName = Exclude<keyof typeof EVENTS, OlderEventName>;
+
 /** Who was refused what, and who has changed what: those that `audit.log` takes out of the ordinary log. */
-export const AUDIT_EVENTS: ReadonlySet<string> = new Set<keyof typeof EVENTS>(["acl.refused", "acl.would-refuse", "admin.action"]);
+export const AUDIT_EVENTS: ReadonlySet<string> = new Set<EventName>(["acl.refused", "acl.would-refuse", "admin.action"]);

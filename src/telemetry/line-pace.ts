@@ -3,10 +3,8 @@
  * counted by subject: the client, topic or group that a line is about. A line without subject, or of an event that is not listed, is counted by its message.
  */
 import { hostOf } from "../base/ip-address.ts";
-import type { EVENTS } from "./events.ts";
+import type { EventName } from "./events.ts";
 import type { LogFields } from "./telemetry.ts";
-
-type EventName = keyof typeof EVENTS;
 
 export interface LinePace {
   /** Written in one window; the others are counted, and the count is written when the window ends. */

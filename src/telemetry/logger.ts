@@ -5,7 +5,7 @@
  * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.1.0 serves nodeId=1 clusterId=...`
  */
 import type { Clock } from "../base/clock.ts";
-import { AUDIT_EVENTS } from "./events.ts";
+import { AUDIT_EVENTS, type EventName } from "./events.ts";
 import { paceOf, subjectOf } from "./line-pace.ts";
 import { OLDER_EVENT_NAMES } from "./older-names.ts";
 import type { LogFields, Logger } from "./telemetry.ts";
@@ -48,19 +48,19 @@ export class StructuredLogger implements Logger {
     this.leastSevere = LOG_LEVELS.indexOf(options.level);
   }
 
-  debug(event: string, message: string, fields?: LogFields): void {
+  debug(event: EventName, message: string, fields?: LogFields): void {
     this.log("debug", event, message, fields);
   }
 
-  info(event: string, message: string, fields?: LogFields): void {
+  info(event: EventName, message: string, fields?: LogFields): void {
     this.log("info", event, message, fields);
   }
 
-  warn(event: string, message: string, fields?: LogFields): void {
+  warn(event: EventName, message: string, fields?: LogFields): void {
     this.log("warn", event, message, fields);
   }
 
-  error(event: string, message: string, fields?: LogFields): void {
+  error(event: EventName, message: string, fields?: LogFields): void {
     this.log("error", event, message, fields);
   }
 
@@ -69,7 +69,7 @@ export class StructuredLogger implements Logger {
     for (const [event, kinds] of this.repetitions) for (const kind of [...kinds.keys()]) this.endWindow(event, kind);
   }
 
-  private log(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
+  private log(level: LogLevel, event: EventName, message: string, fields: LogFields | undefined): void {
     this.writeOrCount(level, event, message, fields);
     const olderName = OLDER_EVENT_NAMES.get(event);
     if (olderName !== undefined) this.writeOrCount(level, olderName, message, fields);

@@ -1,12 +1,14 @@
 /** Structured log and metrics as the rooms see them. A metric is declared beside the code it measures. */
+import type { EventName } from "./events.ts";
+
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 export interface Logger {
-  /** `event` is a fixed dotted name that docs list: "broker.started", "wal.recovered". No payloads, no secrets. */
-  info(event: string, message: string, fields?: LogFields): void;
-  warn(event: string, message: string, fields?: LogFields): void;
-  error(event: string, message: string, fields?: LogFields): void;
-  debug(event: string, message: string, fields?: LogFields): void;
+  /** `event` is a name from `events.ts`. No payloads, no secrets. */
+  info(event: EventName, message: string, fields?: LogFields): void;
+  warn(event: EventName, message: string, fields?: LogFields): void;
+  error(event: EventName, message: string, fields?: LogFields): void;
+  debug(event: EventName, message: string, fields?: LogFields): void;
 }
 
 export interface Counter {

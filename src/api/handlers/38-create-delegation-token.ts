@@ -73,7 +73,7 @@ export class CreateDelegationTokenHandler implements SerialHandler<CreateDelegat
     const expiresMs = Math.min(maxMs, issuedMs + config.getNumber("delegation.token.expiry.time.ms"));
     const token: DelegationToken = { owner, requester, renewers: renewers.map(formatPrincipal), issuedMs, expiresMs, maxMs };
     const tokenId = randomUuid(random);
-    const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" };
+    const attempts = { subject: "delegation tokens", failedEvent: "token.change-failed" } as const;
     const error = await retryConflicts(this.#services, attempts, async ({ deadlineMs, endMs }) => {
       if ((await tokens.change([tokenId], token, deadlineMs)) === "conflict") return "conflict";
       logger.info("token.created", `${JSON.stringify(requester)} created a delegation token`, { token: tokenId, owner });

@@ -102,7 +102,7 @@ export class AlterPartitionReassignmentsHandler
   #store(plans: readonly Reassignment[], request: AlterPartitionReassignmentsRequest): Promise<ApiError | undefined> {
     const { metadata } = this.#services;
     const isOwnerOnly = asksForOwnerMove(request);
-    const attempts = { subject: "replica lists", failedEvent: "partition.reassign-failed", timeoutMs: request.timeoutMs };
+    const attempts = { subject: "replica lists", failedEvent: "partition.reassign-failed", timeoutMs: request.timeoutMs } as const;
     return retryConflicts(this.#services, attempts, async ({ deadlineMs }) => {
       const { image } = metadata;
       const edits = plans.flatMap((plan) => editAssignment(image, plan, isOwnerOnly) ?? []);

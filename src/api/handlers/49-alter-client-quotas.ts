@@ -84,7 +84,7 @@ export class AlterClientQuotasHandler implements SerialHandler<AlterClientQuotas
     const { metadata, logger } = this.#services;
     const type = OwnResourceType.CLIENT_QUOTA;
     const name = nameQuotaEntity(entity);
-    const attempts = { subject: "quotas", failedEvent: "quota.alter-failed", fields: { entity: name } };
+    const attempts = { subject: "quotas", failedEvent: "quota.alter-failed", fields: { entity: name } } as const;
     return retryConflicts(this.#services, attempts, async ({ deadlineMs }) => {
       const current = metadata.image.getConfigs(type, name);
       const sets = ops

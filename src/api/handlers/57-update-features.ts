@@ -30,7 +30,7 @@ import { retryConflicts } from "../retry-conflicts.ts";
 import type { ApiServices } from "../services.ts";
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
-const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" };
+const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" } as const;
 
 export class UpdateFeaturesHandler implements SerialHandler<UpdateFeaturesRequest, UpdateFeaturesResponse> {
   readonly kind = "serial";

@@ -35,7 +35,7 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
 
 /** Settings that are set and mean nothing, because there is no authorizer. */
 export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet">): readonly string[] {
-  return config.get(CLASS_NAME) === "" ? [SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY].filter((name) => config.isSet(name)) : [];
+  return config.get(CLASS_NAME) === "" ? ([SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY] as const).filter((name) => config.isSet(name)) : [];
 }
 
 /** Separated by semicolons, because distinguished names have commas. */

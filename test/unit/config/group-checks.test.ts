@@ -32,7 +32,7 @@ test.each([
     "less than group.share.session.timeout.ms (45000)",
     { "group.share.max.heartbeat.interval.ms": "50000", "group.share.heartbeat.interval.ms": "45000" },
   ],
-])("%s must be %s", (key, expected, set: Readonly<Record<string, string>>) => {
+] as const)("%s must be %s", (key, expected, set: Readonly<Record<string, string>>) => {
   expect(findGroupMistake((name) => set[name] ?? SETTINGS.get(name)?.default ?? "")).toEqual({ key, expected });
 });
 

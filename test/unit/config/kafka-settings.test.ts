@@ -39,7 +39,7 @@ describe("Kafka's settings", () => {
   );
 
   test("every meaning is of a setting that Kafka has, and every changed default says why", () => {
-    const names = new Set(KAFKA_SETTINGS.map(({ name }) => name));
+    const names = new Set<string>(KAFKA_SETTINGS.map(({ name }) => name));
     for (const [name, meaning] of Object.entries(KAFKA_MEANINGS)) {
       expect([name, names.has(name)]).toEqual([name, true]);
       expect(meaning.note.length).toBeGreaterThan(10);

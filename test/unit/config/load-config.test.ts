@@ -36,7 +36,7 @@ function troubleOf(input: Partial<ConfigInput>): Trouble {
 
 const overrides = (...list: string[]) => ({ overrides: list });
 test("a secret on the command line gives a warning, which does not show it", () => {
-  const [key, secret] = ["delegation.token.secret.key", "hidden"];
+  const [key, secret] = ["delegation.token.secret.key", "hidden"] as const;
   const { config, warnings } = load({ overrides: [`${key}=${secret}`] });
   expect(config.get(key)).toBe(secret);
   expect(warnings.map(({ names }) => names)).toEqual([[key]]);
@@ -87,12 +87,8 @@ describe("sources", () => {
     const file = { path: "server.properties", text: "num.partitions=1\nmessage.max.bytes=1\nbroker.rack=a\nfetch.max.bytes=1024" };
     const environment = { KAFKA_MESSAGE_MAX_BYTES: "2", KAFKA_BROKER_RACK: "b", WEIR_BROKER_RACK: "c", WEIR_FETCH_MAX_BYTES: "2048" };
     const { config } = load({ file, environment, ...overrides("fetch.max.bytes=4096") });
-    expect(["num.partitions", "message.max.bytes", "broker.rack", "fetch.max.bytes"].map((key) => config.get(key))).toEqual([
-      "1",
-      "2",
-      "c",
-      "4096",
-    ]);
+    const keys = ["num.partitions", "message.max.bytes", "broker.rack", "fetch.max.bytes"] as const;
+    expect(keys.map((key) => config.get(key))).toEqual(["1", "2", "c", "4096"]);
   });
 
   test.each([

@@ -46,7 +46,7 @@ test("events of the audit log go there whatever the level, and repeated refusals
   for (let count = 0; count < 500; count++) refuse("User:bob", "orders");
   refuse("User:alice", "orders");
   refuse("User:bob", "two\nlines");
-  logger.info("topic.created", "not for the audit");
+  logger.info("broker.started", "not for the audit");
   logger.warn("certificate.expires", "ordinary");
   expect([ordinary.length, audit.length]).toEqual([1, 3]);
   expect(audit[2]).toMatch(/^[^\n]*resourceName="two\\nlines"\n$/);

@@ -32,12 +32,12 @@ test("text: one line, values quoted where needed, control characters escaped", (
 
 test("json: one object a line", () => {
   const { logger, lines } = makeLogger("json");
-  logger.warn("x.y", 'says "hi"\n', { count: 2 });
+  logger.warn("broker.woken", 'says "hi"\n', { count: 2 });
   expect(lines.length).toBe(1);
   expect(JSON.parse(lines[0] ?? "")).toEqual({
     time: "2023-11-14T22:13:20.000Z",
     level: "warn",
-    event: "x.y",
+    event: "broker.woken",
     message: 'says "hi"\n',
     count: 2,
   });
@@ -46,20 +46,20 @@ test("json: one object a line", () => {
 
 test("levels below the configured one are silent", () => {
   const { logger, lines } = makeLogger("text", "warn");
-  logger.debug("a", "a");
-  logger.info("a", "a");
-  logger.error("a", "a");
+  logger.debug("broker.woken", "a");
+  logger.info("broker.woken", "a");
+  logger.error("broker.woken", "a");
   expect(lines.length).toBe(1);
 });
 
 test("repeats are counted and the count is written when the window ends", async () => {
   const { clock, logger, lines } = makeLogger("text");
-  for (let index = 0; index < 13; index++) logger.warn("a.b", "again", { index });
-  logger.warn("a.b", "something else");
+  for (let index = 0; index < 13; index++) logger.warn("broker.woken", "again", { index });
+  logger.warn("broker.woken", "something else");
   expect(lines.length).toBe(6);
   await clock.advance(10_000);
-  expect(lines.at(-1)).toContain("WARN log.repeated again event=a.b times=8");
-  logger.warn("a.b", "again");
+  expect(lines.at(-1)).toContain("WARN log.repeated again event=broker.woken times=8");
+  logger.warn("broker.woken", "again");
   expect(lines.length).toBe(8);
 });
 
@@ -90,11 +90,11 @@ test("ever new client ids: what is written and remembered is bounded, and nothin
   const attempts = 5_000;
   for (let index = 0; index < attempts; index++) {
     logger.warn(CLOSED, `refused ${index}`, { client: `${index}-${"x".repeat(5_000)}`, api: "Metadata" });
-    logger.info("no.such-event", `message ${index}`);
+    logger.info("broker.woken", `message ${index}`);
   }
   const kinds = paceOf(CLOSED).maxKinds;
   expect(lines.filter((line) => line.includes(CLOSED))).toHaveLength(kinds + 1);
-  expect(clock.timerCount).toBe(kinds + 1 + paceOf("no.such-event").maxKinds + 1);
+  expect(clock.timerCount).toBe(kinds + 1 + paceOf("broker.woken").maxKinds + 1);
   await clock.advance(HOUR_MS);
   expect(lines.at(-1)).toContain(`event=${CLOSED} times=${attempts - kinds - 1}`);
   expect(clock.timerCount).toBe(0);
