@@ -1,13 +1,13 @@
 /**
  * The consumer groups of a run: one of the consumer protocol alone, and one whose members come by either protocol, so that it goes from the one to the other; topics that
- * come, go and grow; an observer that has the groups described. When the faults have healed each group must come to rest, and a coordinator that begins anew
+ * come, go and grow; an observer that has the groups described. When the faults have healed each group must come to rest, and a new coordinator
  * must know it as it was.
  */
 import type { DescribedGroup } from "../../../../src/protocol/messages/consumer-group-describe.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { ConsumerGroupModel, PartitionTrace } from "../../checkers/consumer-model.ts";
-import type { History } from "../../checkers/history.ts";
 import type { ClientPlace } from "../sim-clients.ts";
+import type { Workload, WorkloadContext } from "../workload.ts";
 import { GROWN, TopicChurn } from "./consumer-churn.ts";
 import { type Fates, GroupClients, HEARTBEAT_MS } from "./consumer-clients.ts";
 import { REBALANCE_TIMEOUT_MS, type Subscription } from "./consumer-member.ts";
@@ -39,52 +39,37 @@ const REST_BOUND_MS = 60_000;
 const TAKEOVER_MS = 1_000;
 const KEEP_WRITING_MS = 3_000;
 
-export interface ConsumerGroupsOptions {
-  /** Of the group of the consumer protocol, and of the one with both. */
-  readonly subscribers: number;
-  readonly mixedSubscribers: number;
-  /** Members of the classic protocol let go only what they have to. */
-  readonly isCooperative: boolean;
-  /** How much more often than usual something happens to a member. */
-  readonly haste: number;
-  readonly history: History;
-  lasting(name: string): ClientPlace;
-  place(name: string): ClientPlace;
-  begin(name: string, work: Promise<void>): void;
-  /** The broker dies; somebody starts another. */
-  restart(): void;
-}
+export class SimConsumerGroups implements Workload {
+  readonly #context: WorkloadContext;
+  readonly #topics = new TopicDirectory();
+  readonly #churn = new TopicChurn();
+  readonly #groups: GroupClients[] = [];
+  #isStopping = false;
+  #isChecked = false;
 
-export class SimConsumerGroups {
-  private readonly options: ConsumerGroupsOptions;
-  private readonly topics = new TopicDirectory();
-  private readonly churn = new TopicChurn();
-  private readonly groups: GroupClients[] = [];
-  private isStopping = false;
-  private isChecked = false;
-
-  constructor(options: ConsumerGroupsOptions) {
-    this.options = options;
-    if (options.subscribers > 0) this.groups.push(this.makeGroup("sim-consumers", false));
-    if (options.mixedSubscribers > 0) this.groups.push(this.makeGroup("sim-migrants", true));
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+    if (context.scenario.subscribers > 0) this.#groups.push(this.#makeGroup("sim-consumers", false));
+    if (context.scenario.mixedSubscribers > 0) this.#groups.push(this.#makeGroup("sim-migrants", true));
   }
 
-  private makeGroup(groupId: string, isMixed: boolean): GroupClients {
-    const { history, haste, place, begin } = this.options;
-    const { topics } = this;
+  #makeGroup(groupId: string, isMixed: boolean): GroupClients {
+    const { seed, scenario, history, place, begin } = this.#context;
+    const topics = this.#topics;
     const fates = Object.fromEntries(
-      Object.entries(isMixed ? MIXED_FATES : FATES).map(([name, share]) => [name, share * haste]),
+      Object.entries(isMixed ? MIXED_FATES : FATES).map(([name, share]) => [name, share * scenario.haste]),
     ) as unknown as Fates;
     const model = new ConsumerGroupModel(groupId, history, !isMixed);
     const subscriptions = isMixed ? MIXED_SUBSCRIPTIONS : SUBSCRIPTIONS;
-    return new GroupClients({ model, topics, fates, isMixed, isCooperative: this.options.isCooperative, place, begin, subscriptions });
+    // Cooperative members of the classic protocol give up only the partitions that they must.
+    const isCooperative = seed % 2 === 1;
+    return new GroupClients({ model, topics, fates, isMixed, isCooperative, place, begin, subscriptions });
   }
 
   async prepare(driver: ClientPlace): Promise<void> {
-    if (this.groups.length === 0) return;
-    await this.churn.prepare(driver);
+    await this.#churn.prepare(driver);
     const link = new CoordinatorLink(driver);
-    for (const { model } of this.groups) {
+    for (const { model } of this.#groups) {
       const request = newFindCoordinatorRequest({ key: model.groupId, keyType: 0 });
       for (let isFound = false; !isFound; ) {
         isFound = await link
@@ -92,36 +77,42 @@ export class SimConsumerGroups {
           .then(({ answer }) => answer.errorCode === 0, ignoreLoss);
       }
     }
-    await this.topics.find(link, LASTING_TOPICS);
+    await this.#topics.find(link, LASTING_TOPICS);
     link.close();
   }
 
   start(): void {
-    if (this.groups.length === 0) return;
-    const { subscribers, mixedSubscribers, begin, lasting, place } = this.options;
-    for (const group of this.groups) {
+    const { scenario, begin, lasting, place } = this.#context;
+    const { subscribers, mixedSubscribers } = scenario;
+    for (const group of this.#groups) {
       const isMixed = !group.model.hasOneProtocol;
       for (let index = 0; index < (isMixed ? mixedSubscribers : subscribers); index++) {
         const name = `${isMixed ? "migrant" : "subscriber"}-${index}`;
         group.start(name, lasting(name));
       }
     }
-    begin("subscribed-topics", this.churn.run(place("subscribed-topics")));
-    begin("groups-observer", this.observe(place("groups-observer")));
+    begin("subscribed-topics", this.#churn.run(place("subscribed-topics")));
+    begin("groups-observer", this.#observe(place("groups-observer")));
   }
 
+  /** The members stay until `settle` has ended. */
   stop(): void {
-    this.isStopping = true;
-    for (const group of this.groups) group.isStopping = true;
-    if (this.groups.length > 0) void this.keepWriting();
+    this.#churn.isStopping = true;
+    for (const group of this.#groups) group.isCalm = true;
   }
 
-  private async observe(place: ClientPlace): Promise<void> {
+  #stopMembers(): void {
+    this.#isStopping = true;
+    for (const group of this.#groups) group.isStopping = true;
+    void this.#keepWriting();
+  }
+
+  async #observe(place: ClientPlace): Promise<void> {
     const link = new CoordinatorLink(place);
     const { random, clock } = place.process;
-    while (!this.isStopping) {
+    while (!this.#isStopping) {
       await clock.sleep(random.nextFloat() * 2 * OBSERVE_EVERY_MS);
-      const { model } = random.pick(this.groups);
+      const { model } = random.pick(this.#groups);
       const described = await describeGroup(link, model.groupId).catch(ignoreLoss);
       if (described === false) continue;
       const { answer, isCurrent, sentMs } = described;
@@ -134,27 +125,25 @@ export class SimConsumerGroups {
 
   // --- after the faults ---
 
-  /** Nobody changes anything any more, and each group must come to rest. A coordinator that begins anew knows it as it was, before and then. */
+  /** Nobody changes anything any more, and each group must come to rest. A new coordinator must describe it as the old one did. */
   async settle(driver: ClientPlace): Promise<void> {
-    if (this.groups.length === 0) return;
-    this.churn.isStopping = true;
-    for (const group of this.groups) group.isCalm = true;
     const link = new CoordinatorLink(driver);
-    await this.compareTakeover(driver, link);
-    await this.rest(driver, link);
-    await this.compareTakeover(driver, link);
+    await this.#compareTakeover(driver, link);
+    await this.#rest(driver, link);
+    await this.#compareTakeover(driver, link);
     await driver.process.clock.sleep(2 * HEARTBEAT_MS);
-    await this.rest(driver, link);
+    await this.#rest(driver, link);
     // The coordinator is the same for a while, and nothing else makes it look.
-    await this.churn.grow(driver);
-    await this.rest(driver, link);
+    await this.#churn.grow(driver);
+    await this.#rest(driver, link);
     link.close();
+    this.#stopMembers();
   }
 
-  private async rest(driver: ClientPlace, link: CoordinatorLink): Promise<void> {
+  async #rest(driver: ClientPlace, link: CoordinatorLink): Promise<void> {
     const endMs = driver.history.nowMs + REST_BOUND_MS;
-    for (const group of this.groups) {
-      for (let unrest = await this.findUnrest(group, link); unrest !== undefined; unrest = await this.findUnrest(group, link)) {
+    for (const group of this.#groups) {
+      for (let unrest = await this.#findUnrest(group, link); unrest !== undefined; unrest = await this.#findUnrest(group, link)) {
         if (driver.history.nowMs > endMs)
           return group.model.find("stuck", `the group does not come to rest within ${REST_BOUND_MS} ms after the faults: ${unrest}`);
         await driver.process.clock.sleep(250);
@@ -162,13 +151,13 @@ export class SimConsumerGroups {
     }
   }
 
-  private async findUnrest({ model, members }: GroupClients, link: CoordinatorLink): Promise<string | undefined> {
-    if (!this.churn.isOver) return "topics change";
+  async #findUnrest({ model, members }: GroupClients, link: CoordinatorLink): Promise<string | undefined> {
+    if (!this.#churn.isOver) return "topics change";
     try {
       const { answer, isCurrent, sentMs } = await describeGroup(link, model.groupId);
       if (!isCurrent) return "a replaced broker answers";
       if (answer.errorCode === 0) model.described(answer, sentMs);
-      const topics = await this.topics.find(link, [...LASTING_TOPICS, ...this.churn.names]);
+      const topics = await this.#topics.find(link, [...LASTING_TOPICS, ...this.#churn.names]);
       return findUnrest(answer, members, topics, model);
     } catch (error) {
       ignoreLoss(error);
@@ -177,8 +166,8 @@ export class SimConsumerGroups {
   }
 
   /** While nobody does anything, the broker dies: what a group is is what its log says. */
-  private async compareTakeover(driver: ClientPlace, link: CoordinatorLink): Promise<void> {
-    const { groups, options } = this;
+  async #compareTakeover(driver: ClientPlace, link: CoordinatorLink): Promise<void> {
+    const groups = this.#groups;
     for (const group of groups) group.isFrozen = true;
     while (groups.some(({ active }) => active > 0)) await driver.process.clock.sleep(20);
     const before = new Map<GroupClients, DescribedGroup>();
@@ -187,36 +176,35 @@ export class SimConsumerGroups {
     const isSteady = ({ members }: DescribedGroup, { model }: GroupClients): boolean =>
       members.every(({ memberId }) => model.members.get(memberId)?.mayBeOut(nowMs + TAKEOVER_MS) === false);
     const steady = [...before].filter(([group, described]) => isSteady(described, group));
-    options.restart();
+    this.#context.restartBrokers();
     for (const [{ model }, described] of steady) {
       const later = await describeCurrent(link, model.groupId);
       // Topics go meanwhile, and are not described any more.
-      const [was, is] = [described, later].map((each) => summaryOf(each, (topicName) => !this.churn.isGone(topicName)));
+      const [was, is] = [described, later].map((each) => summaryOf(each, (topicName) => !this.#churn.isGone(topicName)));
       // By then the next coordinator may have expelled somebody.
       if (driver.history.nowMs - nowMs > REBALANCE_TIMEOUT_MS) break;
       if (was !== is) model.find("divergent-replay", `the group was described as ${was}, and by the next coordinator as ${is}`);
-      options.history.done("takeover-compared");
+      this.#context.history.done("takeover-compared");
     }
     for (const group of groups) group.isFrozen = false;
   }
 
-  /** Nobody works any more, and the last coordinator began anew. */
-  async checkEnd(driver: ClientPlace): Promise<void> {
-    if (this.groups.length === 0) return;
+  /** Nobody works any more, and the coordinator has been restarted. */
+  async checkAfterRestart(driver: ClientPlace): Promise<void> {
     const link = new CoordinatorLink(driver);
-    const topics = await this.topics.find(link, [...LASTING_TOPICS, ...this.churn.names]);
+    const topics = await this.#topics.find(link, [...LASTING_TOPICS, ...this.#churn.names]);
     const ids = new Set(Array.from(topics.values(), ({ topicId }) => topicId));
-    for (const { model } of this.groups) {
-      await this.checkOffsets(link, model, ids);
+    for (const { model } of this.#groups) {
+      await this.#checkOffsets(link, model, ids);
       const { nowMs } = driver.history;
       const described = await describeCurrent(link, model.groupId);
       if (described.errorCode === 0) model.described(described, nowMs);
     }
     link.close();
-    this.isChecked = true;
+    this.#isChecked = true;
   }
 
-  private async checkOffsets(link: CoordinatorLink, model: ConsumerGroupModel, topicIds: ReadonlySet<string>): Promise<void> {
+  async #checkOffsets(link: CoordinatorLink, model: ConsumerGroupModel, topicIds: ReadonlySet<string>): Promise<void> {
     const partitions = [...model.allPartitions()].filter(({ log, topicId }) => log !== undefined && topicIds.has(topicId));
     for (let isDone = partitions.length === 0; !isDone; ) {
       const fetched = await fetchOffsets(link, model.groupId, undefined, partitions, true).catch(ignoreLoss);
@@ -233,13 +221,13 @@ export class SimConsumerGroups {
   }
 
   /** A broker whose volume somebody else has opened learns it by writing: when everybody has left, nobody else writes any more. */
-  private async keepWriting(): Promise<void> {
-    const place = this.options.place("keeper");
+  async #keepWriting(): Promise<void> {
+    const place = this.#context.place("keeper");
     const link = new CoordinatorLink(place);
     const committer = { groupId: "keeper", memberId: "", epoch: -1, instanceId: undefined };
     const at = new PartitionTrace("", 0);
     at.log = place.history.log("alpha", 0);
-    while (!this.isChecked) {
+    while (!this.#isChecked) {
       await place.process.clock.sleep(KEEP_WRITING_MS);
       await commitOffsets(link, committer, [{ at, offset: 0 }], false).catch(ignoreLoss);
     }

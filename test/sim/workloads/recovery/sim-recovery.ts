@@ -10,12 +10,12 @@
 import { shardOfKey } from "../../../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../../../src/group/group-coordinator.ts";
 import { TRANSACTIONS_TOPIC } from "../../../../src/transaction/transaction-coordinator.ts";
-import type { History } from "../../checkers/history.ts";
 import { RecoveryLog, RecoveryModel } from "../../checkers/recovery-model.ts";
 import type { AnnouncedLoss } from "../../faults/disasters.ts";
 import type { ClientPlace } from "../sim-clients.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import { GROUP, readOffset } from "../transactions/txn-requests.ts";
+import type { Workload, WorkloadContext } from "../workload.ts";
 import { RecoveryKeeper, requestTopic, type TopicPlan } from "./recovery-keeper.ts";
 import { RecoveryReader } from "./recovery-reader.ts";
 import { LONGEST_TIMEOUT_MS, RecoveryWriter } from "./recovery-writer.ts";
@@ -30,37 +30,32 @@ const END_BOUND_MS = LONGEST_TIMEOUT_MS + 30_000;
 /** While things break, coordinators can be offline again and again. */
 const RETIRE_BOUND_MS = 600_000;
 
-export interface RecoveryOptions {
-  readonly history: History;
-  /** Producers and the reader are one client. */
-  readonly client: ClientPlace;
-  readonly keeper: ClientPlace;
-  begin(name: string, work: Promise<void>): void;
-}
-
 class Overdue extends Error {}
 
-export class SimRecovery {
-  readonly #options: RecoveryOptions;
+export class SimRecovery implements Workload {
+  readonly #context: WorkloadContext;
   readonly #model: RecoveryModel;
   readonly #reader: RecoveryReader;
   readonly #keeper: RecoveryKeeper;
+  readonly #keeperPlace: ClientPlace;
   readonly #plainWriter: RecoveryWriter;
   /** By the partition for which each commits offsets. */
   readonly #transactors = new Map<RecoveryLog, RecoveryWriter>();
   /** When the group's coordinator last lost its tail. */
   #offsetsLostMs = -1;
 
-  constructor(options: RecoveryOptions) {
-    const { history, client: place, keeper } = options;
-    const model = new RecoveryModel(history);
+  constructor(context: WorkloadContext) {
+    // The producers and the reader are one client.
+    const place = context.lasting("recovery");
+    this.#keeperPlace = context.place("keeper");
+    const model = new RecoveryModel(context.history);
     model.logs = [JOURNAL, QUEUE, TABLE].flatMap((topic) =>
       Array.from({ length: topic.partitions }, (_, partition) => new RecoveryLog(topic.name, partition, topic === TABLE, model)),
     );
-    this.#options = options;
+    this.#context = context;
     this.#model = model;
     this.#reader = new RecoveryReader(place, model);
-    this.#keeper = new RecoveryKeeper(keeper, model);
+    this.#keeper = new RecoveryKeeper(this.#keeperPlace, model);
     this.#plainWriter = new RecoveryWriter({ place, model });
     for (const input of model.logs.filter(({ topic }) => topic === JOURNAL.name))
       this.#transactors.set(input, new RecoveryWriter({ place, model, transactions: { name: `writer-${input.partition}`, input } }));
@@ -73,7 +68,7 @@ export class SimRecovery {
   }
 
   start(): void {
-    const { begin } = this.#options;
+    const { begin } = this.#context;
     for (const [index, writer] of this.#writers.entries()) begin(`recovery-writer-${index}`, writer.run());
     begin("recovery-reader", this.#reader.run());
     begin("recovery-deleter", this.#keeper.deleteOften(this.#model.logs.find(({ topic }) => topic === QUEUE.name)!));
@@ -98,8 +93,16 @@ export class SimRecovery {
     }
   }
 
+  checkBeforeRestart(driver: ClientPlace): Promise<void> {
+    return this.#checkLogs(driver);
+  }
+
+  checkAfterRestart(driver: ClientPlace): Promise<void> {
+    return this.#checkLogs(driver);
+  }
+
   /** Nobody writes any more. */
-  async checkEnd(driver: ClientPlace): Promise<void> {
+  async #checkLogs(driver: ClientPlace): Promise<void> {
     const reader = new RecoveryReader(driver, this.#model);
     const endMs = driver.history.nowMs + END_BOUND_MS;
     for (const log of this.#model.logs) await reader.checkWhole(log, Math.max(endMs - driver.history.nowMs, 10_000));
@@ -112,7 +115,7 @@ export class SimRecovery {
   }
 
   async #retire(logs: readonly RecoveryLog[]): Promise<void> {
-    const { keeper } = this.#options;
+    const keeper = this.#keeperPlace;
     this.#model.logs = this.#model.logs.filter((log) => !logs.includes(log));
     while (this.#writers.some(({ busyLogs }) => logs.some((log) => busyLogs.has(log)))) await keeper.process.clock.sleep(200);
     const reader = new RecoveryReader(keeper, this.#model);

@@ -8,10 +8,10 @@ import {
   newCreatableTopicConfig,
   newCreateTopicsRequest,
 } from "../../../../src/protocol/messages/create-topics.ts";
-import type { History } from "../../checkers/history.ts";
 import { TableLog, TableModel, TableTopic } from "../../checkers/table-model.ts";
 import type { ClientPlace } from "../sim-clients.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
+import type { Workload, WorkloadContext } from "../workload.ts";
 import { TableKeeper } from "./table-keeper.ts";
 import { TableReader } from "./table-reader.ts";
 import { TableWriter } from "./table-writer.ts";
@@ -27,31 +27,18 @@ const CONFIGS = {
   "delete.retention.ms": String(DELETE_RETENTION_MS),
 };
 
-export interface TablesOptions {
-  /** Writers, and as many readers. */
-  readonly count: number;
-  readonly partitions: number;
-  /** Topics are forked, deleted and get other settings all the time. */
-  readonly changesTopics: boolean;
-  readonly history: History;
-  lasting(name: string): ClientPlace;
-  place(name: string): ClientPlace;
-  begin(name: string, work: Promise<void>): void;
-}
+export class SimTables implements Workload {
+  readonly #context: WorkloadContext;
+  readonly #model: TableModel;
+  readonly #clients: (TableWriter | TableReader | TableKeeper)[] = [];
 
-export class SimTables {
-  private readonly options: TablesOptions;
-  private readonly model: TableModel;
-  private readonly clients: (TableWriter | TableReader | TableKeeper)[] = [];
-
-  constructor(options: TablesOptions) {
-    this.options = options;
-    this.model = new TableModel(options.history);
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+    this.#model = new TableModel(context.history);
   }
 
   async prepare(driver: ClientPlace): Promise<void> {
-    const { count, partitions } = this.options;
-    if (count === 0) return;
+    const { partitions } = this.#context.scenario;
     const configs = Object.entries(CONFIGS).map(([name, value]) => newCreatableTopicConfig({ name, value }));
     const topics = [newCreatableTopic({ name: TOPIC, numPartitions: partitions, replicationFactor: 1, configs })];
     const request = newCreateTopicsRequest({ topics, timeoutMs: 8_000 });
@@ -61,42 +48,50 @@ export class SimTables {
     channel.close();
     for (const code of codesOf(answer))
       if (code !== 0 && code !== TOPIC_EXISTS)
-        this.options.history.find("unexpected-error", `CreateTopics of ${TOPIC} was answered with error ${code}`);
+        this.#context.history.find("unexpected-error", `CreateTopics of ${TOPIC} was answered with error ${code}`);
     const topic = new TableTopic(TOPIC, CONFIGS["cleanup.policy"], -1);
-    for (let partition = 0; partition < partitions; partition++) topic.logs.push(new TableLog(topic, partition, this.model));
-    this.model.topics.push(topic);
+    for (let partition = 0; partition < partitions; partition++) topic.logs.push(new TableLog(topic, partition, this.#model));
+    this.#model.topics.push(topic);
   }
 
   start(): void {
-    const { count, changesTopics, lasting, begin } = this.options;
-    for (let index = 0; index < count; index++) {
+    const { scenario, lasting, begin } = this.#context;
+    const { tableClients = 0, changesTables = false } = scenario;
+    for (let index = 0; index < tableClients; index++) {
       const name = `table-writer-${index}`;
-      const writer = new TableWriter(lasting(name), this.model, index % 2 === 0 ? name : null);
-      const reader = new TableReader(lasting(`table-reader-${index}`), `reader ${index}`, this.model, DELETE_RETENTION_MS / 2);
-      this.clients.push(writer, reader);
+      const writer = new TableWriter(lasting(name), this.#model, index % 2 === 0 ? name : null);
+      const reader = new TableReader(lasting(`table-reader-${index}`), `reader ${index}`, this.#model, DELETE_RETENTION_MS / 2);
+      this.#clients.push(writer, reader);
       begin(name, writer.run());
       begin(`table-reader-${index}`, reader.run());
     }
-    if (count === 0 || !changesTopics) return;
-    const place = this.options.place("table-keeper");
-    const keeper = new TableKeeper(place, this.model, new TableReader(place, "the keeper", this.model, DELETE_RETENTION_MS / 2));
-    this.clients.push(keeper);
+    if (!changesTables) return;
+    const place = this.#context.place("table-keeper");
+    const keeper = new TableKeeper(place, this.#model, new TableReader(place, "the keeper", this.#model, DELETE_RETENTION_MS / 2));
+    this.#clients.push(keeper);
     begin("table-keeper", keeper.run());
   }
 
   stop(): void {
-    for (const client of this.clients) client.stop();
+    for (const client of this.#clients) client.stop();
+  }
+
+  checkBeforeRestart(driver: ClientPlace): Promise<void> {
+    return this.#checkLogs(driver);
+  }
+
+  checkAfterRestart(driver: ClientPlace): Promise<void> {
+    return this.#checkLogs(driver);
   }
 
   /** Nobody writes any more: readers of both isolation levels reach the end, from the beginning and from everywhere else. */
-  async checkEnd(driver: ClientPlace): Promise<void> {
-    if (this.options.count === 0) return;
+  async #checkLogs(driver: ClientPlace): Promise<void> {
     const { random } = driver.process;
-    const reader = new TableReader(driver, "the last reader", this.model, Number.POSITIVE_INFINITY);
-    for (const log of this.model.logs) {
+    const reader = new TableReader(driver, "the last reader", this.#model, Number.POSITIVE_INFINITY);
+    for (const log of this.#model.logs) {
       for (const isCommitted of [false, true]) {
         const count = await reader.readTable(log, log.startOffset, isCommitted);
-        if (!isCommitted && count !== undefined && count < log.knownCount / 2) this.options.history.done("compacted-log");
+        if (!isCommitted && count !== undefined && count < log.knownCount / 2) this.#context.history.done("compacted-log");
         await reader.readTable(log, log.startOffset + random.nextInt(Math.max(log.knownEnd - log.startOffset, 0) + 1), isCommitted);
       }
       await reader.checkTimes(log);

@@ -1,0 +1,17 @@
+/** The workloads that a scenario can add to the plain producers and consumers of `logs/`. */
+import { SimConsumerGroups } from "./consumer-groups/sim-consumer-group.ts";
+import { SimRecovery } from "./recovery/sim-recovery.ts";
+import { SimTables } from "./tables/sim-tables.ts";
+import { SimTransactions } from "./transactions/sim-transactions.ts";
+import type { Workload, WorkloadContext } from "./workload.ts";
+
+/** The order is part of what a seed does. Add a new workload at the end. */
+export function makeWorkloads(context: WorkloadContext): Workload[] {
+  const { transactionWorkers, tableClients = 0, subscribers, mixedSubscribers, nodes } = context.scenario;
+  const workloads: Workload[] = [];
+  if (transactionWorkers > 0) workloads.push(new SimTransactions(context));
+  if (tableClients > 0) workloads.push(new SimTables(context));
+  if (subscribers + mixedSubscribers > 0) workloads.push(new SimConsumerGroups(context));
+  if (nodes?.disasters !== undefined) workloads.push(new SimRecovery(context));
+  return workloads;
+}
