@@ -1,10 +1,10 @@
 /** Groups with members of both protocols beside Apache Kafka 4.4: `mixed-groups.ts` says what is asked, and runs other policies. */
 import { expect } from "bun:test";
-import { testIf } from "../../../support/tools.ts";
-import { missingPeer } from "../differential/peers.ts";
-import { randomScript } from "./mixed-groups/random.ts";
-import { startPair } from "./mixed-groups/servers.ts";
-import { compare, scripts } from "./mixed-groups.ts";
+import { missingPeer } from "../conformance/kafka/differential/peers.ts";
+import { randomScript } from "../conformance/kafka/groups/mixed-groups/random.ts";
+import { startPair } from "../conformance/kafka/groups/mixed-groups/servers.ts";
+import { compare, scripts } from "../conformance/kafka/groups/mixed-groups.ts";
+import { testIf } from "../support/tools.ts";
 
 const missing = missingPeer();
 

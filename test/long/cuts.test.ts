@@ -2,12 +2,12 @@
 import { describe, expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { hasLoadClients, noLoadClients } from "../chaos/cluster/load-clients.ts";
+import type { ClusterRunResult } from "../chaos/cluster/report.ts";
+import { canMakeNetworks, noNetworks } from "../chaos/cuts/network.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool, testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
-import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
-import type { ClusterRunResult } from "./cluster/report.ts";
-import { canMakeNetworks, noNetworks } from "./cuts/network.ts";
 
 const PARTITIONS = 20;
 const canRun = hasWeir && hasLoadClients && canMakeNetworks();
@@ -18,7 +18,7 @@ describe("a broker that is cut off goes on with its partitions; nothing lost, du
     using folder = new TemporaryFolder("cuts");
     const json = join(folder.path, "results.json");
     const options = ["--rounds", "1", "--seconds", "1", "--lasts", "12", "--partitions", `${PARTITIONS}`, "--rate", "2", "--json", json];
-    console.log(await mustRunTool([process.execPath, join(import.meta.dir, "cuts.ts"), cut, "--transactions", ...options]));
+    console.log(await mustRunTool([process.execPath, join(import.meta.dir, "../chaos/cuts.ts"), cut, "--transactions", ...options]));
     const [result] = JSON.parse(readFileSync(json, "utf8")) as ClusterRunResult[];
     expect(result?.findings).toEqual([]);
     expect(result?.rounds[0]).toMatchObject({ cutAccepting: PARTITIONS, partitions: 0, errors: 0 });

@@ -1,28 +1,28 @@
 /** Extreme values in every field that a client of groups chooses: an answer, a wait or a closed connection, and a broker that goes on as before. */
 import { expect } from "bun:test";
-import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
-import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../../src/protocol/messages/delete-groups.ts";
-import { describeGroupsApi, newDescribeGroupsRequest } from "../../../../src/protocol/messages/describe-groups.ts";
-import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
-import { heartbeatApi, newHeartbeatRequest } from "../../../../src/protocol/messages/heartbeat.ts";
-import { joinGroupApi, newJoinGroupRequest } from "../../../../src/protocol/messages/join-group.ts";
-import { leaveGroupApi, newLeaveGroupRequest } from "../../../../src/protocol/messages/leave-group.ts";
-import { listGroupsApi, newListGroupsRequest } from "../../../../src/protocol/messages/list-groups.ts";
+import { ErrorCodes } from "../../src/protocol/error-codes.ts";
+import { deleteGroupsApi, newDeleteGroupsRequest } from "../../src/protocol/messages/delete-groups.ts";
+import { describeGroupsApi, newDescribeGroupsRequest } from "../../src/protocol/messages/describe-groups.ts";
+import { findCoordinatorApi, newFindCoordinatorRequest } from "../../src/protocol/messages/find-coordinator.ts";
+import { heartbeatApi, newHeartbeatRequest } from "../../src/protocol/messages/heartbeat.ts";
+import { joinGroupApi, newJoinGroupRequest } from "../../src/protocol/messages/join-group.ts";
+import { leaveGroupApi, newLeaveGroupRequest } from "../../src/protocol/messages/leave-group.ts";
+import { listGroupsApi, newListGroupsRequest } from "../../src/protocol/messages/list-groups.ts";
 import {
   newOffsetCommitRequest,
   newOffsetCommitRequestPartition,
   newOffsetCommitRequestTopic,
   offsetCommitApi,
-} from "../../../../src/protocol/messages/offset-commit.ts";
-import { newOffsetDeleteRequest, offsetDeleteApi } from "../../../../src/protocol/messages/offset-delete.ts";
-import { newOffsetFetchRequest, offsetFetchApi } from "../../../../src/protocol/messages/offset-fetch.ts";
-import { newSyncGroupRequest, syncGroupApi } from "../../../../src/protocol/messages/sync-group.ts";
-import { extremeFrames, type SampleRequest, validFrames } from "../../../chaos/sample-requests.ts";
-import { KafkaConnection } from "../../../support/kafka-connection.ts";
-import { createTopicRaw } from "../../../support/raw-client.ts";
-import { ServerUnderTest } from "../../../support/server-under-test.ts";
-import { testIf } from "../../../support/tools.ts";
-import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
+} from "../../src/protocol/messages/offset-commit.ts";
+import { newOffsetDeleteRequest, offsetDeleteApi } from "../../src/protocol/messages/offset-delete.ts";
+import { newOffsetFetchRequest, offsetFetchApi } from "../../src/protocol/messages/offset-fetch.ts";
+import { newSyncGroupRequest, syncGroupApi } from "../../src/protocol/messages/sync-group.ts";
+import { extremeFrames, type SampleRequest, validFrames } from "../chaos/sample-requests.ts";
+import { KafkaConnection } from "../support/kafka-connection.ts";
+import { createTopicRaw } from "../support/raw-client.ts";
+import { ServerUnderTest } from "../support/server-under-test.ts";
+import { testIf } from "../support/tools.ts";
+import { hasWeir, weirMissing } from "../support/weir-process.ts";
 
 const server = ServerUnderTest.forThisFile({ settings: { "group.initial.rebalance.delay.ms": "0" } });
 const AT_ONCE = 100;

@@ -5,10 +5,10 @@
  */
 import { expect } from "bun:test";
 import { join } from "node:path";
-import { getFreePorts } from "../../../support/ports.ts";
-import { hasServer, isExternal, ServerUnderTest, serverMissing } from "../../../support/server-under-test.ts";
-import { testIf } from "../../../support/tools.ts";
-import { hasKafkaTools, noKafkaTools, runJavaProgram } from "../../support/clients.ts";
+import { hasKafkaTools, noKafkaTools, runJavaProgram } from "../conformance/support/clients.ts";
+import { getFreePorts } from "../support/ports.ts";
+import { hasServer, isExternal, ServerUnderTest, serverMissing } from "../support/server-under-test.ts";
+import { testIf } from "../support/tools.ts";
 
 /** Weir's lines where they are others. */
 const DIFFERENCES: Readonly<Record<string, string>> = {
@@ -32,7 +32,7 @@ const server = ServerUnderTest.forThisFile({
 testIf(hasServer && hasKafkaTools, hasServer ? noKafkaTools : serverMissing)(
   "every method of the Java admin client answers as with Apache Kafka",
   async () => {
-    const kafka = (await Bun.file(join(import.meta.dir, "../../../fixtures/admin-methods.txt")).text()).trim().split("\n");
+    const kafka = (await Bun.file(join(import.meta.dir, "../fixtures/admin-methods.txt")).text()).trim().split("\n");
     const expected = kafka.map((line) => {
       const name = line.slice(0, line.indexOf(":"));
       return isExternal || DIFFERENCES[name] === undefined ? line : `${name}: ${DIFFERENCES[name]}`;

@@ -1,6 +1,6 @@
 /** The first day and a half of `test/bench/storage-month.ts`. */
 import { expect, test } from "bun:test";
-import { findOverhead, type MonthSample, simulateMonth } from "../../../bench/storage-cost/month.ts";
+import { findOverhead, type MonthSample, simulateMonth } from "../bench/storage-cost/month.ts";
 
 test("beside a busy topic with short retention, 100 quiet topics keep neither its bytes nor a range an hour", async () => {
   const samples: MonthSample[] = [];

@@ -1,9 +1,9 @@
 /** Client quotas with Kafka's own tools: set, shown, removed; and a producer that gets what its quota allows while its neighbour goes on. */
 import { expect } from "bun:test";
-import { isExternal, ServerUnderTest, serverMissing } from "../../../support/server-under-test.ts";
-import { testIf } from "../../../support/tools.ts";
-import { hasWeir } from "../../../support/weir-process.ts";
-import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../../support/clients.ts";
+import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../conformance/support/clients.ts";
+import { isExternal, ServerUnderTest, serverMissing } from "../support/server-under-test.ts";
+import { testIf } from "../support/tools.ts";
+import { hasWeir } from "../support/weir-process.ts";
 
 /** Short windows: a quota is kept after two seconds instead of ten. */
 const server = ServerUnderTest.forThisFile({ settings: { "quota.window.num": "3" } });

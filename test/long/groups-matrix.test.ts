@@ -1,11 +1,11 @@
 /** What matters most of the matrix of clients (groups-matrix.ts), short. */
 import { describe, expect, test } from "bun:test";
-import { testIf } from "../../../support/tools.ts";
-import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
-import { churn, killBrokers, migrate, restartStatic, type ScenarioResult } from "./groups-churn.ts";
-import { renderMatrix } from "./groups-matrix-table.ts";
-import { consumerKinds, franzWithRange, memberKinds } from "./groups-members.ts";
-import { manyGroups } from "./groups-thousand.ts";
+import { churn, killBrokers, migrate, restartStatic, type ScenarioResult } from "../conformance/kafka/groups/groups-churn.ts";
+import { renderMatrix } from "../conformance/kafka/groups/groups-matrix-table.ts";
+import { consumerKinds, franzWithRange, memberKinds } from "../conformance/kafka/groups/groups-members.ts";
+import { manyGroups } from "../conformance/kafka/groups/groups-thousand.ts";
+import { testIf } from "../support/tools.ts";
+import { hasWeir, weirMissing } from "../support/weir-process.ts";
 
 const runsWith = (...missing: readonly (string | undefined)[]) => {
   const reason = hasWeir ? missing.find((each) => each !== undefined) : weirMissing;

@@ -1,10 +1,10 @@
 /** Kafka Streams with exactly_once_v2, shortened, and its checker; `bun test/conformance/kafka/applications/streams.ts` is the run with a million records. */
 import { describe, expect, test } from "bun:test";
-import { testIf } from "../../../support/tools.ts";
-import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
-import { runStreams } from "./streams.ts";
-import { groupOf, StreamsCountChecker } from "./streams-check.ts";
-import { hasStreams, noStreams } from "./streams-program.ts";
+import { runStreams } from "../conformance/kafka/applications/streams.ts";
+import { groupOf, StreamsCountChecker } from "../conformance/kafka/applications/streams-check.ts";
+import { hasStreams, noStreams } from "../conformance/kafka/applications/streams-program.ts";
+import { testIf } from "../support/tools.ts";
+import { hasWeir, weirMissing } from "../support/weir-process.ts";
 
 testIf(hasWeir && hasStreams, hasWeir ? noStreams : weirMissing)(
   "a Kafka Streams application counts each input once while the broker and its instance are killed",

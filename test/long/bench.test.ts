@@ -5,16 +5,16 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
-import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
-import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
-import { type DiscardServer, startDiscardServer } from "../../bench/discard-server.ts";
-import { encodeRequest, frame, KafkaConnection } from "../../support/kafka-connection.ts";
-import { encodeBatch } from "../../support/record-batch.ts";
-import { TemporaryFolder } from "../../support/temporary.ts";
-import { mustRunTool, repositoryRoot, runTool, testIf } from "../../support/tools.ts";
-import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
-import { hasKafkaTools, noKafkaTools } from "../support/clients.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../src/protocol/messages/api-versions.ts";
+import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../src/protocol/messages/metadata.ts";
+import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../src/protocol/messages/produce.ts";
+import { type DiscardServer, startDiscardServer } from "../bench/discard-server.ts";
+import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
+import { encodeRequest, frame, KafkaConnection } from "../support/kafka-connection.ts";
+import { encodeBatch } from "../support/record-batch.ts";
+import { TemporaryFolder } from "../support/temporary.ts";
+import { mustRunTool, repositoryRoot, runTool, testIf } from "../support/tools.ts";
+import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
 
 describe("the server that discards", () => {
   let server: DiscardServer;

@@ -1,11 +1,11 @@
 /** A cluster is secured under load; `bun test/chaos/secure.ts` is the long run, with a restart of all brokers for each step. */
 import { expect } from "bun:test";
+import { hasLoadClients, noLoadClients } from "../chaos/cluster/load-clients.ts";
+import { hasLedger, noLedger } from "../chaos/secure/ledger.ts";
+import { FEW_RESTARTS } from "../chaos/secure/scenario.ts";
+import { runSecure } from "../chaos/secure.ts";
 import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
-import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
-import { hasLedger, noLedger } from "./secure/ledger.ts";
-import { FEW_RESTARTS } from "./secure/scenario.ts";
-import { runSecure } from "./secure.ts";
 
 const whyNot = hasWeir ? (hasLoadClients ? noLedger : noLoadClients) : weirMissing;
 

@@ -4,12 +4,12 @@
  */
 import { describe, expect } from "bun:test";
 import { closeSync, openSync, readSync } from "node:fs";
-import { loadAddon } from "../../../../src/native/load-addon.ts";
-import { openNativeWalDevice } from "../../../../src/storage/wal/native-wal-device.ts";
-import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
-import { canUseFaultyDisks, FaultyDisk, noFaultyDisks } from "../../../support/faulty-disk.ts";
-import { TemporaryFolder } from "../../../support/temporary.ts";
-import { testIf } from "../../../support/tools.ts";
+import { loadAddon } from "../../src/native/load-addon.ts";
+import { openNativeWalDevice } from "../../src/storage/wal/native-wal-device.ts";
+import { WAL_BLOCK_BYTES } from "../../src/storage/wal/wal-device.ts";
+import { canUseFaultyDisks, FaultyDisk, noFaultyDisks } from "../support/faulty-disk.ts";
+import { TemporaryFolder } from "../support/temporary.ts";
+import { testIf } from "../support/tools.ts";
 
 const BLOCKS = 16_384;
 const WRITERS = 4;
