@@ -1,6 +1,6 @@
 /**
- * npm run lint: formatter and linter, type check, the project's own checks, and the same for the Rust addon. Runs everything, then says what
- * failed, so that one run shows all there is to mend.
+ * npm run lint: formatter and linter, type check, the project's own checks, and the same for the Rust addon. It runs every check and then
+ * says which ones failed. With `--no-rust`, the addon is left out.
  */
 import { localBinary, run, runMain } from "./lib/process.ts";
 import { checkRust } from "./lib/steps.ts";
@@ -28,9 +28,10 @@ const checks: readonly Check[] = [
 ];
 
 await runMain(() => {
-  checkRust();
+  const withRust = !process.argv.includes("--no-rust");
+  if (withRust) checkRust();
   const failed: string[] = [];
-  for (const check of checks) {
+  for (const check of checks.filter(({ command }) => withRust || command !== "cargo")) {
     console.error(`--- ${check.name}`);
     const status = run(check.command, check.args, {
       purpose: `npm run lint (${check.name})`,

@@ -3,7 +3,7 @@
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { localBinary, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
+import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 import { ensureAddon, ensureExecutable } from "./lib/steps.ts";
 
 /** Runs a program in the foreground and passes signals on, so that SIGTERM drains the broker. Answers its exit code. */
@@ -39,6 +39,13 @@ const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promi
     return runScript("test.ts", args);
   },
   lint: (args) => runScript("lint.ts", args),
+  /** Before a commit: the linter and the fast tests. Rust is checked and tested only if native/ has uncommitted changes. */
+  check: async () => {
+    ensureExecutable();
+    const withRust = tryCapture("git", ["status", "--porcelain", "native"]) !== "";
+    const lintCode = await runScript("lint.ts", withRust ? [] : ["--no-rust"]);
+    return lintCode === 0 ? runScript("test.ts", withRust ? ["fast", "native"] : ["fast"]) : lintCode;
+  },
   /** One seed of the simulator: `npm run sim -- --seed N [--minutes M] [--scenario NAME]`. */
   sim: (args) => {
     ensureAddon();

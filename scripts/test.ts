@@ -2,7 +2,10 @@
  * npm test: every suite, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- SUITE|PATH...]     SUITE: native unit sim mutants conformance chaos (default: these), long; a PATH is handed to `bun test`
+ *   npm test [-- SUITE|PATH...]
+ *
+ * The default suites are native, unit, sim, mutants, conformance and chaos. The suites long and fast run only when they are named.
+ * A PATH is handed to `bun test`. test/README.md describes the suites.
  *
  * Also writes the line to build/test/summary.txt, which .ci/run adds up.
  */
@@ -11,13 +14,14 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { addCounts, type Counts, formatCounts, noTests, parseCargoOutput, parseJunit } from "./lib/counts.ts";
 import { bunFailures, cargoFailures } from "./lib/failures.ts";
+import { listFastTests } from "./lib/fast-tests.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
 
 /** Test files that run at once. Each has a process of its own; much of a conformance test is waiting for a client to start. */
 const lanes = 2;
 
 /** Default limit of one test, ms: generous, since the machine may be busy; a hang still ends. */
-const suiteTimeoutsMs: Readonly<Record<string, number>> = { unit: 60_000, sim: 120_000, conformance: 300_000, chaos: 300_000 };
+const suiteTimeoutsMs: Readonly<Record<string, number>> = { fast: 60_000, unit: 60_000, sim: 120_000 };
 
 interface Outcome {
   readonly counts: Counts;
@@ -64,12 +68,16 @@ async function runBun(name: string, paths: readonly string[]): Promise<Outcome> 
   return { counts: parseJunit(readFileSync(junit, "utf8")), exitCode, failures: bunFailures(output) };
 }
 
+function runSuite(name: string): Promise<Outcome> {
+  if (name === "native") return runNative();
+  return runBun(name, name === "fast" ? listFastTests(repositoryRoot) : [`./test/${name}`]);
+}
+
 function plan(args: readonly string[]): readonly { readonly name: string; readonly run: () => Promise<Outcome> }[] {
-  const suite = (name: string) => ({ name, run: () => (name === "native" ? runNative() : runBun(name, [`./test/${name}`])) });
+  const suite = (name: string) => ({ name, run: () => runSuite(name) });
   const suites = ["native", "unit", "sim", "mutants", "conformance", "chaos"];
   if (args.length === 0) return suites.map(suite);
-  // What takes minutes and seldom breaks alone: CI runs it too.
-  const all = [...suites, "long"];
+  const all = ["fast", ...suites, "long"];
   const paths = args.filter((arg) => !all.includes(arg));
   const chosen = all.filter((name) => args.includes(name)).map(suite);
   return paths.length === 0 ? chosen : [...chosen, { name: "paths", run: () => runBun("paths", paths) }];

@@ -1,3 +1,4 @@
+// Slow: `npm run check` leaves this file out.
 /**
  * One seed twice, every scenario once, and the seeds that once failed: fixed seeds, half a virtual minute each; then some that nobody has run before, others every
  * day. `scripts/soak.ts` runs many of those.

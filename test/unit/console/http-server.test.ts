@@ -1,3 +1,4 @@
+// Slow: `npm run check` leaves this file out.
 /** The HTTP paths that orchestrators and Prometheus use. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";

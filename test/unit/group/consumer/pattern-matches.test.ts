@@ -1,3 +1,4 @@
+// Slow: `npm run check` leaves this file out.
 /** Patterns over many topics: what is matched is what matching anew would give, and nobody waits for a pattern of somebody else. */
 import { expect, test } from "bun:test";
 import { compilePattern } from "../../../../src/base/linear-pattern.ts";

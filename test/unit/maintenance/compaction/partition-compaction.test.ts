@@ -1,3 +1,4 @@
+// Slow: `npm run check` leaves this file out.
 /** Log compaction against a model: whoever reads a compacted partition, from wherever, ends with the newest value of each key. */
 import { expect, test } from "bun:test";
 import { gunzipSync, gzipSync } from "node:zlib";
