@@ -2,10 +2,12 @@
  * What a process needs to own partitions: an opened WAL, storage on it, and the partitions' logs. A serving broker has more around it (`wire-up.ts`), and an
  * evacuation has nothing else (`evacuation.ts`).
  */
+
 import type { Config } from "../config/config.ts";
 import { deriveSizeLimits, describeLargestBatch } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { StatedVolumeLimits } from "../config/volume-settings.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { CODEC_NONE } from "../partition/batch/batch-layout.ts";
@@ -69,7 +71,7 @@ export async function openOwnWal({ config, world, device, metadata, wasKnown, no
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
     volume,
-    prewrites: config.wal.kind === "file",
+    prewrites: getWalKind(config.wal).filePath !== undefined,
   });
   try {
     await metadata.recordWalOpened(opened.wal.walEpoch, opened.wal.headLsn);

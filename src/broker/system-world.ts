@@ -1,11 +1,13 @@
 /** The real world: system clock, kernel sockets, native devices, the configured object store. */
+
 import { existsSync } from "node:fs";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemJobs } from "../base/system/system-jobs.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { askWeb } from "../base/system/system-web.ts";
-import type { Config } from "../config/config.ts";
+import type { Config, WalConfig } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
@@ -63,19 +65,8 @@ export function makeSystemWorld(
     keyTables: addon,
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     openObjectStore: () => openObjectStore(config.objectStore, { clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage }),
-    hasWal: () => config.wal.kind === "block" || (config.wal.kind === "file" && existsSync(config.wal.path)),
-    openWalDevice: async (existing, options) => {
-      const wal = existing ?? config.wal;
-      if (wal.kind !== "memory") await awaitWalDevice(addon, wal.path);
-      if (existing === undefined || existing.kind === "memory") return openConfiguredWalDevice(config);
-      return openNativeWalDevice(addon, {
-        path: existing.path,
-        kind: existing.kind,
-        writeDepth: WAL_WRITE_DEPTH,
-        writeMethod: config.walWriteMethod,
-        readOnly: options?.isReadOnly ?? false,
-      });
-    },
+    hasWal: () => getWalKind(config.wal).exists(existsSync),
+    openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false),
     describeProcess: ({ wal }) => describeThisProcess(wal),
     neighbours: new SystemNeighbours(new EvacuatorProcesses(configArguments, clock)),
     findNetworkFileSystem,
@@ -108,20 +99,16 @@ function describeRestore(configArguments: readonly string[]): string {
   return words.join(" ");
 }
 
-function openConfiguredWalDevice(config: Config): WalDevice {
-  const { wal, walWriteMethod: writeMethod } = config;
-  switch (wal.kind) {
-    case "memory":
-      return new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
-    case "file":
-      return openNativeWalDevice(loadAddon(), {
-        path: wal.path,
-        kind: "file",
-        createSizeBytes: wal.sizeBytes,
-        writeDepth: WAL_WRITE_DEPTH,
-        writeMethod,
-      });
-    case "block":
-      return openNativeWalDevice(loadAddon(), { path: wal.path, kind: "block", writeDepth: WAL_WRITE_DEPTH, writeMethod });
-  }
+/** As in `World`. */
+function openWalDevice(config: Config, existing: WalConfig | undefined, isReadOnly: boolean): Promise<WalDevice> {
+  return getWalKind(existing ?? config.wal).open<Promise<WalDevice>>({
+    openMemory: async () => new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes)),
+    openPath: async (kind, path, createSizeBytes) => {
+      const addon = loadAddon();
+      await awaitWalDevice(addon, path);
+      const options = { path, kind, writeDepth: WAL_WRITE_DEPTH, writeMethod: config.walWriteMethod };
+      if (existing !== undefined) return openNativeWalDevice(addon, { ...options, readOnly: isReadOnly });
+      return openNativeWalDevice(addon, createSizeBytes === undefined ? options : { ...options, createSizeBytes });
+    },
+  });
 }

@@ -10,6 +10,7 @@
  *   6. WAL scanned from its committed position and claimed, the scan's end recorded
  *   7. storage, partitions, handlers; connections are served
  */
+
 import { createApiHandlers } from "../api/registry.ts";
 import type { ApiServices } from "../api/services.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -27,6 +28,7 @@ import { LiveConfig } from "../config/live-config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
@@ -252,11 +254,12 @@ async function isClaimed(device: WalDevice, { crc32c }: World): Promise<boolean>
 async function readOrFormatHeader(config: Config, world: World, device: WalDevice): Promise<WalHeader> {
   const read = await readHeader(device, world.crc32c);
   if (read.kind === "valid") return read.header;
-  if (config.wal.kind !== "block") return formatWal(device, world.crc32c, world.random);
+  const kind = getWalKind(config.wal);
+  if (kind.formatsItself) return formatWal(device, world.crc32c, world.random);
   throw new Trouble({
     code: "wal-not-formatted",
-    message: `wal=block:${config.wal.path} has no header of Weir`,
-    remedy: `run \`weir wal format ${config.wal.path}\` once for a new volume; if it should hold data, this is the wrong device`,
+    message: `wal=${kind.describe()} has no header of Weir`,
+    remedy: `run \`weir wal format ${kind.path}\` once for a new volume; if it should hold data, this is the wrong device`,
     retryable: false,
     exitCode: 2,
   });
@@ -317,7 +320,7 @@ function reportOtherWals(before: readonly WalState[], after: readonly WalState[]
 /** Before the registration, which would fence nobody and help nobody. `openWal` checks again. */
 function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: WalHeader): void {
   if (claimedBy === undefined || claimedBy.nodeId === nodeId) return;
-  const place = wal.kind === "memory" ? "memory:" : `${wal.kind}:${wal.path}`;
+  const place = getWalKind(wal).describe();
   throw new Trouble({
     code: "wal-foreign",
     message: `wal=${place} (${walId}) belongs to node.id=${claimedBy.nodeId} of cluster ${claimedBy.clusterId}, and this broker has node.id=${nodeId}`,

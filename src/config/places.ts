@@ -1,8 +1,9 @@
 /** `wal` and `object.store`: where bytes go. Each is KIND:PLACE with options after a question mark. */
+
 import type { ObjectStoreConfig, WalConfig } from "./config.ts";
 import { badValue, parseSize, splitList } from "./values.ts";
+import { DEFAULT_WAL_FILE_BYTES } from "./wal-kinds.ts";
 
-const DEFAULT_WAL_FILE_BYTES = 4 * 1024 ** 3;
 /** Below it not even the largest default batch fits a quarter of the log. */
 const SMALLEST_WAL_BYTES = 16 * 1024 ** 2;
 const WAL_FORM = "block:DEVICE, file:PATH?size=4GiB or memory:";

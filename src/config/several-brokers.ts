@@ -2,11 +2,13 @@
  * `brokers=N|auto`: what the brokers of one command have each for themselves, derived from one configuration. Node ids and ports count up, each WAL has a place
  * of its own, and the memory is divided. Everything else is the same for all.
  */
+
 import type { BrokerConfig } from "./broker-config.ts";
 import type { HttpListenerConfig, ListenerConfig } from "./config.ts";
 import { deriveMemoryDefaults } from "./limits.ts";
 import { splitWal } from "./places.ts";
 import { badValue } from "./values.ts";
+import { getWalKind } from "./wal-kinds.ts";
 
 export interface Machine {
   /** That this process may use. */
@@ -80,7 +82,7 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine): reado
 
 /** What `auto` means here: never more than there are devices. */
 function chooseCount(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): number {
-  const devices = config.wal.kind === "block" ? splitWal(config.get("wal")).length : MOST_BROKERS;
+  const devices = getWalKind(config.wal).deriveForBroker(0) === undefined ? splitWal(config.get("wal")).length : MOST_BROKERS;
   return Math.max(
     1,
     Math.min(Math.floor(cores / CORES_PER_BROKER), Math.floor(memoryLimitBytes / BYTES_PER_BROKER), devices, MOST_BROKERS),
@@ -88,11 +90,9 @@ function chooseCount(config: BrokerConfig, { cores, memoryLimitBytes }: Machine)
 }
 
 function listWals(config: BrokerConfig, count: number): readonly string[] {
-  const { wal } = config;
-  const indexes = Array.from({ length: count }, (_, index) => index);
-  if (wal.kind === "memory") return indexes.map(() => "memory:");
-  // The first keeps the path: a single broker's data stays where it is when there are more.
-  if (wal.kind === "file") return indexes.map((index) => `file:${wal.path}${index === 0 ? "" : `-${index + 1}`}?size=${wal.sizeBytes}`);
+  const kind = getWalKind(config.wal);
+  const derived = Array.from({ length: count }, (_, index) => kind.deriveForBroker(index)?.renderSetting());
+  if (derived.every((setting) => setting !== undefined)) return derived;
   const devices = splitWal(config.get("wal"));
   if (devices.length >= count && new Set(devices).size === devices.length) return devices.slice(0, count);
   const expected = `a list of ${count} different devices, because brokers=${count} and each broker needs one, such as block:/dev/nvme1n1,/dev/nvme2n1`;

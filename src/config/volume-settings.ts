@@ -2,6 +2,7 @@
 
 import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
+import { getWalKind } from "./wal-kinds.ts";
 
 /** A limit that is undefined is measured. */
 export interface StatedVolumeLimits {
@@ -13,5 +14,6 @@ export interface StatedVolumeLimits {
 export function readVolumeLimits(config: Config): StatedVolumeLimits | undefined {
   const read = (name: SettingName): number | undefined => (config.isSet(name) ? config.getNumber(name) : undefined);
   const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
-  return config.wal.kind === "memory" && (iops ?? bytesPerSecond) === undefined ? undefined : { iops, bytesPerSecond };
+  const hasVolume = getWalKind(config.wal).path !== undefined;
+  return !hasVolume && (iops ?? bytesPerSecond) === undefined ? undefined : { iops, bytesPerSecond };
 }

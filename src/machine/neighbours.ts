@@ -1,4 +1,5 @@
 /** Processes of other brokers on this machine: looked at through /proc, ended by process id, and evacuated by a child process. */
+import { isWalReachable } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 import type { EvacuatorProcesses } from "./evacuator-process.ts";
 import { describeThisProcess, PROCESS_SPACE, readProcess, readSwitchCount } from "./process-place.ts";
@@ -31,8 +32,8 @@ export class SystemNeighbours implements Neighbours {
     this.evacuators = evacuators;
   }
 
-  isNear({ machineId, walPlace }: MemberInfo): boolean {
-    return machineId !== "" && machineId === this.own.machineId && walPlace !== "memory:";
+  isNear(member: MemberInfo): boolean {
+    return member.machineId !== "" && isWalReachable(member, this.own.machineId);
   }
 
   look(member: MemberInfo): ProcessCondition {

@@ -3,9 +3,11 @@
  * is a lease of a server, or is not shared between mounts at all. It can be free while its broker still writes, so such a WAL is never
  * taken over. FUSE counts too, because nobody can tell what lies behind it.
  */
+
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Trouble } from "../base/trouble.ts";
+import { tryWalKindAt } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
 /** By `f_type`, as in statfs(2) and the file systems' own headers. */
@@ -47,7 +49,8 @@ export async function findRemoteWalTrouble(
   { walPlace }: MemberInfo,
   world: { readonly findNetworkFileSystem: typeof findNetworkFileSystem },
 ): Promise<Trouble | undefined> {
-  const kind = walPlace.startsWith("file:") ? await world.findNetworkFileSystem(walPlace.slice("file:".length)) : undefined;
+  const filePath = tryWalKindAt(walPlace)?.filePath;
+  const kind = filePath === undefined ? undefined : await world.findNetworkFileSystem(filePath);
   if (kind === undefined) return undefined;
   return new Trouble({
     code: "wal-network-file-system",

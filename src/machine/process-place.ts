@@ -1,8 +1,10 @@
 /** How other processes of this machine find a process and its WAL. What the system does not tell stays empty. */
+
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import type { WalConfig } from "../config/config.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
 /** See `MemberInfo`. */
@@ -19,7 +21,7 @@ export const PROCESS_SPACE = readSpace();
 export function describeThisProcess(wal: WalConfig): ProcessPlace {
   return {
     machineId: readText(BOOT_ID_PATH)?.trim() ?? "",
-    walPlace: wal.kind === "memory" ? "memory:" : `${wal.kind}:${resolve(wal.path)}`,
+    walPlace: getWalKind(wal).describe(resolve),
     processId: process.pid,
     processStart: readProcess(process.pid)?.start ?? "",
   };

@@ -7,6 +7,7 @@
  * that WAL any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they
  * depend on its WAL instead of the lost one. The repeated command abandons that one too.
  */
+
 import { Trouble } from "../base/trouble.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
 import { Undo } from "../broker/undo.ts";
@@ -14,6 +15,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
+import { MEMORY_WAL, tryWalKindAt } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { listServing, NO_PEER_LISTENER } from "../metadata/broker-status.ts";
@@ -86,13 +88,17 @@ function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] 
   const broker = image.getBroker(nodeId);
   const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
   const walIds = [...image.wals()].filter((wal) => wal.nodeId === nodeId).map(({ walId }) => walId);
-  return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && findWalPlace(image, walId) === "memory:");
+  return walIds.filter((walId) => walId !== finishedId && image.hasPartitionsOf(walId) && isInMemory(image, walId));
+}
+
+function isInMemory(image: ClusterImage, walId: string): boolean {
+  return tryWalKindAt(findWalPlace(image, walId)) === MEMORY_WAL;
 }
 
 /** An earlier attempt has made the gaps, and has reached no broker that takes the partitions. */
 function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
   const broker = image.getBroker(nodeId);
-  if (broker === undefined || !isEmptyWalNoted(image, broker) || findWalPlace(image, broker.walId) !== "memory:") return false;
+  if (broker === undefined || !isEmptyWalNoted(image, broker) || !isInMemory(image, broker.walId)) return false;
   return image.hasPartitionsOf(broker.walId) && listServing(image).length > 0;
 }
 
@@ -119,7 +125,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
   const header = await formatWal(device, world.crc32c, world.random);
   limitSizes(config, world, header);
-  const member = { ...world.describeProcess(config), walPlace: "memory:", ...NO_PEER_LISTENER };
+  const member = { ...world.describeProcess(config), walPlace: MEMORY_WAL.describe(), ...NO_PEER_LISTENER };
   const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch });
   const undo = new Undo();
   try {

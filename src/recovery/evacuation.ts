@@ -7,6 +7,7 @@
  *
  * During an outage of the object store the WAL is released, because its broker may be started again. The evacuation then begins anew.
  */
+
 import { Trouble } from "../base/trouble.ts";
 import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
 import { StepTimes } from "../broker/step-times.ts";
@@ -15,6 +16,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { parseWal } from "../config/places.ts";
+import { isWalReachable } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { REGISTRATION_CHANGED } from "../controller/registration.ts";
@@ -130,7 +132,7 @@ async function attempt(
 
 function findMember(cluster: OpenedCluster, { nodeId, walId }: BrokerState, machineId: string): MemberInfo {
   const member = cluster.image.getMember(nodeId);
-  if (member !== undefined && member.machineId === machineId && !member.walPlace.startsWith("memory:")) return member;
+  if (member !== undefined && isWalReachable(member, machineId)) return member;
   throw refused(
     "wal-not-reachable",
     `the WAL ${walId} of broker ${nodeId} (${member?.walPlace ?? "place unknown"}) cannot be reached from this machine`,

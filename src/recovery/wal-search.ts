@@ -2,10 +2,12 @@
  * Looks for WALs on this machine before they are given up. Paths only say where to look: devices get other names at a reboot, and containers use equal paths for
  * different volumes. The header says which WAL lies at a path, and the lock says whether a process uses it. The boot id is not asked.
  */
+
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { parseWal, splitWal } from "../config/places.ts";
+import { getWalKind, tryWalKindAt } from "../config/wal-kinds.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { findWalPlace } from "../metadata/wal-places.ts";
 import { readHeader } from "../storage/wal/header-store.ts";
@@ -39,7 +41,7 @@ export class WalSearch {
     const others = Array.from(image.wals(), (wal) => findWalPlace(image, wal.walId));
     let finding: WalFinding = { kind: "absent" };
     for (const place of new Set([...expected, ...others])) {
-      if (place === undefined || !/^(?:file|block):/.test(place)) continue;
+      if (place === undefined || tryWalKindAt(place)?.path === undefined) continue;
       const header = this.#headers.get(place) ?? this.#readWalId(place);
       this.#headers.set(place, header);
       const found = await header;
@@ -87,8 +89,8 @@ export class WalSearch {
 
 /** With those that `brokers=N` derives (`config/several-brokers.ts`). */
 function listConfiguredPlaces(config: Config, brokerCount: number): readonly string[] {
-  const { wal } = config;
-  if (wal.kind !== "file") return splitWal(config.get("wal"));
+  const kind = getWalKind(config.wal);
+  if (kind.deriveForBroker(0) === undefined) return splitWal(config.get("wal"));
   const length = config.get("brokers") === "1" ? 1 : brokerCount;
-  return Array.from({ length }, (_, index) => `file:${wal.path}${index === 0 ? "" : `-${index + 1}`}`);
+  return Array.from({ length }).flatMap((_, index) => kind.deriveForBroker(index)?.describe() ?? []);
 }

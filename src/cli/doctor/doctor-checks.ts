@@ -2,6 +2,7 @@
  * What `weir doctor` looks at, a function each; every one gives rows and never rejects. They leave no object and no file behind: probe objects are deleted, the scratch
  * file is removed (a directory store keeps empty folders), and on a formatted device only block 3 is written, which its format keeps for probes (`storage/wal/wal-format.ts`).
  */
+
 import { rmSync } from "node:fs";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
@@ -9,6 +10,7 @@ import type { World } from "../../broker/world.ts";
 import { ClientConnection, formatPlace } from "../../client/client-connection.ts";
 import type { Config, ObjectStoreConfig } from "../../config/config.ts";
 import { readVolumeLimits } from "../../config/volume-settings.ts";
+import { getWalKind } from "../../config/wal-kinds.ts";
 import { findClusterId } from "../../metadata/log/cluster-id.ts";
 import type { Addon } from "../../native/addon.ts";
 import { deleteAll, type ObjectStore } from "../../objectstore/object-store.ts";
@@ -40,25 +42,26 @@ export async function checkDevice(
   world: World,
   addon: Addon,
 ): Promise<{ readonly rows: readonly Check[]; readonly isRunning: boolean }> {
-  const { wal, walWriteMethod } = config;
-  if (wal.kind === "memory") {
+  const { walWriteMethod } = config;
+  const wal = getWalKind(config.wal);
+  if (wal.path === undefined) {
     return {
       rows: [warning("device", "wal=memory: loses all records when the process ends", "use wal=block:DEVICE or wal=file:PATH")],
       isRunning: false,
     };
   }
-  const place = `wal=${wal.kind}:${wal.path}`;
+  const place = `wal=${wal.describe()}`;
   try {
     await inTime(awaitWalDevice(addon, wal.path), world, `opening ${wal.path}`);
     const found = addon.inspectDevice(wal.path);
-    if (wal.kind === "block" && found.content !== "weir") {
+    if (!wal.formatsItself && found.content !== "weir") {
       const holds = found.exists ? `holds ${found.content === "" ? "nothing" : found.content}` : "does not exist";
       return {
         rows: [failed("device", `${place} ${holds}`, `run \`weir wal format ${wal.path}\` once for a new volume`)],
         isRunning: false,
       };
     }
-    if (wal.kind === "block") {
+    if (wal.filePath === undefined) {
       const device = openNativeWalDevice(addon, {
         path: wal.path,
         kind: "block",
@@ -93,11 +96,12 @@ export async function checkDevice(
 
 /** No row for a WAL on a local file system or a block device. */
 export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
-  if (wal.kind !== "file") return [];
+  const { filePath } = getWalKind(wal);
+  if (filePath === undefined) return [];
   // A file system that hangs is reported by `checkDevice`.
-  const kind = await inTime(world.findNetworkFileSystem(wal.path), world, `looking at ${wal.path}`).catch(() => undefined);
+  const kind = await inTime(world.findNetworkFileSystem(filePath), world, `looking at ${filePath}`).catch(() => undefined);
   if (kind === undefined) return [];
-  const detail = `wal=file:${wal.path} is on ${kind}, where a free lock does not prove that a broker has ended; no other broker takes it over`;
+  const detail = `wal=file:${filePath} is on ${kind}, where a free lock does not prove that a broker has ended; no other broker takes it over`;
   return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
 }
 

@@ -1,7 +1,9 @@
 /** `weir doctor`: reads a broker's configuration as `weir start` does and tries what that broker will need. Exit code 1 when a check failed. */
+
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import { getWalKind } from "../../config/wal-kinds.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 import { readLifecycleRules } from "../../objectstore/s3/s3-lifecycle.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
@@ -36,7 +38,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const others: Check[] = [];
   for (const [broker, own] of listConfigs(config, options)) {
     const device = await checkDevice(own, world, addon);
-    const ports = device.isRunning || own.wal.kind === "memory" ? [] : checkPorts(own, world.transport);
+    const ports = device.isRunning || getWalKind(own.wal).path === undefined ? [] : checkPorts(own, world.transport);
     const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });
     rows.push(...[...device.rows, ...(await checkFileSystem(own, world))].map(ofBroker));
     const advertised = [

@@ -2,8 +2,10 @@
  * Several brokers of one machine and one bucket, each with a volume that is locked while its process lives. A supervisor starts a dead one again, sooner or later;
  * what happens to its partitions meanwhile is up to the others. An evacuation is a process like any other.
  */
+
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { World } from "../../../src/broker/world.ts";
+import { isWalReachable } from "../../../src/config/wal-kinds.ts";
 import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../../src/machine/neighbours.ts";
 import { FIRST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
@@ -312,7 +314,7 @@ export class SimNodes implements SimBrokers {
     };
     own.deathListeners.add(dismiss);
     return {
-      isNear: (member) => member.machineId === machineId && member.walPlace !== "memory:",
+      isNear: (member) => isWalReachable(member, machineId),
       look: (member) => {
         const state = find(member)?.state;
         if (state === "running") return "running";

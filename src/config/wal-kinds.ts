@@ -1,0 +1,99 @@
+/**
+ * One object for each kind of WAL. Other code asks that object, and never tests `wal.kind` or compares a place with "memory:".
+ * A new kind needs a function here and its syntax in `places.ts`.
+ */
+import type { WalConfig } from "./config.ts";
+
+/** How a world opens the devices that WALs are made of. */
+export interface WalOpener<Device> {
+  openMemory(): Device;
+  /** `createSizeBytes`: a file that does not exist may be created with this size. */
+  openPath(kind: "file" | "block", path: string, createSizeBytes?: number): Device;
+}
+
+export interface WalKind {
+  /** Of the file or block device. Undefined: the WAL ends with its process. */
+  readonly path: string | undefined;
+  /** Of a WAL on a file system, which allocates blocks at the first write and may be a network file system. */
+  readonly filePath: string | undefined;
+  /** A start formats it if it is blank. Otherwise it needs `weir wal format`, because a wrong path may name somebody's data. */
+  readonly formatsItself: boolean;
+  /** KIND:PATH, for messages and for `MemberInfo.walPlace`. */
+  describe(resolvePath?: (path: string) => string): string;
+  /** As a value of the setting `wal`. */
+  renderSetting(): string;
+  /** False: opening it would create it. */
+  exists(hasFile: (path: string) => boolean): boolean;
+  open<Device>(opener: WalOpener<Device>): Device;
+  /** Whether another process on `machineId` can open the WAL of a broker that ran on `ownerMachineId`. */
+  isReachableFrom(machineId: string, ownerMachineId: string): boolean;
+  /** The WAL of the broker with this index under `brokers=N`. Undefined: the operator lists one for each broker. */
+  deriveForBroker(index: number): WalKind | undefined;
+}
+
+export const DEFAULT_WAL_FILE_BYTES = 4 * 1024 ** 3;
+
+export const MEMORY_WAL: WalKind = {
+  path: undefined,
+  filePath: undefined,
+  formatsItself: true,
+  describe: () => "memory:",
+  renderSetting: () => "memory:",
+  exists: () => false,
+  open: (opener) => opener.openMemory(),
+  isReachableFrom: () => false,
+  deriveForBroker: () => MEMORY_WAL,
+};
+
+function fileWal(path: string, sizeBytes: number): WalKind {
+  return {
+    path,
+    filePath: path,
+    formatsItself: true,
+    describe: (resolvePath) => `file:${resolvePath?.(path) ?? path}`,
+    renderSetting: () => `file:${path}?size=${sizeBytes}`,
+    exists: (hasFile) => hasFile(path),
+    open: (opener) => opener.openPath("file", path, sizeBytes),
+    isReachableFrom: (machineId, ownerMachineId) => machineId === ownerMachineId,
+    // The first broker keeps the path, so a single broker's data stays where it is when brokers are added.
+    deriveForBroker: (index) => fileWal(index === 0 ? path : `${path}-${index + 1}`, sizeBytes),
+  };
+}
+
+function blockWal(path: string): WalKind {
+  return {
+    path,
+    filePath: undefined,
+    formatsItself: false,
+    describe: (resolvePath) => `block:${resolvePath?.(path) ?? path}`,
+    renderSetting: () => `block:${path}`,
+    exists: () => true,
+    open: (opener) => opener.openPath("block", path),
+    isReachableFrom: (machineId, ownerMachineId) => machineId === ownerMachineId,
+    deriveForBroker: () => undefined,
+  };
+}
+
+export function getWalKind(wal: WalConfig): WalKind {
+  switch (wal.kind) {
+    case "memory":
+      return MEMORY_WAL;
+    case "file":
+      return fileWal(wal.path, wal.sizeBytes);
+    case "block":
+      return blockWal(wal.path);
+  }
+}
+
+/** The inverse of `describe`, which omits the size. Undefined: no place was recorded, or this release does not know its kind. */
+export function tryWalKindAt(place: string | undefined): WalKind | undefined {
+  if (place === MEMORY_WAL.describe()) return MEMORY_WAL;
+  if (place?.startsWith("file:")) return fileWal(place.slice("file:".length), DEFAULT_WAL_FILE_BYTES);
+  if (place?.startsWith("block:")) return blockWal(place.slice("block:".length));
+  return undefined;
+}
+
+/** Whether a process on `machineId` can open the WAL that a broker has registered. */
+export function isWalReachable(member: { readonly machineId: string; readonly walPlace: string }, machineId: string): boolean {
+  return tryWalKindAt(member.walPlace)?.isReachableFrom(machineId, member.machineId) ?? false;
+}
