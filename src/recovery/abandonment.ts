@@ -1,24 +1,23 @@
 /**
- * Opens the partitions of a WAL that is lost for good again: `weir wal abandon`. What was acknowledged and not uploaded is lost with it. Consumers may have read
- * some of that, so each partition continues behind a gap (`partition/offset-gap.ts`). A transaction that is open there gets its marker behind the gap
- * if its commit is proven now, because the coordinator's log may be rewritten before a broker asks. The partitions' next owners end all others.
+ * Reopens the partitions of a WAL that is lost for good: `weir wal abandon`. Records that were acknowledged and not uploaded are lost.
+ * Consumers may have read some of them, so each partition continues after a gap (`partition/offset-gap.ts`). A transaction that is open
+ * there gets its marker after the gap if its commit is proven now, because the coordinator's log may be rewritten before a broker asks.
+ * The partitions' next owners end all other transactions.
  *
- * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object store, nothing depends on
- * that WAL any more: the partitions go to the other brokers, or wait for the next start of their own one, with whatever WAL. If this process ends before, they
- * depend on its WAL instead of the lost one. The repeated command abandons that one too.
+ * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object
+ * store, nothing depends on that WAL. The partitions go to the other brokers, or wait for the next start of their own broker with any
+ * WAL. If this process ends earlier, they depend on its WAL instead of the lost one. The repeated command abandons that WAL too.
  */
-
+import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
-import { limitSizes, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
-import { LiveConfig } from "../config/live-config.ts";
 import { MEMORY_WAL, tryWalKindAt } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
-import { listServing, NO_PEER_LISTENER } from "../metadata/broker-status.ts";
+import { listServing } from "../metadata/broker-status.ts";
 import { isEmptyWalNoted } from "../metadata/cluster-format.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -32,7 +31,8 @@ import type { LocalStorage } from "../storage/local-storage.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
-import { findCluster, getStartRetry, refused, watchFence } from "./existing-cluster.ts";
+import { type ActingBroker, actAsBroker } from "./act-as-broker.ts";
+import { findCluster, getStartRetry, refused } from "./existing-cluster.ts";
 import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
 
@@ -117,47 +117,23 @@ export interface ContinueStep {
 
 /** Makes the change, without any check. Rejects with a Trouble. */
 export async function continueWithout(step: ContinueStep): Promise<void> {
-  const { world, cluster, walIds, expectedEpoch, isClusterLost } = step;
-  const { nodeId, clusterStore } = cluster;
-  const config = new LiveConfig(step.config);
+  const { config, world, cluster, walIds, expectedEpoch, isClusterLost } = step;
+  const { nodeId } = cluster;
   const listLost = (): readonly StreamId[] => walIds.flatMap((walId) => listPartitions(cluster.image, walId));
   const lostBefore = listLost();
   const device = new MemoryWalDevice(deriveMemoryWalBytes(config.ringCapacityBytes));
   const header = await formatWal(device, world.crc32c, world.random);
-  limitSizes(config, world, header);
-  const member = { ...world.describeProcess(config), walPlace: MEMORY_WAL.describe(), ...NO_PEER_LISTENER };
-  const metadata = await cluster.register({ walId: header.walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch });
+  const wal = { device, header, place: MEMORY_WAL.describe() };
   const undo = new Undo();
+  let metadata: BrokerMetadata;
   try {
-    const fenced = watchFence(metadata);
     let isWalEmpty = false;
-    undo.push(() => metadata.close({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty }));
+    const getSignOff = () => ({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty });
+    const acting = await actAsBroker({ config, world, cluster, wal, expectedEpoch, getSignOff }, undo);
+    metadata = acting.metadata;
     // Until the registration, running brokers may have placed new partitions on the lost WAL.
     const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
-    const commits = Map.groupBy(
-      step.transactions.filter(({ outcome }) => outcome === "commit"),
-      (transaction) => streamKey(transaction),
-    );
-    const owned = { config, world, nodeId, metadata, wasKnown: false };
-    const opened = await openOwnWal({ ...owned, device });
-    // `skipOffsets` opens the partitions.
-    const { storage, partitions, ownership, handOver } = ownPartitions({ ...owned, clusterStore, opened, hasClients: false });
-    undo.push(() => storage.close());
-    undo.push(async () => partitions.close());
-
-    const work = async (): Promise<void> => {
-      for (const walId of walIds) await metadata.abandonWal(walId);
-      for (const [key, id] of lost) await skipOffsets(id, commits.get(key) ?? [], { metadata, storage, world });
-      await storage.flushToObjects();
-      const ids = [...ownership.list()];
-      if (!isClusterLost && listServing(metadata.image).length > 0) {
-        for (let first = 0; first < ids.length; first += BATCH_PARTITIONS)
-          await handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS));
-        if (!ownsPartitions(metadata.image, nodeId)) await metadata.leave("evacuated");
-      }
-      isWalEmpty = storage.isAllCommitted(ids);
-    };
-    await Promise.race([work(), fenced]);
+    isWalEmpty = await Promise.race([reopenPartitions(acting, lost, step), acting.fenced]);
   } finally {
     await undo.run();
   }
@@ -174,6 +150,25 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   });
 }
 
+/** `lost` is keyed by `streamKey`. Answers whether all that was appended is in the object store. */
+async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<string, StreamId>, step: ContinueStep): Promise<boolean> {
+  const { metadata, storage, ownership, handOver } = acting;
+  const { world, cluster, walIds, transactions, isClusterLost } = step;
+  const commits = Map.groupBy(
+    transactions.filter(({ outcome }) => outcome === "commit"),
+    (transaction) => streamKey(transaction),
+  );
+  for (const walId of walIds) await metadata.abandonWal(walId);
+  for (const [key, id] of lost) await skipOffsets(id, commits.get(key) ?? [], { metadata, storage, world });
+  await storage.flushToObjects();
+  const ids = [...ownership.list()];
+  if (!isClusterLost && listServing(metadata.image).length > 0) {
+    for (let first = 0; first < ids.length; first += BATCH_PARTITIONS) await handOver.handOver(ids.slice(first, first + BATCH_PARTITIONS));
+    if (!ownsPartitions(metadata.image, cluster.nodeId)) await acting.leave();
+  }
+  return storage.isAllCommitted(ids);
+}
+
 function findWal(image: ClusterImage, walId: string): WalState {
   const wal = image.getWal(walId);
   if (wal !== undefined) return wal;
@@ -188,7 +183,7 @@ export function listPartitions(image: ClusterImage, walId: string): readonly Los
   );
 }
 
-/** Also such as depend on another WAL of the broker. */
+/** Partitions that depend on another WAL of the broker count too. */
 function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
   return [...image.topics()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
 }
@@ -211,6 +206,7 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   // The next owner reads these batches like all others.
   const checkpointSource = { takeCheckpoint: () => undefined };
   const stream = storage.openStream({ topicId, partition }, { term, committedEndOffset, logStartOffset, checkpointSource });
+  assert(stream.nextOffset === committedEndOffset, `the gap begins at ${stream.nextOffset}, not at ${committedEndOffset}`);
   const append = async (source: Uint8Array, offsets: number, maxTimestampMs: number): Promise<void> => {
     const reservation = await storage.reserve(source.length, 1);
     const baseOffset = stream.nextOffset;

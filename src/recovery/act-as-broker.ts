@@ -1,0 +1,89 @@
+/**
+ * Makes this process the owner of the partitions of a broker that does not run. It registers under that broker's node id without
+ * listeners, so no client and no new partition is sent to it. The registration fences every earlier process of that broker.
+ * The caller has proven before that the broker has ended.
+ *
+ * Neighbours: `evacuation.ts` does this with the broker's own WAL, `abandonment.ts` with an empty WAL in memory.
+ */
+import { assert } from "../base/assert.ts";
+import { limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
+import type { StepTimes } from "../broker/step-times.ts";
+import type { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import type { Config } from "../config/config.ts";
+import { LiveConfig } from "../config/live-config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import { NO_PEER_LISTENER } from "../metadata/broker-status.ts";
+import type { WalDevice } from "../storage/wal/wal-device.ts";
+import type { WalHeader } from "../storage/wal/wal-format.ts";
+import { watchFence } from "./existing-cluster.ts";
+
+export interface ActingWal {
+  /** Locked. It is closed with the storage once `actAsBroker` has resolved. Until then the caller closes it. */
+  readonly device: WalDevice;
+  readonly header: WalHeader;
+  /** As `MemberInfo.walPlace`. */
+  readonly place: string;
+}
+
+export interface ActAsBrokerOptions {
+  readonly config: Config;
+  readonly world: World;
+  /** Opened with the broker's node id. */
+  readonly cluster: OpenedCluster;
+  readonly wal: ActingWal;
+  /** The registration whose end is proven. If the broker has registered again since, it is not fenced, and the call rejects. */
+  readonly expectedEpoch: number | undefined;
+  /** Aborts the registration. */
+  readonly signal?: AbortSignal;
+  /** Receives `registerMs` and `recoverMs`. */
+  readonly steps?: StepTimes;
+  /** Called with each slot of the metadata log after the registration. */
+  readonly onSlot?: (slot: number) => void;
+  /** Asked when `undo` runs. By default the process ends without signing off. */
+  readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
+}
+
+export interface ActingBroker extends OwnedPartitions {
+  readonly metadata: BrokerMetadata;
+  /** Rejects when the broker itself, or another process in its name, has registered. */
+  readonly fenced: Promise<never>;
+  /** Ends the registration. Answers why it cannot, when a partition still depends on the WAL. */
+  leave(): Promise<string | undefined>;
+}
+
+/** Rejects with a Trouble. `undo` closes what was opened, also after a rejection. */
+export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Promise<ActingBroker> {
+  const { world, cluster, wal, expectedEpoch, signal, steps, onSlot, getSignOff } = options;
+  const { nodeId, clusterStore } = cluster;
+  const { walId, claimedBy } = wal.header;
+  assert(claimedBy === undefined || claimedBy.nodeId === nodeId, `WAL ${walId} belongs to broker ${claimedBy?.nodeId}, not to ${nodeId}`);
+  const config = new LiveConfig(options.config);
+  limitSizes(config, world, wal.header);
+  const wasKnown = cluster.image.getWal(walId) !== undefined;
+
+  const member = { ...world.describeProcess(config), walPlace: wal.place, ...NO_PEER_LISTENER };
+  const registration = { walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch };
+  const metadata = await cluster.register(signal === undefined ? registration : { ...registration, signal });
+  undo.push(() => metadata.close(getSignOff?.()));
+  assert(metadata.brokerEpoch > (expectedEpoch ?? -1), `epoch ${metadata.brokerEpoch} does not fence epoch ${expectedEpoch}`);
+  steps?.done("registerMs");
+  const fenced = watchFence(metadata);
+  if (onSlot !== undefined) metadata.onChange(() => onSlot(metadata.image.slot));
+
+  const step = { config, world, nodeId, metadata, wasKnown };
+  const opened = await openOwnWal({ ...step, device: wal.device });
+  steps?.done("recoverMs");
+  const owned = ownPartitions({ ...step, clusterStore, opened, hasClients: false });
+  undo.push(() => owned.storage.close());
+  undo.push(async () => owned.partitions.close());
+
+  const leave = async (): Promise<string | undefined> => {
+    const refusal = await metadata.leave("evacuated");
+    // This process holds the WAL's lock, so nobody has registered with that WAL since.
+    if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
+    return refusal;
+  };
+  return { ...owned, metadata, fenced, leave };
+}
