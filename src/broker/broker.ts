@@ -6,7 +6,7 @@ import type { Balancer } from "../cluster/moves/balancer.ts";
 import { depart } from "../cluster/moves/departure.ts";
 import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { MoveTurns } from "../cluster/moves/move-turns.ts";
-import type { PeerWatch } from "../cluster/takeover/peer-watch.ts";
+import type { PeerWatch } from "../cluster/takeover/takeover.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";

@@ -20,7 +20,7 @@ import { Balancer } from "../cluster/moves/balancer.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { MoveTurns } from "../cluster/moves/move-turns.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
-import { PeerWatch } from "../cluster/takeover/peer-watch.ts";
+import { PeerWatch } from "../cluster/takeover/takeover.ts";
 import { compareTokenKeys } from "../cluster/token-keys.ts";
 import { readAcceptLimits } from "../config/accept-limits.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";

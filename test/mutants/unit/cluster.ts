@@ -2,7 +2,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const CONTROLLER_TESTS = ["test/unit/controller/membership.test.ts"];
-const WATCH_TESTS = ["test/unit/cluster/takeover/peer-watch.test.ts"];
+const WATCH_TESTS = ["test/unit/cluster/takeover/takeover.test.ts"];
 const LOCK_TESTS = ["test/sim/evacuation.test.ts"];
 
 export const CLUSTER_RULES: readonly Mutant[] = [
@@ -57,7 +57,7 @@ export const CLUSTER_RULES: readonly Mutant[] = [
   {
     name: "busy-taken-for-dead",
     harm: "a broker that is busy, or whose connections are reset, loses its partitions",
-    file: "src/cluster/takeover/peer-watch.ts",
+    file: "src/cluster/takeover/takeover.ts",
     find: '    if (condition === "running") {',
     replace: '    if (condition === "running" && nodeId < 0) {',
     tests: WATCH_TESTS,
@@ -65,7 +65,7 @@ export const CLUSTER_RULES: readonly Mutant[] = [
   {
     name: "bad-tail-ends-custodian",
     harm: "records that cannot be recovered end the brokers that try, one after the other",
-    file: "src/cluster/takeover/peer-watch.ts",
+    file: "src/cluster/takeover/takeover.ts",
     find: "    const exitCode = await neighbours.evacuate(nodeId);\n",
     replace: '    const exitCode = await neighbours.evacuate(nodeId);\n    if (exitCode !== 0) throw new Error("planted");\n',
     tests: WATCH_TESTS,

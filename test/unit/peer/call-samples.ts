@@ -7,7 +7,7 @@
 import { NUDGE } from "../../../src/cluster/membership.ts";
 import { TURN } from "../../../src/cluster/moves/move-turns.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
-import { TAKEOVER } from "../../../src/cluster/takeover/peer-watch.ts";
+import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER } from "../../../src/controller/controller-link.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";

@@ -21,7 +21,7 @@ import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { listPeers, tellNewSlot } from "../membership.ts";
-import { StopWatch } from "./stop-watch.ts";
+import { StopWatch } from "../../machine/stopped-processes.ts";
 
 /** Says that the sender is taking over the broker `nodeId`. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");

@@ -2,9 +2,9 @@
  * For how long the processes of other brokers have been stopped without a break. One look does not tell: a process under strace, a profiler or cpulimit is stopped
  * most of the time, and still serves.
  */
-import type { Clock } from "../../base/clock.ts";
-import type { Neighbours } from "../../machine/neighbours.ts";
-import type { MemberInfo } from "../../metadata/record-parts.ts";
+import type { Clock } from "../base/clock.ts";
+import type { Neighbours } from "./neighbours.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
 
 interface Stop {
   readonly processId: number;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { PeerWatch } from "../../../../src/cluster/takeover/peer-watch.ts";
+import { PeerWatch } from "../../../../src/cluster/takeover/takeover.ts";
 import type { Neighbours, ProcessCondition } from "../../../../src/machine/neighbours.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
