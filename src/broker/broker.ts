@@ -6,7 +6,7 @@ import type { Balancer } from "../cluster/moves/balancer.ts";
 import { depart } from "../cluster/moves/departure.ts";
 import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { MoveTurns } from "../cluster/moves/move-turns.ts";
-import type { PeerWatch } from "../cluster/takeover/takeover.ts";
+import type { Takeover } from "../cluster/takeover/takeover.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -31,7 +31,7 @@ export interface BrokerParts {
   readonly store: ObjectStore;
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
-  readonly watch: PeerWatch | undefined;
+  readonly watch: Takeover | undefined;
   readonly owned: OwnedPartitions;
   readonly moves: MoveQueue;
   readonly turns: MoveTurns;

@@ -15,24 +15,26 @@ import { createApiHandlers } from "../api/registry.ts";
 import type { ApiServices } from "../api/services.ts";
 import { Trouble } from "../base/trouble.ts";
 import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
-import { followMembers, isWalMissing, passOnSlots } from "../cluster/membership.ts";
+import { followMembers, isWalMissing } from "../cluster/membership.ts";
 import { Balancer } from "../cluster/moves/balancer.ts";
 import { MoveQueue } from "../cluster/moves/move-queue.ts";
 import { MoveTurns } from "../cluster/moves/move-turns.ts";
 import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
-import { PeerWatch } from "../cluster/takeover/takeover.ts";
+import { FailureDetector } from "../cluster/takeover/failure-detector.ts";
+import { Takeover } from "../cluster/takeover/takeover.ts";
 import { compareTokenKeys } from "../cluster/token-keys.ts";
 import { readAcceptLimits } from "../config/accept-limits.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
-import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
+import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
+import { ProcessFencer } from "../machine/process-fencer.ts";
 import { Compaction } from "../maintenance/compaction/compaction.ts";
 import { Merging } from "../maintenance/merging.ts";
 import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
@@ -163,9 +165,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));
     const missingWalIds = reportOtherWals(orphaned, cluster.getOrphanedWals(header.walId), world);
     followMembers({ metadata, peers, nodeId, logger: world.logger });
-    const neighbours = passOnSlots(world.neighbours, { metadata, peers, nodeId });
-    const hasStandby = config.getBoolean("takeover.standby.enable");
-    const watch = isShared ? new PeerWatch({ ...world, neighbours, metadata, peers, nodeId, hasStandby }) : undefined;
+    const watch = isShared ? makeTakeover(config, world, metadata, peers) : undefined;
     undo.push(async () => watch?.close());
     followConfigs(config, metadata, server);
     const credentials = new CredentialStore({ metadata, random: world.random });
@@ -205,6 +205,15 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     await undo.run();
     throw error;
   }
+}
+
+function makeTakeover(config: Config, world: World, metadata: BrokerMetadata, peers: PeerNetwork): Takeover {
+  const { clock, logger, metrics, neighbours, evacuators, findNetworkFileSystem, onBug } = world;
+  const { nodeId } = config;
+  const detector = new FailureDetector({ metadata, peers, nodeId, clock });
+  const fencer = new ProcessFencer({ neighbours, findNetworkFileSystem, clock, logger });
+  const hasStandby = config.getBoolean("takeover.standby.enable");
+  return new Takeover({ metadata, peers, detector, fencer, evacuators, nodeId, hasStandby, clock, logger, metrics, onBug });
 }
 
 function makeServer(config: Config, world: World): KafkaServer {
@@ -413,7 +422,7 @@ interface AssembleStep {
   readonly store: ObjectStore;
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
-  readonly watch: PeerWatch | undefined;
+  readonly watch: Takeover | undefined;
   readonly owned: OwnedPartitions;
   readonly server: KafkaServer;
   readonly credentials: CredentialStore;

@@ -1,4 +1,5 @@
 /** All that a broker takes from outside, so that the simulator can give another world. `system-world.ts` is the real one. */
+
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
@@ -7,6 +8,7 @@ import type { Transport } from "../base/transport.ts";
 import type { AskWeb } from "../base/web.ts";
 import type { Config, WalConfig } from "../config/config.ts";
 import type { HttpPlace, HttpServer, HttpSources } from "../console/http-server.ts";
+import type { Evacuators } from "../machine/evacuator-process.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
 import type { KeyTables } from "../native/addon.ts";
@@ -47,6 +49,7 @@ export interface World {
   /** How other processes of this machine find this one and its WAL. */
   describeProcess(config: Config): ProcessPlace;
   readonly neighbours: Neighbours;
+  readonly evacuators: Evacuators;
   /** The kind of the network file system that holds the file, for example "NFS". undefined: it is a local one, or there is no such path. */
   findNetworkFileSystem(path: string): Promise<string | undefined>;
   /** For a process that has to find out whether a broker lives, and is no peer of it. */

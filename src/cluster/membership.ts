@@ -3,7 +3,6 @@
  * What gets lost is found by the next poll.
  */
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import type { Neighbours } from "../machine/neighbours.ts";
 import { findPeerListener, hasLeft, isRunning } from "../metadata/broker-status.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { peerCall } from "../peer/peer-call.ts";
@@ -55,22 +54,6 @@ export function tellNewSlot({ metadata, peers, nodeId }: SlotNews): void {
   const { image, newestSlot } = metadata;
   const news = newestSlot ?? { slot: image.slot };
   for (const place of listPeers(image, nodeId)) peers.tell(place.nodeId, NUDGE, news);
-}
-
-/** The process that evacuates a broker has no connections: this broker reads what it writes at once, and tells the others. */
-export function passOnSlots(neighbours: Neighbours, { metadata, peers, nodeId }: Omit<MembershipOptions, "logger">): Neighbours {
-  const passOn = async (slot: number): Promise<void> => {
-    await metadata.reach(slot);
-    tellNewSlot({ metadata, peers, nodeId });
-  };
-  return {
-    isNear: (member) => neighbours.isNear(member),
-    look: (member) => neighbours.look(member),
-    countSwitches: (member) => neighbours.countSwitches(member),
-    kill: (member) => neighbours.kill(member),
-    standBy: (slot) => neighbours.standBy(slot),
-    evacuate: (id) => neighbours.evacuate(id, (slot) => void passOn(slot)),
-  };
 }
 
 function listEnded(image: ClusterImage): ReadonlySet<number> {

@@ -1,12 +1,23 @@
 /**
- * The child processes that evacuate dead brokers (`weir wal evacuate`). One of them may stand by: it has read the metadata log and waits for a node id, so that a
- * takeover waits neither for the start of a process nor for a log of any size. Each process evacuates once. All of them end with their parent.
+ * The child processes that evacuate dead brokers (`weir wal evacuate`). One of them may be the standby, which has read the metadata log
+ * and waits for a node id. A takeover then waits neither for the start of a process nor for a long log. Each process evacuates once.
+ * All of them end with their parent.
  *
- * Neighbours: `standby.ts` is the child's side; `peer-watch.ts` says when one is needed.
+ * Neighbours: `recovery/standby.ts` is the child's side, and `cluster/takeover/standby-keeper.ts` says when a standby is needed.
  */
 import type { Subprocess } from "bun";
 import type { Clock } from "../base/clock.ts";
 import { listOwnProgram, readProcess, tryRaisePriority } from "./process-place.ts";
+
+export interface Evacuators {
+  /** Runs `weir wal evacuate` for a broker, and resolves with its exit code. `onSlot` receives the slots that it has written. */
+  evacuate(nodeId: number, onSlot?: (slot: number) => void): Promise<number>;
+  /** Keeps a standby that has read the metadata log up to `slot`. Undefined dismisses it. It is called at every check. */
+  standBy(slot: number | undefined): void;
+}
+
+/** Exit code of `weir wal evacuate` when the broker lives (EX_TEMPFAIL). */
+export const WAL_IN_USE_EXIT_CODE = 75;
 
 /** From the broker that has started the process. */
 export type StandbyOrder = { readonly kind: "follow"; readonly slot: number } | { readonly kind: "evacuate"; readonly nodeId: number };
@@ -27,7 +38,7 @@ const FOLLOW_EVERY_MS = 1_000;
 /** After one that stood by has ended by itself, or could not be started. */
 const RESTART_PAUSE_MS = 30_000;
 
-export class EvacuatorProcesses {
+export class EvacuatorProcesses implements Evacuators {
   readonly #configArguments: readonly string[];
   readonly #clock: Pick<Clock, "monotonicMs">;
   #standby: Child | undefined;
@@ -39,8 +50,12 @@ export class EvacuatorProcesses {
     this.#clock = clock;
   }
 
-  /** As in `Neighbours`. */
-  standBy(slot: number): void {
+  standBy(slot: number | undefined): void {
+    if (slot === undefined) this.#dismiss();
+    else this.#follow(slot);
+  }
+
+  #follow(slot: number): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextStepMs || slot === this.#standby?.toldSlot) return;
     this.#standby ??= this.#tryStartStandby();
@@ -49,7 +64,7 @@ export class EvacuatorProcesses {
     this.#nextStepMs = nowMs + (isTold ? FOLLOW_EVERY_MS : RESTART_PAUSE_MS);
   }
 
-  dismiss(): void {
+  #dismiss(): void {
     this.#standby?.process.kill("SIGKILL");
     this.#standby = undefined;
   }
@@ -75,7 +90,7 @@ export class EvacuatorProcesses {
     } catch {
       // It has ended.
     }
-    this.dismiss();
+    this.#dismiss();
     return false;
   }
 

@@ -20,11 +20,16 @@ export const PROCESS_SPACE = readSpace();
 
 export function describeThisProcess(wal: WalConfig): ProcessPlace {
   return {
-    machineId: readText(BOOT_ID_PATH)?.trim() ?? "",
+    machineId: readMachineId(),
     walPlace: getWalKind(wal).describe(resolve),
     processId: process.pid,
     processStart: readProcess(process.pid)?.start ?? "",
   };
+}
+
+/** As `MemberInfo.machineId`. */
+export function readMachineId(): string {
+  return readText(BOOT_ID_PATH)?.trim() ?? "";
 }
 
 /** What starts this program again: the words before its arguments. */

@@ -1,10 +1,10 @@
 /**
- * For how long the processes of other brokers have been stopped without a break. One look does not tell: a process under strace, a profiler or cpulimit is stopped
- * most of the time, and still serves.
+ * Measures for how long the processes of other brokers have been stopped without a break. One check does not tell, because a process
+ * under strace, a profiler or cpulimit is stopped most of the time, and still serves.
  */
 import type { Clock } from "../base/clock.ts";
-import type { Neighbours } from "./neighbours.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
+import type { Neighbours } from "./neighbours.ts";
 
 interface Stop {
   readonly processId: number;
@@ -12,7 +12,7 @@ interface Stop {
   readonly sinceMs: number;
 }
 
-export class StopWatch {
+export class StoppedProcesses {
   readonly #neighbours: Neighbours;
   readonly #clock: Clock;
   /** By node id. */
@@ -24,8 +24,8 @@ export class StopWatch {
   }
 
   /** `member` undefined: the broker answers, or nothing is known of its process. */
-  look(nodeId: number, member: MemberInfo | undefined): void {
-    if (member === undefined || this.#neighbours.look(member) !== "stopped") {
+  check(nodeId: number, member: MemberInfo | undefined): void {
+    if (member === undefined || this.#neighbours.readCondition(member) !== "stopped") {
       this.#stops.delete(nodeId);
       return;
     }
@@ -36,7 +36,7 @@ export class StopWatch {
     this.#stops.set(nodeId, { processId, switchCount, sinceMs: this.#clock.monotonicMs() });
   }
 
-  /** 0 when the process was not stopped at the last look. */
+  /** 0 when the process was not stopped at the last check. */
   getStoppedMs(nodeId: number): number {
     const stop = this.#stops.get(nodeId);
     return stop === undefined ? 0 : this.#clock.monotonicMs() - stop.sinceMs;

@@ -28,7 +28,7 @@ import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/ba
 import { BATCH_PARTITIONS } from "../partition/hand-over.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
-import { type StreamId, streamKey } from "../storage/types.ts";
+import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal } from "../storage/wal/open-wal.ts";
 import { type ActingBroker, actAsBroker } from "./act-as-broker.ts";
@@ -150,8 +150,8 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   });
 }
 
-/** `lost` is keyed by `streamKey`. Answers whether all that was appended is in the object store. */
-async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<string, StreamId>, step: ContinueStep): Promise<boolean> {
+/** Answers whether all that was appended is in the object store. */
+async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKey, StreamId>, step: ContinueStep): Promise<boolean> {
   const { metadata, storage, ownership, handOver } = acting;
   const { world, cluster, walIds, transactions, isClusterLost } = step;
   const commits = Map.groupBy(

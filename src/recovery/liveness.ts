@@ -57,7 +57,7 @@ export class Liveness {
     const image = this.#image;
     const isActive = isRunning(broker);
     const member = image.getMember(nodeId) ?? readMemberNote(image, nodeId)?.member;
-    const condition = member !== undefined && isActive ? world.neighbours.look(member) : "unknown";
+    const condition = member !== undefined && isActive ? world.neighbours.readCondition(member) : "unknown";
     if (condition === "running") throw this.#alive(nodeId, `it is process ${member?.processId} on this machine`);
     if (condition === "stopped")
       throw this.#alive(nodeId, `its process ${member?.processId} on this machine is suspended, and may continue`);

@@ -34,7 +34,7 @@ export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTran
 
   return async (_broker, member) => {
     if (member === undefined) return false;
-    const condition = neighbours.isNear(member) ? neighbours.look(member) : "unknown";
+    const condition = neighbours.isNear(member) ? neighbours.readCondition(member) : "unknown";
     if (condition !== "unknown") return condition === "running";
     const listener = findPeerListener(member);
     if (listener === undefined || missed.has(member.fingerprint)) return false;

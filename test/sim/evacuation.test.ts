@@ -16,11 +16,9 @@ import { makeSimConfig } from "./world/sim-world.ts";
 
 const BLIND: Neighbours = {
   isNear: () => true,
-  look: () => "unknown",
+  readCondition: () => "unknown",
   countSwitches: () => 0,
   kill: () => {},
-  standBy: () => {},
-  evacuate: async () => 1,
 };
 
 /** Brokers of one machine, where nothing breaks by itself. */

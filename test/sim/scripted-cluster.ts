@@ -147,11 +147,9 @@ export class ScriptedCluster {
     const process = brokers.makeProcess("command", COMMAND_HOST);
     const neighbours: Neighbours = {
       isNear: (member) => member.machineId === machineId,
-      look: () => "unknown",
+      readCondition: () => "unknown",
       countSwitches: () => 0,
       kill: () => {},
-      standBy: () => {},
-      evacuate: async () => 1,
     };
     const findDisk = (walPath: string): SimDisk => {
       const node = brokers.nodes.find((each) => each.walPath === walPath && each.machineId === machineId);

@@ -10,7 +10,7 @@ import { SystemClock } from "../../base/system/system-clock.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import { makeSystemWorld } from "../../broker/system-world.ts";
 import type { EvacuationNews, StandbyOrder } from "../../machine/evacuator-process.ts";
-import { WAL_IN_USE_EXIT_CODE } from "../../machine/neighbours.ts";
+import { WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
 import { evacuate } from "../../recovery/evacuation.ts";
 import { getStartRetry, refused } from "../../recovery/existing-cluster.ts";
 import { Standby } from "../../recovery/standby.ts";

@@ -141,7 +141,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     replace: "    if (!this.isLocked && process.number < this.youngest)",
     also: [
       { find: "    this.holder?.fence();\n", replace: "" },
-      { file: "src/cluster/takeover/takeover.ts", find: "      neighbours.kill(member);\n", replace: "" },
+      { file: "src/machine/process-fencer.ts", find: "    neighbours.kill(member);\n", replace: "" },
     ],
   },
   {
@@ -206,9 +206,9 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     name: "busy-broker-replaced",
     scenario: "cluster-bystanders",
     harm: "a broker that others do not reach is replaced, although it lives",
-    file: "src/cluster/takeover/takeover.ts",
-    find: '    if (condition === "running") {',
-    replace: '    if (condition === "running" && nodeId < 0) {',
+    file: "src/machine/process-fencer.ts",
+    find: '    if (condition === "running") return',
+    replace: '    if (condition === "running" && nodeId < 0) return',
     also: [
       {
         file: "src/recovery/evacuation.ts",
@@ -223,8 +223,9 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     scenario: "cluster-bystanders",
     harm: "a dead broker's records cannot be recovered, and that ends the brokers that try, one after the other",
     file: "src/cluster/takeover/takeover.ts",
-    find: "    const exitCode = await neighbours.evacuate(nodeId);\n",
-    replace: '    const exitCode = await neighbours.evacuate(nodeId);\n    if (exitCode !== 0) throw new Error("planted");\n',
+    find: "    const exitCode = await evacuators.evacuate(nodeId, (slot) => void this.#passOnSlot(slot));\n",
+    replace:
+      '    const exitCode = await evacuators.evacuate(nodeId, (slot) => void this.#passOnSlot(slot));\n    if (exitCode !== 0) throw new Error("planted");\n',
   },
   {
     name: "start-gives-up",

@@ -57,17 +57,18 @@ export const CLUSTER_RULES: readonly Mutant[] = [
   {
     name: "busy-taken-for-dead",
     harm: "a broker that is busy, or whose connections are reset, loses its partitions",
-    file: "src/cluster/takeover/takeover.ts",
-    find: '    if (condition === "running") {',
-    replace: '    if (condition === "running" && nodeId < 0) {',
+    file: "src/machine/process-fencer.ts",
+    find: '    if (condition === "running") return',
+    replace: '    if (condition === "running" && nodeId < 0) return',
     tests: WATCH_TESTS,
   },
   {
     name: "bad-tail-ends-custodian",
     harm: "records that cannot be recovered end the brokers that try, one after the other",
     file: "src/cluster/takeover/takeover.ts",
-    find: "    const exitCode = await neighbours.evacuate(nodeId);\n",
-    replace: '    const exitCode = await neighbours.evacuate(nodeId);\n    if (exitCode !== 0) throw new Error("planted");\n',
+    find: "    const exitCode = await evacuators.evacuate(nodeId, (slot) => void this.#passOnSlot(slot));\n",
+    replace:
+      '    const exitCode = await evacuators.evacuate(nodeId, (slot) => void this.#passOnSlot(slot));\n    if (exitCode !== 0) throw new Error("planted");\n',
     tests: WATCH_TESTS,
   },
   {

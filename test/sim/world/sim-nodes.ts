@@ -6,7 +6,8 @@
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { World } from "../../../src/broker/world.ts";
 import { isWalReachable } from "../../../src/config/wal-kinds.ts";
-import { type Neighbours, WAL_IN_USE_EXIT_CODE } from "../../../src/machine/neighbours.ts";
+import { type Evacuators, WAL_IN_USE_EXIT_CODE } from "../../../src/machine/evacuator-process.ts";
+import type { Neighbours } from "../../../src/machine/neighbours.ts";
 import { FIRST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import type { MemberInfo } from "../../../src/metadata/record-parts.ts";
@@ -275,7 +276,7 @@ export class SimNodes implements SimBrokers {
       if (node !== undefined) return node.disk;
       throw new Trouble({ code: "wal-device-missing", message: `WAL ${walPath}: no such file`, retryable: false });
     };
-    return { machineId, walPlace, findDisk, neighbours: this.neighboursOf(process, machineId) };
+    return { machineId, walPlace, findDisk, neighbours: this.#neighboursOf(machineId), evacuators: this.#evacuatorsOf(process, machineId) };
   }
 
   private died(node: SimNode, process: SimProcess): void {
@@ -303,8 +304,22 @@ export class SimNodes implements SimBrokers {
     scheduler.post(undefined, delayMs, "supervisor.start", startWhenDue);
   }
 
-  private neighboursOf(own: SimProcess, machineId: string): Neighbours {
+  #neighboursOf(machineId: string): Neighbours {
     const find = ({ processId }: MemberInfo): SimProcess | undefined => this.processes.get(processId);
+    return {
+      isNear: (member) => isWalReachable(member, machineId),
+      readCondition: (member) => {
+        const state = find(member)?.state;
+        if (state === "running") return "running";
+        return state === "paused" ? "stopped" : "gone";
+      },
+      // Pauses lie seconds apart, so a check finds the process running between them.
+      countSwitches: () => 0,
+      kill: (member) => find(member)?.kill("stopped and silent"),
+    };
+  }
+
+  #evacuatorsOf(own: SimProcess, machineId: string): Evacuators {
     const { scheduler } = this.options;
     let waiting: Evacuator | undefined;
     let followsMs = 0;
@@ -314,15 +329,6 @@ export class SimNodes implements SimBrokers {
     };
     own.deathListeners.add(dismiss);
     return {
-      isNear: (member) => isWalReachable(member, machineId),
-      look: (member) => {
-        const state = find(member)?.state;
-        if (state === "running") return "running";
-        return state === "paused" ? "stopped" : "gone";
-      },
-      // Pauses lie seconds apart, so a look finds the process running between them.
-      countSwitches: () => 0,
-      kill: (member) => find(member)?.kill("stopped and silent"),
       standBy: (slot) => {
         if (slot === undefined) return dismiss();
         if (!this.hasStandby || scheduler.nowMs < followsMs) return;

@@ -2,10 +2,12 @@
  * A broker's world in the simulation: main's wire-up with only clock, random, object store, WAL device, transport and jobs exchanged (and what has no effect
  * on what is served: logger, metrics). The extra properties are options that the wire-up passes through to the parts it builds, as any world may set them.
  */
+
 import type { Jobs } from "../../../src/base/jobs.ts";
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
+import type { Evacuators } from "../../../src/machine/evacuator-process.ts";
 import type { Neighbours } from "../../../src/machine/neighbours.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
@@ -65,16 +67,18 @@ export interface SimMachine {
   readonly walPlace: string;
   findDisk(walPath: string): SimDisk;
   readonly neighbours: Neighbours;
+  /** By default every evacuation fails. */
+  readonly evacuators?: Evacuators;
 }
 
 const ALONE: Neighbours = {
   isNear: () => false,
-  look: () => "unknown",
+  readCondition: () => "unknown",
   countSwitches: () => 0,
   kill: () => {},
-  standBy: () => {},
-  evacuate: async () => 1,
 };
+
+const NO_EVACUATORS: Evacuators = { standBy: () => {}, evacuate: async () => 1 };
 
 export interface SimWorld extends World {
   readonly poisonReused: true;
@@ -150,6 +154,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
       processStart: "",
     }),
     neighbours: machine?.neighbours ?? ALONE,
+    evacuators: machine?.evacuators ?? NO_EVACUATORS,
     findNetworkFileSystem: async () => undefined,
     makePeerTransport: () => new SimPeerTransport(network.transportOf(process), process.number.toString(16)),
     openPeers: async (config) =>

@@ -1,11 +1,9 @@
 import { expect, test } from "bun:test";
-import { EvacuatorProcesses } from "../../../src/machine/evacuator-process.ts";
 import { type ProcessCondition, SystemNeighbours } from "../../../src/machine/neighbours.ts";
 import { describeThisProcess, PROCESS_SPACE, readProcess } from "../../../src/machine/process-place.ts";
 import { MEMBER } from "../controller/cluster-harness.ts";
-import { ManualClock } from "../support/manual-clock.ts";
 
-const neighbours = new SystemNeighbours(new EvacuatorProcesses([], new ManualClock()));
+const neighbours = new SystemNeighbours();
 const wal = { kind: "file", path: "/wal", sizeBytes: 1 } as const;
 
 function memberOf(processId: number) {
@@ -19,7 +17,7 @@ async function until(isSo: () => boolean): Promise<void> {
 test.if(PROCESS_SPACE !== "")("a process is found running, stopped and gone; only a stopped one is ended", async () => {
   const child = Bun.spawn(["sleep", "600"]);
   const member = memberOf(child.pid);
-  const look = (): ProcessCondition => neighbours.look(member);
+  const look = (): ProcessCondition => neighbours.readCondition(member);
   expect(look()).toBe("running");
   neighbours.kill(member);
   expect(look()).toBe("running");
@@ -35,8 +33,8 @@ test.if(PROCESS_SPACE !== "")(
   "a later process with the same id is not taken for the broker, nor one of another machine or container",
   () => {
     const own = memberOf(process.pid);
-    expect(neighbours.look({ ...own, processStart: `1 ${PROCESS_SPACE}` })).toBe("gone");
-    expect(neighbours.look({ ...own, processStart: own.processStart.replace(PROCESS_SPACE, "pid:[1]") })).toBe("unknown");
-    expect(neighbours.look({ ...own, machineId: "another" })).toBe("unknown");
+    expect(neighbours.readCondition({ ...own, processStart: `1 ${PROCESS_SPACE}` })).toBe("gone");
+    expect(neighbours.readCondition({ ...own, processStart: own.processStart.replace(PROCESS_SPACE, "pid:[1]") })).toBe("unknown");
+    expect(neighbours.readCondition({ ...own, machineId: "another" })).toBe("unknown");
   },
 );

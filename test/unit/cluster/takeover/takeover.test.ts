@@ -1,10 +1,13 @@
 import { expect, test } from "bun:test";
-import { PeerWatch } from "../../../../src/cluster/takeover/takeover.ts";
+import { FailureDetector } from "../../../../src/cluster/takeover/failure-detector.ts";
+import { Takeover } from "../../../../src/cluster/takeover/takeover.ts";
+import type { Evacuators } from "../../../../src/machine/evacuator-process.ts";
 import type { Neighbours, ProcessCondition } from "../../../../src/machine/neighbours.ts";
+import { ProcessFencer } from "../../../../src/machine/process-fencer.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
-import type { PeerState } from "../../../../src/peer/peer-network.ts";
+import type { PeerNetwork, PeerState } from "../../../../src/peer/peer-network.ts";
 import { LISTENERS, MEMBER } from "../../controller/cluster-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
@@ -24,7 +27,7 @@ class Watching {
   standbySlot: number | undefined;
   readonly killed: number[] = [];
   readonly evacuated: { readonly nodeId: number; readonly atMs: number }[] = [];
-  private readonly watch: PeerWatch;
+  readonly #takeover: Takeover;
   readonly told: { readonly nodeId: number; readonly kind: string; readonly body: unknown }[] = [];
   /** Resolves with the exit code of an evacuation; by default at once. */
   evacuating: Promise<void> = Promise.resolve();
@@ -46,9 +49,11 @@ class Watching {
     };
     const neighbours: Neighbours = {
       isNear: () => true,
-      look: () => this.condition,
+      readCondition: () => this.condition,
       countSwitches: () => this.switchCount,
       kill: ({ processId }) => void this.killed.push(processId),
+    };
+    const evacuators: Evacuators = {
       standBy: (slot) => {
         this.standbySlot = slot;
       },
@@ -60,24 +65,28 @@ class Watching {
         return this.exitCode;
       },
     };
-    this.watch = new PeerWatch({
-      metadata: { image: image as unknown as ClusterImage, newestSlot: undefined, onChange: () => {}, reach: async () => {} },
-      peers: {
-        getState: (id) => this.states.get(id),
-        onLost: (listener) => {
-          this.tellLost = listener;
-        },
-        tell: (id, kind, body) => void this.told.push({ nodeId: id, kind, body }),
-        handle: (_kind, handler) => {
-          this.takeTold = handler as PeerHandler;
-        },
+    const metadata = { image: image as unknown as ClusterImage, newestSlot: undefined, onChange: () => {}, reach: async () => {} };
+    const peers: Pick<PeerNetwork, "getState" | "onLost" | "tell" | "handle"> = {
+      getState: (id) => this.states.get(id),
+      onLost: (listener) => {
+        this.tellLost = listener;
       },
-      neighbours,
-      findNetworkFileSystem: async () => this.fileSystem,
+      tell: (id, kind, body) => void this.told.push({ nodeId: id, kind, body }),
+      handle: (_kind, handler) => {
+        this.takeTold = handler as PeerHandler;
+      },
+    };
+    const { clock, logger } = this;
+    this.#takeover = new Takeover({
+      metadata,
+      peers,
+      detector: new FailureDetector({ metadata, peers, nodeId, clock }),
+      fencer: new ProcessFencer({ neighbours, findNetworkFileSystem: async () => this.fileSystem, clock, logger }),
+      evacuators,
       hasStandby,
       nodeId,
-      clock: this.clock,
-      logger: this.logger,
+      clock,
+      logger,
       metrics: NO_METRICS,
       onBug: (error) => {
         throw error;
@@ -100,7 +109,7 @@ class Watching {
   }
 
   [Symbol.dispose](): void {
-    this.watch.close();
+    this.#takeover.close();
     expect(this.clock.timerCount).toBe(0);
     expect(this.standbySlot).toBeUndefined();
   }

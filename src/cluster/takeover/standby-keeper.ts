@@ -1,0 +1,46 @@
+/** Says when this broker keeps a standby. The two brokers that come first for a takeover keep one, so one exists whichever broker ends. */
+import type { Clock } from "../../base/clock.ts";
+import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import type { Evacuators } from "../../machine/evacuator-process.ts";
+import type { Fencer } from "../../machine/fencer.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
+import { listOthers } from "./failure-detector.ts";
+
+export interface StandbyKeeperOptions {
+  readonly metadata: Pick<BrokerMetadata, "image">;
+  readonly fencer: Pick<Fencer, "canReach">;
+  readonly evacuators: Pick<Evacuators, "standBy">;
+  readonly nodeId: number;
+  readonly clock: Pick<Clock, "monotonicMs">;
+}
+
+const STANDBY_BROKERS = 2;
+/** After a start or a takeover, clients need the processor more than the next standby does. */
+const STANDBY_AFTER_MS = 2_000;
+
+export class StandbyKeeper {
+  readonly #options: StandbyKeeperOptions;
+  #notBeforeMs = 0;
+
+  constructor(options: StandbyKeeperOptions) {
+    this.#options = options;
+    this.postpone();
+  }
+
+  postpone(): void {
+    this.#notBeforeMs = this.#options.clock.monotonicMs() + STANDBY_AFTER_MS;
+  }
+
+  /** Starts the standby, tells it of the newest slot, or dismisses it. */
+  update(): void {
+    const { metadata, fencer, evacuators, nodeId, clock } = this.#options;
+    const { image } = metadata;
+    const reachable = listOthers(image, nodeId).filter((other) => {
+      const member = image.getMember(other.nodeId);
+      return member !== undefined && isRunning(other) && fencer.canReach(member);
+    });
+    const rank = reachable.filter((other) => other.nodeId < nodeId).length;
+    if (reachable.length === 0 || rank >= STANDBY_BROKERS) evacuators.standBy(undefined);
+    else if (clock.monotonicMs() >= this.#notBeforeMs) evacuators.standBy(image.slot);
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * The port through which a takeover keeps a suspected broker from writing to its WAL again. `process-fencer.ts` is the body for brokers
+ * of one machine. A fencer need not be sure: the evacuation proves the fence before it changes anything, by taking the WAL's lock.
+ */
+import type { Trouble } from "../base/trouble.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+
+export type FenceVerdict =
+  /** It runs, however busy or cut off it is. It is left alone. */
+  | "alive"
+  /** It has not been watched for long enough. */
+  | "undecided"
+  /** Nothing shows that it runs. */
+  | "fenceable";
+
+export interface Fencer {
+  /** Whether this broker could fence the member and read its WAL. */
+  canReach(member: MemberInfo): boolean;
+  /** Called for every other broker at each check. `member` is undefined while it answers in time, or if it has registered none. */
+  watch(nodeId: number, member: MemberInfo | undefined): void;
+  /** Changes nothing. */
+  assess(nodeId: number, member: MemberInfo): FenceVerdict;
+  /**
+   * Called right after the verdict "fenceable". Resolves with undefined when the evacuation may begin, or with the reason why this
+   * registration must never be taken over. It fences nobody after `signal` has aborted.
+   */
+  fence(nodeId: number, member: MemberInfo, signal: AbortSignal): Promise<Trouble | undefined>;
+}

@@ -1,0 +1,57 @@
+/**
+ * Fences a broker of this machine by the end of its process, which frees the lock of its WAL. A process that runs is left alone.
+ * One that stays stopped (SIGSTOP) is killed. If a process cannot be seen, as in another container, the lock alone decides.
+ */
+import type { Clock } from "../base/clock.ts";
+import type { Trouble } from "../base/trouble.ts";
+import type { MemberInfo } from "../metadata/record-parts.ts";
+import type { Logger } from "../telemetry/telemetry.ts";
+import type { Fencer, FenceVerdict } from "./fencer.ts";
+import type { Neighbours } from "./neighbours.ts";
+import { findRemoteWalTrouble } from "./network-file-system.ts";
+import { StoppedProcesses } from "./stopped-processes.ts";
+
+export interface ProcessFencerOptions {
+  readonly neighbours: Neighbours;
+  readonly findNetworkFileSystem: (path: string) => Promise<string | undefined>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A suspect that has not run for so long is killed. */
+const STOPPED_MS = 1_500;
+
+export class ProcessFencer implements Fencer {
+  readonly #options: ProcessFencerOptions;
+  readonly #stopped: StoppedProcesses;
+
+  constructor(options: ProcessFencerOptions) {
+    this.#options = options;
+    this.#stopped = new StoppedProcesses(options.neighbours, options.clock);
+  }
+
+  canReach(member: MemberInfo): boolean {
+    return this.#options.neighbours.isNear(member);
+  }
+
+  watch(nodeId: number, member: MemberInfo | undefined): void {
+    this.#stopped.check(nodeId, member);
+  }
+
+  assess(nodeId: number, member: MemberInfo): FenceVerdict {
+    const condition = this.#options.neighbours.readCondition(member);
+    if (condition === "running") return "alive";
+    return condition === "stopped" && this.#stopped.getStoppedMs(nodeId) < STOPPED_MS ? "undecided" : "fenceable";
+  }
+
+  async fence(nodeId: number, member: MemberInfo, signal: AbortSignal): Promise<Trouble | undefined> {
+    const { neighbours, logger } = this.#options;
+    const isStopped = neighbours.readCondition(member) === "stopped";
+    const refusal = await findRemoteWalTrouble(nodeId, member, this.#options);
+    if (refusal !== undefined || !isStopped || signal.aborted) return refusal;
+    const message = `broker ${nodeId} is stopped and does not answer; its process is ended`;
+    logger.warn("peer.killed", message, { peer: nodeId, processId: member.processId });
+    neighbours.kill(member);
+    return undefined;
+  }
+}
