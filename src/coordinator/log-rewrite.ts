@@ -125,16 +125,16 @@ export class LogRewrite<Item extends StateRecord> {
     this.#log = log;
     this.#state = state;
     this.#nextLookBytes = shared.aboveBytes;
-    log.watchGrowth(() => this.#look());
+    log.watchGrowth(() => this.#startIfDue());
   }
 
   /** The state is all in memory. */
   onLoaded(): void {
     this.#isLoaded = true;
-    this.#look();
+    this.#startIfDue();
   }
 
-  #look(): void {
+  #startIfDue(): void {
     const log = this.#log;
     if (this.#isRunning || !this.#isLoaded || log.isClosed) return;
     const scatteredBytes = this.#findScatteredBytes();
@@ -174,7 +174,7 @@ export class LogRewrite<Item extends StateRecord> {
       endTurn();
       this.#isRunning = false;
     }
-    this.#look();
+    this.#startIfDue();
   }
 
   async #rewrite(estimatedBytes: number, endTurn: () => void): Promise<void> {

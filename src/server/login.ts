@@ -142,7 +142,7 @@ export class Login implements LoginPort {
     const step = await this.#exchange.step(message);
     if (step.kind === "continue") return step;
     if (step.kind === "refused") {
-      this.#tell(step.reason, step.user);
+      this.#reportFailure(step.reason, step.user);
       return { kind: "continue", message: step.message };
     }
     this.#exchange = undefined;
@@ -189,11 +189,11 @@ export class Login implements LoginPort {
 
   #end(reason: string, user?: string): void {
     this.#hasFailed = true;
-    this.#tell(reason, user);
+    this.#reportFailure(reason, user);
   }
 
   /** Once, and at once: the client may leave, or go on as if it had logged in, instead of answering. */
-  #tell(reason: string, user: string | undefined): void {
+  #reportFailure(reason: string, user: string | undefined): void {
     if (!this.#isTold) this.#events.failed(reason, user);
     this.#isTold = true;
   }

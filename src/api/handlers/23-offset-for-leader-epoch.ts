@@ -37,14 +37,14 @@ export class OffsetForLeaderEpochHandler implements SerialHandler<OffsetForLeade
     for (const { topic, partitions } of request.topics) {
       const right = RIGHTS[23].topic;
       const answers = isAllowed(this.#services, context, right, topic)
-        ? await Promise.all(partitions.map((partition) => this.#look(topic, partition)))
+        ? await Promise.all(partitions.map((partition) => this.#findEpochEnd(topic, partition)))
         : partitions.map(({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
       response.topics.push(newOffsetForLeaderTopicResult({ topic, partitions: answers }));
     }
     return response;
   }
 
-  async #look(topicName: string, request: OffsetForLeaderPartition): Promise<EpochEndOffset> {
+  async #findEpochEnd(topicName: string, request: OffsetForLeaderPartition): Promise<EpochEndOffset> {
     const { partition, currentLeaderEpoch, leaderEpoch } = request;
     const { metadata } = this.#services;
     const topic = await findTopic(metadata, topicName);

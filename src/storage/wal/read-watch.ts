@@ -84,11 +84,11 @@ export class ReadWatch {
   #lookLater(): void {
     this.#timer?.cancel();
     this.#timer = this.#options.clock.schedule(LOOK_EVERY_MS, () => {
-      this.#look().catch((error: unknown) => this.#noteUnreadable(error));
+      this.#checkDevice().catch((error: unknown) => this.#noteUnreadable(error));
     });
   }
 
-  async #look(): Promise<void> {
+  async #checkDevice(): Promise<void> {
     const { device, crc32c, header, clock } = this.#options;
     this.#hasFailedAgain = false;
     const read = await readHeader(device, crc32c);
