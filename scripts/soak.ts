@@ -6,7 +6,7 @@
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
- * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, begins anew.
+ * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, starts over.
  * `--from commit` picks seeds that nobody has run by the commit at hand, which anybody can compute again.
  * With --report it only adds up.
  *

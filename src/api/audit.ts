@@ -1,5 +1,5 @@
 /**
- * The administrative half of the audit log: a line for each request that changes topics, groups, settings, users, rights or the cluster, with its result. Refusals by ACLs
+ * The administrative half of the audit log: a line for each request that changes topics, groups, settings, users, permissions or the cluster, with its result. Refusals by ACLs
  * are the other half (`security/acl-authorizer.ts`), and are left out here.
  *
  * Names and keys are logged, and never values: settings, passwords and tokens are secrets.

@@ -43,7 +43,7 @@ const ADDS_PARTITIONS_FROM = 12;
 /** Produce from here on knows TRANSACTION_ABORTABLE. */
 const KNOWS_ABORTABLE_FROM = 11;
 
-/** What clients may take wrongly is told them as an error that makes all of them send again, without looking for another leader. */
+/** An error that clients may misread is replaced by one that makes all of them retry, without looking for another leader. */
 const RETRIED_AS_NOT_ENOUGH_REPLICAS: ReadonlyMap<number, string> = new Map([
   [ErrorCodes.NETWORK_EXCEPTION, "NETWORK_EXCEPTION"],
   [ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS, "COORDINATOR_LOAD_IN_PROGRESS"],

@@ -6,7 +6,7 @@ import type { TransactionError } from "../transaction/transaction-types.ts";
 /** A producer id that nobody has; -1 says "none" to Kafka. */
 const UNKNOWN_PRODUCER_ID = -2;
 
-/** A client's producer id (any int64): what was never given out stays what nobody has. */
+/** A client's producer id (any int64): what was never assigned stays what nobody has. */
 export function toProducerId(value: bigint): number {
   return value === -1n || (value >= 0n && value <= BigInt(Number.MAX_SAFE_INTEGER)) ? Number(value) : UNKNOWN_PRODUCER_ID;
 }

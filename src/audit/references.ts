@@ -50,7 +50,7 @@ export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): 
   return found;
 }
 
-/** By object number: how many of its references are only the way back from log compaction. */
+/** By object number: how many of its references are kept only to undo log compaction. */
 export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<number, number> {
   const counts = new Map<number, number>();
   for (const { partitions } of image.topics()) {

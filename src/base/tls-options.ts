@@ -55,7 +55,7 @@ export function toFetchOptions(ca: string | undefined): { readonly tls: RuntimeT
 /** Libraries that wrap an error keep only its message, so the message is matched as well as the code. */
 const UNTRUSTED = /unable.to.(get.(local.)?issuer.cert|verify.(the.first|leaf))|self.signed.cert|cert(ificate)?.signature.failure/i;
 
-/** No trusted authority has signed the server's certificate. */
+/** No trusted certificate authority has signed the server's certificate. */
 export function isUntrustedCertificate(error: unknown): boolean {
   return UNTRUSTED.test(`${(error as { readonly code?: unknown } | null | undefined)?.code} ${messageOf(error)}`);
 }

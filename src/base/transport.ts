@@ -20,7 +20,7 @@ export interface TransportConnection {
   terminate(): void;
 }
 
-/** What the owner of a connection is told. None of it is called from inside `accept`, `write` or `close`. */
+/** The events that the owner of a connection receives. None of it is called from inside `accept`, `write` or `close`. */
 export interface ConnectionEvents {
   /** The TLS handshake of an accepted connection is complete. Comes before the first `data`, and not at all without TLS. */
   secured?(): void;
@@ -38,7 +38,7 @@ export interface TlsSettings {
   /** The listener's own certificate first, then the ones that signed it. */
   readonly cert: string;
   readonly key: string;
-  /** Who may sign the certificates of clients. Undefined: the authorities that the runtime knows. */
+  /** Who may sign the certificates of clients. Undefined: the certificate authorities that the runtime knows. */
   readonly ca?: string | undefined;
   /** Whether clients are asked for a certificate. One that is not valid is refused in any case. */
   readonly clientAuth: "none" | "requested" | "required";
@@ -50,7 +50,7 @@ export interface TlsSettings {
 
 /** What a connection to a TLS listener needs. All texts are PEM. */
 export interface ClientTls {
-  /** Who may have signed the server's certificate. Undefined: the authorities that the runtime knows. */
+  /** Who may have signed the server's certificate. Undefined: the certificate authorities that the runtime knows. */
   readonly ca?: string | undefined;
   /** For servers that ask for a certificate. */
   readonly identity?: { readonly cert: string; readonly key: string } | undefined;

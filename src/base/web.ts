@@ -6,7 +6,7 @@ export interface WebRequest {
   /** Sent as a form by POST; undefined: GET. */
   readonly form?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Authorities that the server's certificate must be from, as PEM; undefined: the public ones. */
+  /** Certificate authorities that the server's certificate must be from, as PEM; undefined: the public ones. */
   readonly ca?: string | undefined;
 }
 

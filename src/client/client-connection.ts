@@ -200,7 +200,7 @@ export class ClientConnection {
     try {
       await this.#logIn(login);
     } catch (error) {
-      // Whoever connects again is told why, if it is more than a lost connection.
+      // Whoever reconnects receives the reason, if it is more than a lost connection.
       this.#end(`the login could not be renewed: ${messageOf(error)}`);
       this.#socket?.close();
     }

@@ -50,7 +50,7 @@ export async function readOffsets(client: KafkaClient, topic: TopicInfo, timesta
   return new Map(answers.flat());
 }
 
-/** As `readOffsets`, without the partitions that have no leader, or one that does not answer: `onTrouble` is told why. */
+/** As `readOffsets`, without the partitions that have no leader, or one that does not answer: `onTrouble` receives the reason. */
 export async function readKnownOffsets(
   client: KafkaClient,
   topic: TopicInfo,

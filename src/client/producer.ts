@@ -91,7 +91,7 @@ export class Producer {
     return { partition, bytes: buildBatch(options, crc32c), records: records.length };
   }
 
-  /** The leader is asked for anew at each try: it may have moved. */
+  /** The leader is asked for again at each try: it may have moved. */
   async #sendBatch({ partition, bytes }: Batch): Promise<void> {
     const { client, topic, acks } = this.#options;
     const leaderId = await this.#leaderOf(partition);

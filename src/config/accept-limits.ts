@@ -1,6 +1,6 @@
 /**
  * How many connections a broker takes, from whom and how fast: `max.connections`, `max.connections.per.ip` with its overrides, `max.connection.creation.rate`, and the first
- * and the last of them for one listener (`listener.name.NAME.`). Read anew whenever one of them changes.
+ * and the last of them for one listener (`listener.name.NAME.`). Read again whenever one of them changes.
  */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";

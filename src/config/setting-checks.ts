@@ -83,7 +83,7 @@ function showDouble(value: number): string {
   return `${withPoint(digits)}E${Number(exponent)}`;
 }
 
-/** The value as DescribeConfigs answers it: parsed and written anew (ConfigDef.convertToString). What cannot be parsed stays as it is. */
+/** The value as DescribeConfigs answers it: parsed and rewritten (ConfigDef.convertToString). What cannot be parsed stays as it is. */
 export function rewriteSetting(type: SettingValueType, text: string): string {
   const parsed = parseSetting(type, text);
   if (!parsed.ok) return text;

@@ -30,7 +30,7 @@ export async function catchUp({ log, clock, logger }: CatchUpDependencies, signa
 
 /**
  * A running broker waits out whatever the object store says, also what would end a start (refused credentials, a bucket that is gone): somebody else can
- * mend it. What the log itself says is final unless it is marked retryable.
+ * fix it. What the log itself says is final unless it is marked retryable.
  */
 export function mayPass(trouble: Trouble): boolean {
   return trouble.retryable || trouble.code.startsWith("store-");

@@ -7,7 +7,7 @@
  * - A slice of records is made from memory in the synchronous step in which it is given to the log: log order stays the order of memory.
  * - The log never begins above the last stable offset as it was when the rewrite began: all records of a transaction that was open then, or came later, stay.
  * - It begins later only when all that was written is durable and in segment objects, by the durable way that DeleteRecords takes.
- * - One slice at a time is on its way, and one log of a coordinator at a time is written anew. When the shard ends, the rewrite ends with it: nothing is lost.
+ * - One slice at a time is on its way, and one log of a coordinator at a time is rewritten. When the shard ends, the rewrite ends with it: nothing is lost.
  *
  * Neighbours: `shard-log.ts` (the log), `group/group-state-records.ts` and `transaction/transaction-state-records.ts` (whose records).
  */

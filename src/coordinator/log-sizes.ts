@@ -1,5 +1,5 @@
 /**
- * How many bytes of a log lie below an offset, about: a step is noted each so many bytes. What is told is never more than there is, and exact at the log's
+ * How many bytes of a log lie below an offset, about: a step is noted each so many bytes. The estimate is never more than there is, and exact at the log's
  * end. In memory: 16 bytes for each step of the log.
  */
 

@@ -36,7 +36,7 @@ export interface LogShard {
   readonly isServing: boolean;
   /** Ends when the shard is active or closed; does not reject. */
   load(): Promise<void>;
-  /** Whoever waits is told "not-coordinator". */
+  /** Waiting requests receive "not-coordinator". */
   close(): void;
 }
 
@@ -55,13 +55,13 @@ export interface ShardSetOptions<Shard extends LogShard> {
   onUnloaded(shard: Shard, reason: string): void;
   onOpenFailed(partition: number, message: string): void;
   onTopicNotCreated(message: string): void;
-  /** Logs above it may be written anew; default REWRITE_ABOVE_BYTES. */
+  /** Logs above it may be rewritten; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
 }
 
 /** Partitions that are read at the same time: each holds a load buffer. */
 const MAX_PARALLEL_LOADS = 4;
-/** Of a log that is just long enough to be written anew. */
+/** Of a log that is just long enough to be rewritten. */
 const SIZE_STEPS = 16;
 
 export class ShardSet<Shard extends LogShard> {
@@ -219,7 +219,7 @@ export class ShardSet<Shard extends LogShard> {
     shard.close();
   }
 
-  /** The registry was told before: the logs of lost partitions are closed. */
+  /** The registry was notified before: the logs of lost partitions are closed. */
   #onOwnershipChange({ gained, newTerm }: OwnershipChange): void {
     if (this.#isClosed) return;
     for (const shard of [...this.#shards.values()]) if (!shard.isServing) this.#unload(shard, "its partition is no longer on this broker");

@@ -5,7 +5,7 @@
  * Invariants
  * - State = what the records in the log say, up to what is pending; an answer leaves only when all that it tells is durable.
  * - A load ends at the log end as it was when it began (case M18): a short read is tried again, never taken for the end.
- * - When an append fails, or the partition goes away, the whole shard ends: who waits is told "not-coordinator", and the next coordinator reads the log.
+ * - When an append fails, or the partition goes away, the whole shard ends: waiting requests receive "not-coordinator", and the next coordinator reads the log.
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `group-records.ts` (its format), `classic/classic-group.ts`, `group-coordinator.ts` (which groups are whose).
  */
@@ -367,14 +367,14 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- reading and deleting ---
 
-  /** Resolves with undefined when all that was committed so far is durable: what is read now may be told then. */
+  /** Resolves with undefined when all that was committed so far is durable: what is read now may be returned then. */
   whenDurable(): Promise<GroupError | undefined> {
     const { promise, resolve } = this.#answers.create<GroupError | undefined>();
     this.#log.whenDurable(() => resolve(undefined));
     return promise;
   }
 
-  /** Whether the member may be told offsets (OffsetFetch v9). */
+  /** Whether the member may receive offsets (OffsetFetch v9). */
   findFetchError(groupId: string, fetcher: OffsetFetcher | undefined): GroupError | undefined {
     const group = this.#groups.get(groupId);
     return fetcher === undefined || group?.kind !== "consumer" ? undefined : findFetchError(group, fetcher);

@@ -1,4 +1,4 @@
-/** Words of the group room: what the api room asks and is told. Refusals are values; `api/group-answers.ts` gives them their Kafka codes. */
+/** Words of the group room: what the api room asks and receives. Refusals are values; `api/group-answers.ts` gives them their Kafka codes. */
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 
 /** Why a request to a group is not done. */
@@ -26,7 +26,7 @@ export type GroupError =
   | "stale-producer-epoch"
   /** Offsets in a transaction: it ended while they were on their way. */
   | "invalid-transaction-state"
-  /** A member of the consumer protocol has to give up all it has, and join anew. */
+  /** A member of the consumer protocol has to give up all it has, and rejoin. */
   | "fenced-member-epoch"
   /** Offsets of a member that is not, or no longer, in that epoch. */
   | "stale-member-epoch"
@@ -67,7 +67,7 @@ export interface JoinRequest extends ClientIdentity {
   readonly protocols: readonly MemberProtocol[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** KIP-394, from JoinGroup v4: a new dynamic member is told its id and has to come again with it. */
+  /** KIP-394, from JoinGroup v4: a new dynamic member receives its id and has to rejoin with it. */
   readonly requiresKnownMemberId: boolean;
   /** KIP-814, from JoinGroup v9: a static leader that comes back is told to leave the assignment as it is. */
   readonly supportsSkippingAssignment: boolean;
@@ -88,7 +88,7 @@ export interface JoinAnswer {
   readonly protocolName: string | undefined;
   readonly leaderId: string;
   readonly skipAssignment: boolean;
-  /** Only the leader is told of the others. */
+  /** Only the leader receives the list of members. */
   readonly members: readonly JoinedMember[];
 }
 

@@ -1,6 +1,6 @@
 /**
  * `brokers=N`: keeps the brokers of one command running, each as a process of its own. One that ends by itself is started again, and its partitions are recovered
- * from its WAL by itself or by the others, whoever is first. The supervisor holds no lock and no state: when it ends, the kernel ends its brokers, and the next one starts anew.
+ * from its WAL by itself or by the others, whoever is first. The supervisor holds no lock and no state: when it ends, the kernel ends its brokers, and the next one starts over.
  */
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";

@@ -32,7 +32,7 @@ export const MEMBERS_FORMAT = 2;
 export const ACL_FORMAT = 3;
 /** The first level for ranges that were replaced, and for forks. */
 export const MERGE_FORMAT = 4;
-/** The first level for the way back from log compaction. An older release would also tell readers of aborted transactions whose markers are gone. */
+/** The first level that can undo log compaction. An older release would also tell readers of aborted transactions whose markers are gone. */
 export const UNCLEANED_FORMAT = 5;
 export const NEWEST_FORMAT = UNCLEANED_FORMAT;
 const NOTE_TYPE = OwnResourceType.BROKER_NOTE;

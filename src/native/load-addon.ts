@@ -13,7 +13,7 @@ import type { Addon } from "./addon.ts";
 import { openNativeDevice } from "./native-device.ts";
 import type { RawAddon } from "./raw-addon.ts";
 
-/** memfd_create(2). Kernels with vm.memfd_noexec=2 want the seal; it takes the file's x bits, not the right to map it executable. */
+/** memfd_create(2). Kernels with vm.memfd_noexec=2 want the seal; it takes the file's x bits, not the permission to map it executable. */
 const MFD_CLOEXEC = 0x1;
 const MFD_NOEXEC_SEAL = 0x8;
 

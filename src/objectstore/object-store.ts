@@ -89,7 +89,7 @@ export interface ObjectStore {
   /** True: the store refused the newest request to delete several keys, and each was deleted by a request of its own. */
   readonly deletesSingly?: boolean;
 
-  /** What the store as a whole is away for at present, where somebody watches (`store-watch.ts`); undefined while it answers. */
+  /** Why the whole store is unavailable at present, where somebody watches (`store-watch.ts`); undefined while it answers. */
   readonly outage?: Trouble | undefined;
 
   close(): Promise<void>;

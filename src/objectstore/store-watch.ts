@@ -2,7 +2,7 @@
  * Whether the store answers, decided in one place from every request to it: one `store.unavailable` when it has stopped, repeated once a minute while
  * that lasts, one `store.recovered` at its first answer. A single refusal or lost reply says nothing: those are what retries are for.
  *
- * While the store is away only a few requests a second are let through to ask whether it is back (the others fail at once, certainly not applied): what
+ * While the store is unavailable only a few requests a second are let through to ask whether it is back (the others fail at once, certainly not applied): what
  * waits for it grows with connections and partitions, and a store that comes back must not be met by all of it at once.
  */
 import type { Clock } from "../base/clock.ts";
@@ -12,12 +12,12 @@ import type { GetOptions, KeptObject, ListPage, ObjectInfo, ObjectStore, PutResu
 import { StoreDecorator } from "./store-decorator.ts";
 import { type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
-/** Failures without an answer between them after which the store is away; fewer when they lie far apart. */
+/** Failures without an answer between them after which the store is unavailable; fewer when they lie far apart. */
 const FAILURES_IN_A_ROW = 5;
 const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
-/** Requests let through while it is away: so many at once, so many a second. */
+/** Requests let through while it is unavailable: so many at once, so many a second. */
 const PROBE_BURST = 4;
 const PROBES_PER_SECOND = 4;
 
@@ -75,7 +75,7 @@ export class WatchedStore extends StoreDecorator {
 
   readonly #heldBack: { add(value: number): void };
 
-  /** What the store is away for; undefined while it answers. */
+  /** Why the store is unavailable; undefined while it answers. */
   override get outage(): Trouble | undefined {
     return this.#away?.trouble;
   }

@@ -1,7 +1,7 @@
 /**
  * What becomes of a partition's state where it was forked from another topic. Pure.
  *
- * Sequences mean nothing in the fork: a producer begins anew there, with the id that it has. Aborted transactions stay aborted. One that was open at the fork's beginning has
+ * Sequences mean nothing in the fork: a producer starts over there, with the id that it has. Aborted transactions stay aborted. One that was open at the fork's beginning has
  * no coordinator in the fork, so that whoever opens the fork first aborts it there.
  */
 import type { PartitionCheckpoint } from "./checkpoint-format.ts";

@@ -24,7 +24,7 @@ const NOT_OWN = -1;
 export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #listeners: ((change: OwnershipChange) => void)[] = [];
-  /** By topic id: the term of each partition, NOT_OWN for those of others. What the listeners were told. */
+  /** By topic id: the term of each partition, NOT_OWN for those of others. The listeners have received these. */
   readonly #terms = new Map<string, readonly number[]>();
 
   constructor(options: OwnershipOptions) {

@@ -1,7 +1,7 @@
 /**
  * Idempotent batches that were refused for a while (the partition was not known yet or could not be opened, no room). A partition that does not know a producer takes any sequence for its
  * beginning; so a batch that was sent behind a refused one, and comes once the partition is open, would overtake it: the refused one is then out of order
- * for good, and its records are lost without a word (KAFKA-14359, KAFKA-15591). Until the refused one has come again, what lies behind it is refused as well.
+ * for good, and its records are lost without a word (KAFKA-14359, KAFKA-15591). Until the refused one has been retried, what lies behind it is refused as well.
  *
  * Only for producers that the partition does not know: of the others it knows which sequence is next. Transactions have the same in `verification.ts`. Pure
  * state, not stored: with the process its connections go, and what was under way on them. It does not travel with a partition: see `PartitionLog.expectsFirstBatches`.
@@ -61,7 +61,7 @@ export class RefusedSequences {
     }
   }
 
-  /** An earlier batch of this producer epoch was refused and has not come again. */
+  /** An earlier batch of this producer epoch was refused and has not been retried. */
   isBehind(place: SequencePlace, nowMs: number): boolean {
     if (this.#refused.size === 0) return false;
     const known = this.#refused.get(keyOf(place));

@@ -40,7 +40,7 @@ export class PeerChannel implements ConnectionEvents {
     this.flush();
   }
 
-  /** While held, no message is given out, and the peer is soon not read any more. */
+  /** While held, no message is delivered, and the peer is soon not read any more. */
   hold(isHeld: boolean): void {
     if (this.isHeld === isHeld || this.isClosed) return;
     this.isHeld = isHeld;

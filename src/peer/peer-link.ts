@@ -21,7 +21,7 @@ const HELLO_MS = 10_000;
 /** A connection on which nothing is answered for so long is given up. */
 const SILENCE_MAX_MS = 10_000;
 const RECONNECT = { firstPauseMs: 50, maxPauseMs: 1000, shares: [0.5, 1] } as const;
-/** Failures in a row after which the operator is told: a peer that has only just registered is refused once or twice. */
+/** Failures in a row after which a line is logged: a peer that has only just registered is refused once or twice. */
 const FAILURES_BEFORE_WARNING = 5;
 /** A connection that lasted shorter counts as a failure to connect, or a peer that closes each one would be called without a pause. */
 const STABLE_MS = 1000;

@@ -1,6 +1,6 @@
 /**
  * Byte streams between processes that know each other by the fingerprints of their certificates. Bodies: `tls-transport.ts`, and the simulator's over its network.
- * A stream is given out only when the other side has proved its certificate; whether that certificate is welcome is for the owner to say.
+ * A stream is passed on only when the other side has proved its certificate; whether that certificate is welcome is for the owner to say.
  */
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 

@@ -20,7 +20,7 @@ const HANDSHAKE_MS = 5000;
 /** Handshakes at once that others have begun. More are refused. */
 const HANDSHAKES_MAX = 64;
 
-/** What the connecting side is told of a handshake that is complete, when nobody has signed the certificate but its owner. */
+/** What the connecting side receives for a handshake that is complete, when nobody has signed the certificate but its owner. */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
 /** Of an accepted connection. */

@@ -34,7 +34,7 @@ export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync, no
   const identity = loadIdentity(config, readFile, nowMs);
   const ca = loadTrusted(config, readFile);
   if (clientAuth !== "none" && ca === undefined) {
-    // Kafka would trust every public authority then, and so let in whoever has a certificate of any.
+    // Kafka would trust every public certificate authority then, and so let in whoever has a certificate of any.
     throw badCertificate(
       `ssl.client.auth=${clientAuth} needs to know who may sign the certificates of clients`,
       "set ssl.truststore.location to a file with the certificates of these authorities",
@@ -63,7 +63,7 @@ export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readF
     return texts.join("\n");
   }
   const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
-  // The authorities that signed a key's certificate are not trusted for that.
+  // The certificate authorities that signed a key's certificate are not trusted for that.
   const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
   if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
   return joinCertificates(parseCertificates(anchors, content.name));
@@ -126,7 +126,7 @@ function pairUp(key: KeyObject, certificates: readonly X509Certificate[], name: 
 
 /**
  * Java chooses among several keys at each handshake, and the runtime takes only one. This is the first usable key whose certificate is
- * valid now and has not signed that of another key. Some stores hold their authority's key too.
+ * valid now and has not signed that of another key. Some stores hold their certificate authority's key too.
  */
 function chooseKeyPair({ keys }: KeyStore, passwords: KeyPasswords, name: string, nowMs: number | undefined): KeyPair {
   const pairs: KeyPair[] = [];

@@ -9,7 +9,7 @@ export function parseJaas(text: string): JaasEntry | undefined {
   return "mistake" in entry ? undefined : entry;
 }
 
-/** `ssl.truststore.*` of an entry for OAUTHBEARER: who may sign the certificate of an issuer. Undefined: public authorities. Throws Trouble "tls-bad-certificate". */
+/** `ssl.truststore.*` of an entry for OAUTHBEARER: who may sign the certificate of an issuer. Undefined: public certificate authorities. Throws Trouble "tls-bad-certificate". */
 export function loadTrustedOf(options: JaasEntry["options"] | undefined, readFile?: ReadFile): string | undefined {
   const find = (name: string): string | undefined => options?.get(`ssl.truststore.${name}`);
   return loadTrusted(

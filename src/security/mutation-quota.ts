@@ -1,6 +1,6 @@
 /**
  * The quota for partitions that a client creates and deletes (KIP-599), as one request sees it. A client may begin as long as it is not above its quota, however much it then
- * does at once; afterwards it waits until its average is kept.
+ * does at once; afterwards it waits until its rate is below the quota.
  */
 import type { Clock } from "../base/clock.ts";
 import type { RateMeter } from "../base/rate-meter.ts";

@@ -27,7 +27,7 @@ export const ROLES = {
     rights: new Map([TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER].map((type) => [type, [ALL]])),
     needs: [],
   },
-  // Kafka asks for READ on a topic to reset offsets. ALTER on the cluster would let it give rights.
+  // Kafka asks for READ on a topic to reset offsets. ALTER on the cluster would let it give permissions.
   operator: {
     summary: "create, change and delete topics and groups, reset offsets; no users, no ACLs, no writing of records",
     rights: new Map<number, readonly Operation[]>([

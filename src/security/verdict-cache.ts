@@ -1,7 +1,7 @@
 /** What was decided, by who asks and for what. Clients ask for the same few topics with each request. */
 import type { AclResource, Operation, Who } from "./authorizer.ts";
 
-/** Clients choose names: above it the cache begins anew. */
+/** Clients choose names: above it the cache starts over. */
 const MAX_VERDICTS = 10_000;
 /** More than there are operations. */
 const OPERATIONS = 32;

@@ -45,7 +45,7 @@ const CERTIFICATE_REASONS: Readonly<Record<string, string>> = {
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "no trusted authority has signed the client's certificate",
   SELF_SIGNED_CERT_IN_CHAIN: "no trusted authority has signed the client's certificate",
   DEPTH_ZERO_SELF_SIGNED_CERT: "no trusted authority has signed the client's certificate",
-  // An authority of the same name as a trusted one, such as its successor.
+  // A certificate authority of the same name as a trusted one, such as its successor.
   CERT_SIGNATURE_FAILURE: "no trusted authority has signed the client's certificate",
   CERT_HAS_EXPIRED: "the client's certificate has expired",
   CERT_NOT_YET_VALID: "the client's certificate is not valid yet",

@@ -11,7 +11,7 @@ export interface LinePace {
   readonly lines: number;
   readonly windowMs: number;
   readonly isBySubject: boolean;
-  /** So many kinds of lines are told apart in one window; all others share one count. */
+  /** So many kinds of lines are distinguished in one window; all others share one count. */
   readonly maxKinds: number;
 }
 

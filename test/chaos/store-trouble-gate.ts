@@ -1,6 +1,6 @@
 /**
  * Stands between a broker and an S3 server as the part of S3 that decides who may ask: it knows which access keys hold, which have expired, and what time
- * it is there. What it lets through is signed anew with the server's own key. Also a container's credentials endpoint that hands out keys with an end.
+ * it is there. What it lets through is signed again with the server's own key. Also a container's credentials endpoint that hands out keys with an end.
  */
 import { createHash, createHmac } from "node:crypto";
 import type { Server } from "bun";

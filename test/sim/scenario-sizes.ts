@@ -40,7 +40,7 @@ export function pickRestlessSizes(random: SeededRandom): Sizes {
   };
 }
 
-/** Coordinators write their logs anew every few seconds, or now and then. */
+/** Coordinators rewrite their logs every few seconds, or now and then. */
 export function pickRewriteBytes(random: SeededRandom): number {
   return random.pick([2, 8, 32]) * KIBIBYTE;
 }

@@ -286,7 +286,7 @@ async function readCold(services: ApiServices, read: FetchRead, cold: TargetRead
     const share = Math.max(0, Math.floor(left / now.length));
     await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
-      // The right to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
+      // The permission to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
     } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }

@@ -189,7 +189,7 @@ export class FetchSessions {
   }
 
   /**
-   * Which of an incremental answer's partitions the client has to see; remembers what it is told. Undefined when another request has used the session
+   * Which of an incremental answer's partitions the client has to see; remembers what the client receives. Undefined when another request has used the session
    * meanwhile (INVALID_FETCH_SESSION_EPOCH). Otherwise it still has the partitions that `open` has listed: `results` are theirs, in order.
    */
   select(session: FetchSession, epoch: number, results: readonly PartitionResult[]): boolean[] | undefined {

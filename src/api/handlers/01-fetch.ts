@@ -11,7 +11,7 @@
  *
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
- * Rights are asked for every partition of a session, and again each time that a waiting fetch looks.
+ * Permissions are asked for every partition of a session, and again each time that a waiting fetch looks.
  * A client above its quota gets an empty answer with the throttle time, before anything is read.
  *
  * Not done: followers' fields (log start offset, directory id, high watermark), preferred read replicas.

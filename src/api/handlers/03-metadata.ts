@@ -4,7 +4,7 @@
  * Behaviour: null topics (v0: empty) means all, empty means none; topics by id from v12; unknown topics are created when broker and request both
  * allow it, and the answer already has their partitions with a leader. `replicas.ts` says which replicas a partition lists.
  *
- * A name is neither looked up nor created before the client's rights to it are known. Where all topics are asked for, those without DESCRIBE are left out.
+ * A name is neither looked up nor created before the client's permissions to it are known. Where all topics are asked for, those without DESCRIBE are left out.
  *
  * Not done: creation of Kafka's internal topics.
  */

@@ -1,5 +1,5 @@
 /**
- * The replicas that clients are told of. Weir copies no partition, but any running broker can take one over. So a partition lists its owner first, then other running
+ * The replicas that clients see. Weir copies no partition, but any running broker can take one over. So a partition lists its owner first, then other running
  * brokers up to its replication factor, all in sync. Brokers that a client has assigned come first (`metadata/replica-assignments.ts`).
  *
  * The answer depends only on the image, so all brokers give the same one.

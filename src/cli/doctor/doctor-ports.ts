@@ -9,7 +9,7 @@ interface Place {
   readonly port: number;
 }
 
-/** Whoever connects in the moment that the port is open is told nothing. */
+/** Whoever connects in the moment that the port is open receives nothing. */
 const NOBODY: AcceptEvents = {
   accept: (connection) => {
     connection.terminate();

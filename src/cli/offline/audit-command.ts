@@ -130,7 +130,7 @@ class StateFile {
     return new Trouble({
       code: "scrub-state",
       message: `the state of the scrub, ${this.path}, ${what}: ${typeof reason === "string" ? reason : messageOf(reason)}`,
-      remedy: "name another file with --state, or delete this one to begin anew",
+      remedy: "name another file with --state, or delete this one to start over",
       retryable: false,
       exitCode: 2,
     });

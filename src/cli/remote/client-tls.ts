@@ -91,7 +91,7 @@ function readVerification(take: Take): ClientTls["verify"] {
   return algorithm.toLowerCase() === "https" ? "host" : "chain";
 }
 
-/** librdkafka's `ssl.ca.location` may also be a directory, or "probe" for the system's authorities. */
+/** librdkafka's `ssl.ca.location` may also be a directory, or "probe" for the system's certificate authorities. */
 function loadAuthorities(truststore: TruststoreConfig, readFile: ReadFile = readFileSync): string | undefined {
   if (truststore.names?.location === undefined) return loadTrusted({ truststore }, readFile);
   if (truststore.location === "probe") return undefined;

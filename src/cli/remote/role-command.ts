@@ -1,4 +1,4 @@
-/** `weir acl grant`, `revoke` and `roles`: rights by the name of a role, which stands for ACLs (`security/roles.ts`). */
+/** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
 import { type Acl, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
 import { expandRole, findRoles, type HeldRoles, listRevocations, ROLE_NAMES, ROLES, type RoleName } from "../../security/roles.ts";

@@ -21,7 +21,7 @@ export interface DepartureOptions {
 /** Others may hand partitions to this broker meanwhile, and topics may be created. */
 const MAX_ROUNDS = 10;
 
-/** False: this broker keeps what it has, because nobody else lives or the object store is away. Its registration has not ended then. */
+/** False: this broker keeps what it has, because nobody else lives or the object store is unavailable. Its registration has not ended then. */
 export async function depart({ metadata, peers, owned, nodeId, logger }: DepartureOptions): Promise<boolean> {
   const hasOthers = (): boolean => listPeers(metadata.image, nodeId).some((peer) => isAnswering(peers.getState(peer.nodeId)));
   try {

@@ -2,7 +2,7 @@
  * Moves of partitions that this broker owns and others are to own, as asked for by AlterPartitionReassignments. They are kept in memory: a broker that ends gives
  * all its partitions away anyway.
  *
- * One batch at a time is handed over; its partitions pause together. A move that fails, because the object store is away for example, is tried again until it
+ * One batch at a time is handed over; its partitions pause together. A move that fails, because the object store is unavailable for example, is tried again until it
  * succeeds, is cancelled, or its target has left the cluster.
  */
 

@@ -104,7 +104,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
     remedy: OWN_CLASS,
     harmless: ["org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"],
   },
-  // Scopes give no rights, in Kafka neither.
+  // Scopes give no permissions, in Kafka neither.
   "sasl.oauthbearer.scope.claim.name": "harmless",
   "sasl.oauthbearer.sub.claim.name": "obeyed",
 };

@@ -51,7 +51,7 @@ export class ClassicGroup implements GroupView {
   #protocolName: string | undefined;
   #stateTimestampMs: number | undefined;
   #subscribedTopics: ReadonlySet<string> | undefined;
-  /** Dynamic members that were told their id and have not come again (KIP-394), each with its timer. */
+  /** Dynamic members that have received their id and have not rejoined (KIP-394), each with its timer. */
   readonly #pendingJoins = new Map<string, Timer>();
   /** Members that were answered their join and have not sent their sync. */
   readonly #pendingSyncs = new Set<string>();
@@ -210,7 +210,7 @@ export class ClassicGroup implements GroupView {
     const isUnchanged = hasSameProtocols(member, request.protocols);
     const keepsGeneration = isUnchanged && (this.#state === "CompletingRebalance" || (this.#state === "Stable" && !isLeader));
     if (keepsGeneration) {
-      // Its answer was lost, or it only asks: the generation stands. A leader of a stable group that comes again wants a rebalance.
+      // Its answer was lost, or it only asks: the generation stands. A leader of a stable group that rejoins wants a rebalance.
       answer(this.#describeGeneration(member, isLeader && this.#state === "CompletingRebalance"));
       return;
     }
@@ -268,7 +268,7 @@ export class ClassicGroup implements GroupView {
       const isLeader = this.roster.leaderId === member.memberId;
       const skipAssignment = request.supportsSkippingAssignment && isLeader;
       const told = this.#describeGeneration(member, skipAssignment);
-      // Older leaders would assign anew if they learned that they lead: they are told the former id (KIP-345).
+      // Older leaders would assign again if they learned that they lead: they receive the former id (KIP-345).
       this.roster.answerJoin(member, {
         ...told,
         skipAssignment,
@@ -503,7 +503,7 @@ export class ClassicGroup implements GroupView {
     return this.#pendingJoins.delete(memberId);
   }
 
-  /** Its waiting join is answered so that a client which is still there joins anew. */
+  /** Its waiting join is answered so that a client which is still there rejoins. */
   #drop(member: Member): void {
     this.roster.answerJoin(member, refuseJoin("", "unknown-member"));
     this.roster.answerSync(member, refuseSync("unknown-member"));
@@ -539,7 +539,7 @@ export class ClassicGroup implements GroupView {
     for (const member of this.roster.all()) member.session.start(member.sessionTimeoutMs);
   }
 
-  /** The group is deleted, or its coordinator is no longer here: whoever waits is told so. */
+  /** The group is deleted, or its coordinator is no longer here: waiting requests receive that error. */
   end(error: GroupError): void {
     this.#state = "Dead";
     this.#joinTimer.cancel();

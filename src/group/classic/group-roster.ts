@@ -130,7 +130,7 @@ export class GroupRoster {
     return true;
   }
 
-  /** A leader that has not come again gives way to the first member that has. False when nobody has. */
+  /** A leader that has not rejoined gives way to the first member that has. False when nobody has. */
   electJoinedLeader(): boolean {
     const leader = this.leaderId === undefined ? undefined : this.#members.get(this.leaderId);
     if (leader === undefined) return false;

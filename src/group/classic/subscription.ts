@@ -21,7 +21,7 @@ export function readSubscribedTopics(metadata: Uint8Array): readonly string[] | 
   }
 }
 
-/** What all members of a group subscribe to; undefined when it is not a consumer group or that cannot be told. */
+/** What all members of a group subscribe to; undefined when it is not a consumer group or that is not known. */
 export function readGroupTopics({ protocolType, protocolName, roster }: GroupView): ReadonlySet<string> | undefined {
   if (protocolType !== CONSUMER_PROTOCOL_TYPE) return undefined;
   const topics = new Set<string>();

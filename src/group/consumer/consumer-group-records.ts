@@ -241,7 +241,7 @@ function fromProgress(value: ConsumerGroupCurrentMemberAssignmentValue): MemberP
   };
 }
 
-/** A state that a later Kafka may bring is "unknown": the member has to begin anew. */
+/** A state that a later Kafka may bring is "unknown": the member has to start over. */
 function stateOf(value: number): MemberState {
   for (const [name, number] of Object.entries(MEMBER_STATES)) if (number === value) return name as MemberState;
   return "unknown";

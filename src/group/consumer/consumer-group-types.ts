@@ -16,7 +16,7 @@ export const NO_PARTITIONS: OwnedPartitions = new Map();
 /** A member that uses the classic protocol in a consumer group. */
 export interface ClassicMembership {
   readonly sessionTimeoutMs: number;
-  /** In its order of preference; the first is the one it is told. */
+  /** In its order of preference; the first is the one that it receives. */
   readonly protocols: readonly MemberProtocol[];
 }
 
@@ -97,7 +97,7 @@ export function isRefusal(value: object): value is Refusal {
 /** A heartbeat; undefined is "as before". */
 /** What a member may know of, where there is an authorizer: a pattern stands for no other topics. */
 export interface Viewer {
-  /** The same for members with the same rights. */
+  /** The same for members with the same permissions. */
   readonly key: string;
   mayDescribe(topic: string): boolean;
 }

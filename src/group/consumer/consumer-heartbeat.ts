@@ -382,7 +382,7 @@ class SubscribedIds {
   describe(memberId: string, subscription: MemberSubscription, before: Assignment): AssignorMember {
     const { topics, pattern, instanceId } = subscription;
     const viewer = this.#viewers.get(memberId);
-    // Nobody knows its rights until its next heartbeat: it may keep what it has.
+    // Nobody knows its permissions until its next heartbeat: it may keep what it has.
     if (pattern !== "" && viewer === undefined && this.#viewers.size > 0)
       return { memberId, instanceId, topicIds: this.#resolve([...topics, ...this.#listNames(before)]), before };
     const key = JSON.stringify(pattern === "" ? topics : [pattern, viewer?.key, topics]);

@@ -174,7 +174,7 @@ export class ConsumerGroups {
     if (this.#policyName() === "disabled") return refuseJoin("", "inconsistent-protocol");
     const downgrades = downgradesByJoin(group, request.groupInstanceId, { policy, classicMaxSize });
     const plan = planJoin(group, request, memberId, downgrades, this.#context(group.groupId));
-    // Who is told its id joins with it; others are told of no member.
+    // A member that receives its id joins with it. Other refusals name no member.
     if (isRefusal(plan)) return refuseJoin(plan.error === "member-id-required" ? memberId : "", plan.error);
     const epochBefore = group.epoch;
     const written = this.#commit(group, plan.changes, [], () => {
@@ -273,7 +273,7 @@ export class ConsumerGroups {
   }
 
   /**
-   * The classic group's records take the place of the consumer group's in one step. One that has to rebalance is written without a leader: nobody has given out what those
+   * The classic group's records take the place of the consumer group's in one step. One that has to rebalance is written without a leader: nobody has assigned what those
    * who leave had, and the next coordinator sees it by that.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {

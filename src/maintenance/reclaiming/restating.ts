@@ -58,7 +58,7 @@ export async function restateCheckpoints(
 
 async function takeState(stream: StreamId, { partitions, ranges }: RestatingOptions): Promise<Restated | undefined> {
   const log = await partitions.open(stream.topicId, stream.partition).catch((error: unknown) => {
-    // One partition must not stop the others. Its clients are told why it cannot be opened.
+    // One partition must not stop the others. Its clients learn why it cannot be opened.
     if (!(error instanceof Trouble)) throw error;
   });
   if (!(log instanceof PartitionLog) || !log.isServing) return undefined;

@@ -1,7 +1,7 @@
 /**
  * The floor: slots below it are dead, whether their objects are still there, were deleted, or came back.
  *
- * Create-once does not remember a deleted slot, so a writer that slept could create one anew. Hence every writer checks the floor after its create
+ * Create-once does not remember a deleted slot, so a writer that slept could create one again. Hence every writer checks the floor after its create
  * succeeded, every reader before it applies, and the floor is raised before slots below it are deleted.
  *
  * It lies in a chain of objects `meta/floor/1, 2, ...`, each created once and never deleted, each with a higher floor than the one before. A single

@@ -147,7 +147,7 @@ export class MetadataLog {
   }
 
   /**
-   * Tries to make a batch the next slot. "won": it is certain, and `image` is the draft's. "lost": read to the end, then evaluate anew. Rejects
+   * Tries to make a batch the next slot. "won": it is certain, and `image` is the draft's. "lost": read to the end, then evaluate again. Rejects
    * only when `signal` aborts.
    */
   propose(proposal: Proposal, signal: AbortSignal): Promise<SlotOutcome> {

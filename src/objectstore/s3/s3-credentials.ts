@@ -1,5 +1,5 @@
 /**
- * The credentials that requests are signed with: from the AWS default chain, and asked for anew without a restart when they are about to expire and when
+ * The credentials that requests are signed with: from the AWS default chain, and asked for again without a restart when they are about to expire and when
  * the server refuses them.
  *
  * The SDK by itself keeps what has no expiry for ever, reads the shared files once per process, and has no request signed while a renewal fails, even

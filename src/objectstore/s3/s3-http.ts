@@ -17,7 +17,7 @@ type SdkAnswer = Awaited<ReturnType<FetchHttpHandler["handle"]>>;
 export class S3HttpHandler extends FetchHttpHandler {
   readonly #secureOptions: ReturnType<typeof toFetchOptions>;
 
-  /** `ca` has the authorities that a server's certificate must be from, as PEM. Undefined: those that the runtime trusts. */
+  /** `ca` has the certificate authorities that a server's certificate must be from, as PEM. Undefined: those that the runtime trusts. */
   constructor(ca?: string) {
     super();
     this.#secureOptions = toFetchOptions(ca);

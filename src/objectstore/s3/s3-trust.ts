@@ -11,7 +11,7 @@ export const UNTRUSTED_STORE_REMEDY =
   "The check cannot be turned off.";
 
 /**
- * The authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws Trouble
+ * The certificate authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws Trouble
  * "tls-bad-certificate".
  */
 export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE): string | undefined {

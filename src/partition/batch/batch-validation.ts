@@ -259,7 +259,7 @@ function checkRecords(view: DataView, bytes: Uint8Array, rules: BatchRules, cont
     return finish(view, bytes, maxTimestampMs, rules, context);
   }
   if (readInt64(view, PRODUCER_ID_AT) >= 0 && view.getInt16(PRODUCER_EPOCH_AT) < 0) {
-    return refuse("invalid-record", `A batch of a producer without an epoch cannot be written anew (${nameOf(context)})`);
+    return refuse("invalid-record", `A batch of a producer without an epoch cannot be rewritten (${nameOf(context)})`);
   }
   const stored = recompressBatch(bytes, view, targetCodec, rules.compressionLevel, compress, context.decompress);
   if (stored.length > rules.maxMessageBytes) {
@@ -362,7 +362,7 @@ function walkRecords(
   }
   if (errors !== undefined) return errors.toRefusal();
   return isRewritten && isBeforeEpoch
-    ? refuse("invalid-record", `Records before 1970 cannot be written anew (${nameOf(context)})`)
+    ? refuse("invalid-record", `Records before 1970 cannot be rewritten (${nameOf(context)})`)
     : maxTimestamp;
 }
 

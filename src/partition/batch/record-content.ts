@@ -1,5 +1,5 @@
 /**
- * What validation and searches ask of those who know codecs: content of a compressed batch, a look at all of its records, and compressing it anew.
+ * What validation and searches ask of those who know codecs: content of a compressed batch, a look at all of its records, and recompressing it.
  * Types and one bound; the bodies are made of `protocol/compression.ts` and the addon where the parts are joined.
  */
 

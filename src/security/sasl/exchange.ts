@@ -22,7 +22,7 @@ export type SaslStep =
       readonly reason: string;
       /** For the log. Only a name that exists: people type passwords where names belong. */
       readonly user?: string;
-      /** What the client is told, in Kafka's words. */
+      /** What the client receives, in Kafka's words. */
       readonly answer: string;
       readonly message?: Uint8Array;
     };

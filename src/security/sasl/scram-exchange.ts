@@ -79,7 +79,7 @@ export class ScramExchange implements SaslExchange {
     const { store, makeNonce = () => randomText(store.random) } = this.#options;
     const account = /,tokenauth=true(?:,|$)/i.test(extensions) ? this.#findToken(name) : (this.#findUser(name) ?? this.#findToken(name));
     const stored = typeof account?.credential === "object" ? account.credential : undefined;
-    // That of a token does not tell whether there is such a token.
+    // Tokens get a decoy salt, so the challenge does not reveal whether one exists.
     const { salt, iterations } = stored ?? store.makeDecoy(name, this.mechanism);
     const nonce = clientNonce + makeNonce();
     const answer = `r=${nonce},s=${Buffer.from(salt).toString("base64")},i=${iterations}`;

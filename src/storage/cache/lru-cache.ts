@@ -12,7 +12,7 @@ export class LruCache<Value> {
   private readonly onDropped: ((value: Value) => void) | undefined;
   private used = 0;
 
-  /** `onDropped` is told of each value that falls out, is replaced, deleted or not kept at all; not of one that is taken. */
+  /** `onDropped` receives each value that falls out, is replaced, deleted or not kept at all; not of one that is taken. */
   constructor(capacityBytes: number, onDropped?: (value: Value) => void) {
     this.capacityBytes = capacityBytes;
     this.onDropped = onDropped;

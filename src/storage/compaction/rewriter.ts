@@ -1,8 +1,8 @@
 /**
  * Writes a stream's committed ranges anew, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch is the caller's rule.
  *
- * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log does not take ends the run: what lies behind it was
- * judged by what lay before it. The last batch of a new range stays, if need be without content, so that no range ends with a gap.
+ * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log refuses ends the run. Later ranges were
+ * compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content, so that no range ends with a gap.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";

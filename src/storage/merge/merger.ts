@@ -231,7 +231,7 @@ export class Merger {
     return { keys: chosen, indexBytes };
   }
 
-  /** Without those that are gone or damaged: what a reader is told of them is told by reads. */
+  /** Without those that are gone or damaged: reads report those to their readers. */
   async #readIndexes(keys: readonly string[], maxBytes: number, signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
     const indexes = new Map<string, SegmentIndex>();
     let heldBytes = 0;

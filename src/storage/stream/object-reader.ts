@@ -213,7 +213,7 @@ export class ObjectReader {
     for (let count = 0; count < INDEXES_AHEAD && offset < endOffset && this.cache.canReadAhead; count += 1) {
       const range = this.ranges.findRange(id, offset);
       if (range === undefined) return;
-      // Whoever needs it asks again, and is told what is wrong.
+      // Whoever needs it asks again, and receives the error.
       this.cache.getIndex(range.objectKey, range.storedAs ?? id).catch(() => undefined);
       offset = range.endOffset;
     }

@@ -22,7 +22,7 @@ export class ObjectWriter {
     this.#options = options;
   }
 
-  /** Answers the object's key. Waits out an object store that is away. */
+  /** Answers the object's key. Waits out an object store that is unavailable. */
   async write(bytes: Uint8Array, signal: AbortSignal, nameKey = (key: string): string => key): Promise<string> {
     const { store, retry } = this.#options;
     const makeObjectKey = (): string => nameKey(this.#options.makeObjectKey());

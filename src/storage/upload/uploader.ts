@@ -52,7 +52,7 @@ export interface UploaderOptions {
   readonly canAdvance: () => boolean;
   /** `count` more batches of the log are in objects, or gone. */
   readonly onCommitted: (log: StreamLog, count: number) => void;
-  /** The uploader has met something that repeating cannot mend. */
+  /** The uploader has met something that repeating cannot fix. */
   readonly onFailed: (error: unknown) => void;
 }
 

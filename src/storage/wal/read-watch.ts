@@ -99,7 +99,7 @@ export class ReadWatch {
       this.#lose(`reads fail, and the device now holds ${found} instead of WAL ${header.walId} of epoch ${header.walEpoch}`);
       return;
     }
-    // A bad place: whoever reads it says so, and tries again. The device is looked at anew for as long as that fails and nothing else is read.
+    // A bad place: whoever reads it says so, and tries again. The device is looked at again for as long as that fails and nothing else is read.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
     if (this.#hasFailedAgain) this.#lookLater();

@@ -8,7 +8,7 @@
  *
  * What it has read is kept in the ring, as far as that has room. The streams that are opened next, and the first upload, need all of it again.
  *
- * Known limit: a flip in one of the last commits (those submitted before the next one became durable) cannot be told from a torn write.
+ * Known limit: a flip in one of the last commits (those submitted before the next one became durable) cannot be distinguished from a torn write.
  */
 import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
@@ -205,7 +205,7 @@ export class WalScanner {
     return next;
   }
 
-  /** Blocks [lsn, lsn + count) from the window; else the window is read anew, in one large piece from `readFrom` on. None of it crosses the end of the data area. */
+  /** Blocks [lsn, lsn + count) from the window; else the window is read again, in one large piece from `readFrom` on. None of it crosses the end of the data area. */
   async #blocks(lsn: number, count: number, readFrom = lsn): Promise<Buffer> {
     const { device, header } = this.#options;
     const windowBlocks = this.#window.length / WAL_BLOCK_BYTES;
@@ -220,7 +220,7 @@ export class WalScanner {
     return this.#window.subarray(at, at + count * WAL_BLOCK_BYTES);
   }
 
-  /** Frees the window: what came from it is not looked at any more. It is read anew where that is wanted. */
+  /** Frees the window: what came from it is not looked at any more. It is read again where that is wanted. */
   close(): void {
     freeNow(this.#window);
     this.#window = Buffer.alloc(0);

@@ -77,7 +77,7 @@ export interface DamageReport {
   readonly gaps: readonly { readonly fromLsn: Lsn; readonly toLsn: Lsn; readonly reason: string }[];
   /**
    * Streams whose offsets do not go on across a gap, hence known to have lost entries. A stream that is not named is unharmed only if an entry of it
-   * behind the gap goes on where it stopped: one whose last entries lay in the gap cannot be told.
+   * behind the gap goes on where it stopped: one whose last entries lay in the gap cannot be detected.
    */
   readonly streams: readonly { readonly stream: StreamId; readonly expectedOffset: number; readonly foundOffset: number }[];
 }

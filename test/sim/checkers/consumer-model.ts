@@ -1,6 +1,6 @@
 /**
  * What the members of one consumer group were told and did, checked as it happens. A member *has* a partition from the answer that gives it until it says that it has
- * let go, asks to leave, joins anew, or may have been expelled: its session, or its time to give the partition up, is over (both counted from when it
+ * let go, asks to leave, rejoins, or may have been expelled: its session, or its time to give the partition up, is over (both counted from when it
  * sent what the coordinator answered, so that they can only be over later than here).
  *
  * Anomalies, besides those of `history.ts`:
@@ -15,7 +15,7 @@
  *   nonmonotonic-epoch    an epoch of a member or of the group goes back, or a partition passes to another member under no higher one
  *   lost-member           a member that lives is not described, or with less than it was told
  *   ghost-member          a member that was told that it has left is described
- *   divergent-replay      a coordinator that begins anew describes a group otherwise than the one before (`sim-consumer-group.ts`)
+ *   divergent-replay      a coordinator that starts over describes a group otherwise than the one before (`sim-consumer-group.ts`)
  */
 import type { DescribedGroup } from "../../../src/protocol/messages/consumer-group-describe.ts";
 import type { History, LogModel } from "./history.ts";
@@ -84,7 +84,7 @@ export class MemberTrace {
   revokedMs: number | undefined;
   /** What it was last told to have. */
   assigned: ReadonlySet<PartitionTrace> = new Set();
-  /** It was told that it is no member any more, or has asked to leave or to join anew. */
+  /** It was told that it is no member any more, or has asked to leave or to rejoin. */
   isOut = true;
   /** When another was given what it had: it is no member any more, and does not know it yet. */
   lostMs: number | undefined;
@@ -112,7 +112,7 @@ export class MemberTrace {
 
 export class ConsumerGroupModel {
   readonly groupId: string;
-  /** The group never changes its protocol: epochs are never given anew. */
+  /** The group never changes its protocol: epochs are never given again. */
   readonly hasOneProtocol: boolean;
   readonly members = new Map<string, MemberTrace>();
   /** Whoever was last told that it has joined under this instance id. */
@@ -234,7 +234,7 @@ export class ConsumerGroupModel {
     this.leaveSent(member);
   }
 
-  /** It was told by who serves that it is no member, or must begin anew. */
+  /** It was told by who serves that it is no member, or must start over. */
   expelled(member: MemberTrace): void {
     this.leaveSent(member);
   }

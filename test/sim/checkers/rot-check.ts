@@ -1,6 +1,6 @@
 /**
  * Rot at rest: after everything else was checked, a few records more are made durable, the broker dies, one bit of a durable commit flips on the volume, and a
- * broker begins anew. Each partition must then either be there as a whole or answer nothing at all, the latter only when the damage was reported: what was
+ * broker starts over. Each partition must then either be there as a whole or answer nothing at all, the latter only when the damage was reported: what was
  * durable is never served wrong and never taken for the log's end.
  */
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";

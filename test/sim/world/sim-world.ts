@@ -40,7 +40,7 @@ export interface Sizes {
   readonly garbageGraceMs: number;
   /** Batches between a partition's checkpoints. */
   readonly checkpointBatches: number;
-  /** Logs of coordinators above it are written anew. Default: the server's, which no run comes near. */
+  /** Logs of coordinators above it are rewritten. Default: the server's, which no run comes near. */
   readonly rewriteAboveBytes?: number;
   /** The format in which the cluster begins. Default: the newest. */
   readonly firstFormat?: number;

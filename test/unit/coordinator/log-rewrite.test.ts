@@ -1,4 +1,4 @@
-/** When a log is written anew, and what happens when it cannot be. */
+/** When a log is rewritten, and what happens when it cannot be. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { newSurroundings, ShardHarness } from "../group/shard-harness.ts";

@@ -2,7 +2,7 @@
  * M4, M5, R1, R2, R4, R5: one partition against a plain model that keeps every batch for ever: random appends, retries, gaps, transactions of both
  * versions, trims, clean reopenings and crashes that lose any part of what was not durable, at offsets beyond 2^40.
  *
- * The model knows one list of batches. Everything it expects (verdicts, offsets, the last stable offset, what read_committed sees) it works out anew from
+ * The model knows one list of batches. Everything it expects (verdicts, offsets, the last stable offset, what read_committed sees) it works out again from
  * that list, in the simplest way.
  */
 import { expect, test } from "bun:test";

@@ -1,4 +1,4 @@
-/** What partitions read of a topic's configurations, and when they read it anew. */
+/** What partitions read of a topic's configurations, and when they read it again. */
 import { expect, test } from "bun:test";
 import { LiveConfig } from "../../../src/config/live-config.ts";
 import { TOPIC_MEANINGS } from "../../../src/config/topic-meanings.ts";

@@ -1,5 +1,5 @@
 /**
- * Two shards of transactional ids live through the same random history: one writes its log anew all the time, the other never. Whatever was durable when they die,
+ * Two shards of transactional ids live through the same random history: one rewrites its log all the time, the other never. Whatever was durable when they die,
  * both logs say the same: read from where they begin, and from their first record.
  */
 import { expect, test } from "bun:test";

@@ -64,7 +64,7 @@ function joinBeat(model: Model, choice: Choice, group: ConsumerGroupModel, membe
   };
 }
 
-/** Somebody new comes, somebody who left comes again, or somebody who is there begins anew. */
+/** Somebody new comes, somebody who left comes again, or somebody who is there starts over. */
 export function consumerJoinSteps(model: Model, choice: Choice): Step[] {
   const group = chooseConsumerGroup(model, choice);
   const present = membersOf(group, "in", "away");

@@ -18,7 +18,7 @@ export interface PartitionWrite {
   readonly producer: ProducerModel | undefined;
   /** Added to the producer's epoch. */
   readonly epochShift: number;
-  /** Its records get other timestamps where the batch is written anew. */
+  /** Its records get other timestamps where the batch is rewritten. */
   readonly isMovedInTime: boolean;
 }
 

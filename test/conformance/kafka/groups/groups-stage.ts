@@ -51,7 +51,7 @@ export class GroupStage implements AsyncDisposable {
   readonly #producing: Promise<void>;
   #names = 0;
   #mostMembers = 0;
-  /** Of the brokers that were killed: a counter begins anew with each process. */
+  /** Of the brokers that were killed: a counter starts over with each process. */
   #rebalancesBefore = 0;
   #endOffsets: readonly number[] = [];
   /** One above the highest offset that was acknowledged, by partition. */

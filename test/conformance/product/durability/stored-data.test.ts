@@ -116,7 +116,7 @@ test.skipIf(!hasAddon)(
     expect(await producer.end(true)).toBe(0);
     const committed = ["kept", "pending 1", "pending 2", "pending 3", "pending 4"];
     while ((await readCommitted(connection, "paid")).values.length < committed.length) await Bun.sleep(5);
-    // A producer that begins anew aborts what it left open.
+    // A producer that starts over aborts what it left open.
     const next = new RawTransactionalProducer(connection, "long", 2);
     expect(await next.init()).toBe(0);
     expect(await next.produce("long", ["anew"], { timestampMs })).toBe(0);

@@ -38,7 +38,7 @@ run("a fork has all that was acknowledged, takes writes of its own, and outlives
     // An offset within a batch is that of the batch.
     expect(await fork("source", "early", "--at", "7", "--config", "segment.ms=86400000")).toEqual([6, 0]);
     expect(await fetchAll(connection, "fork", 0)).toEqual(before as never);
-    // The same producer begins anew, and is not taken for one that repeats itself.
+    // The same producer starts over, and is not taken for one that repeats itself.
     const first = encodeBatch({ values: ["own"], producerId, producerEpoch: 0, baseSequence: 0 });
     expect(await produceBatch(connection, "fork", 0, first)).toMatchObject({ errorCode: 0, baseOffset: 12 });
     expect(await produceValues(connection, "source", 0, ["source's"])).toMatchObject({ errorCode: 0 });

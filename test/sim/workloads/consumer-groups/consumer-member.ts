@@ -1,7 +1,7 @@
 /**
  * One member of a consumer group of the new protocol (KIP-848), as a real client is one: joins with epoch 0, sends heartbeats with what it has, gives up what is not
  * assigned any more and says so, reads what it is given from the committed offset on and commits. After an answer that was lost it says everything again; told that it
- * is fenced or unknown it lets everything go and joins anew.
+ * is fenced or unknown it lets everything go and rejoins.
  */
 import {
   type ConsumerGroupHeartbeatResponse,
@@ -195,7 +195,7 @@ export class ConsumerMember {
       case UNKNOWN_MEMBER_ID:
       case GROUP_ID_NOT_FOUND:
         model.expelled(this.trace);
-        // Fenced by its epoch alone it is a member still, and may have been given nothing anew.
+        // Fenced by its epoch alone it is a member still, and may have been given nothing again.
         if (errorCode === UNKNOWN_MEMBER_ID) this.remains = this.reading;
         this.remainsMs = place.process.scheduler.nowMs;
         this.beginAnew();
@@ -245,7 +245,7 @@ export class ConsumerMember {
     this.beatDueMs = 0;
   }
 
-  /** What it had before it was told to begin anew is still on its way, once: it must not be taken for the member that it is now. */
+  /** What it had before it was told to start over is still on its way, once: it must not be taken for the member that it is now. */
   async commitRemains(): Promise<void> {
     const { remains } = this;
     if (remains === undefined || !this.isJoined || this.epoch <= remains.committer.epoch) return;

@@ -34,7 +34,7 @@ export class TableReader {
   private readonly model: TableModel;
   private readonly channel: TxnChannel;
   private readonly name: string;
-  /** Whoever reads for longer may miss a tombstone, as in Kafka, and begins anew. */
+  /** Whoever reads for longer may miss a tombstone, as in Kafka, and starts over. */
   private readonly patienceMs: number;
   private readonly ends = new Map<TableLog, number>();
   private isStopping = false;
@@ -119,7 +119,7 @@ export class TableReader {
       if (part?.errorCode === OFFSET_OUT_OF_RANGE) {
         // Whoever answers may have been replaced: asked again.
         if (!(await this.readStart(log))) continue;
-        // Who has read what was deleted since begins anew where the log does.
+        // Who has read what was deleted since starts over where the log does.
         if (log.startOffset > position) {
           position = from = log.startOffset;
           continue;

@@ -19,7 +19,7 @@ const PRODUCE_VERSION = 12;
 const OUT_OF_ORDER_SEQUENCE = 45;
 const UNKNOWN_PRODUCER_ID = 59;
 
-/** The broker has refused something: what became of it is not known, and the producer begins anew. */
+/** The broker has refused something: what became of it is not known, and the producer starts over. */
 class Refused extends Error {}
 
 interface TableBatchToSend extends UnsentBatch<TableLog> {

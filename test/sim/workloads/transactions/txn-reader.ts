@@ -85,7 +85,7 @@ export async function pollTransactional(
 }
 
 /**
- * Follows all logs in both isolation levels, now and then begins anew, and asks what the group has committed. Of one broker it asks for all logs over fetch sessions, of
+ * Follows all logs in both isolation levels, now and then starts over, and asks what the group has committed. Of one broker it asks for all logs over fetch sessions, of
  * several for one after the other.
  */
 export class TxnReader {

@@ -95,7 +95,7 @@ test("what is asked for ahead is topped up when half of it is used, and by one a
   expect(read(1)).toBe(0);
   cursor.isFetching = false;
   expect(read(0)).toBe(1 << 19);
-  // A reader that has overtaken what was asked for begins anew.
+  // A reader that has overtaken what was asked for starts over.
   at += 2_000;
   readAhead.advance(at, cursor, 1);
   expect([cursor.aheadOffset, cursor.aheadBytes]).toEqual([at, 0]);
