@@ -25,25 +25,25 @@ export interface RetryEvents {
 }
 
 export class EndlessRetry {
-  private readonly clock: Clock;
-  private readonly random: Random;
-  private readonly logger: Logger;
-  private readonly events: RetryEvents;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #logger: Logger;
+  readonly #events: RetryEvents;
   /** Calls that fail at present, with their newest trouble. */
-  private readonly failing = new Map<object, Trouble>();
-  private failingSinceMs = 0;
-  private loggedMs = 0;
+  readonly #failing = new Map<object, Trouble>();
+  #failingSinceMs = 0;
+  #loggedMs = 0;
 
   constructor(clock: Clock, random: Random, logger: Logger, events: RetryEvents) {
-    this.clock = clock;
-    this.random = random;
-    this.logger = logger;
-    this.events = events;
+    this.#clock = clock;
+    this.#random = random;
+    this.#logger = logger;
+    this.#events = events;
   }
 
   /** The trouble of a call that is being repeated now; undefined when all is well. */
   get trouble(): Trouble | undefined {
-    return this.failing.values().next().value;
+    return this.#failing.values().next().value;
   }
 
   /**
@@ -62,36 +62,36 @@ export class EndlessRetry {
         signal.throwIfAborted();
         try {
           const value = await call();
-          this.succeeded(caller, what);
+          this.#succeeded(caller, what);
           return value;
         } catch (error) {
           signal.throwIfAborted();
           if (!(error instanceof Trouble) || !canRepeat(error)) throw error;
-          if (attempt >= (this.events.fromAttempt ?? 1)) this.failed(caller, what, error);
+          if (attempt >= (this.#events.fromAttempt ?? 1)) this.#failed(caller, what, error);
         }
-        await this.clock.sleep(drawPauseMs(BACKOFF, attempt, this.random), signal);
+        await this.#clock.sleep(drawPauseMs(BACKOFF, attempt, this.#random), signal);
       }
     } finally {
-      this.failing.delete(caller);
+      this.#failing.delete(caller);
     }
   }
 
-  private failed(caller: object, what: string, trouble: Trouble): void {
-    const nowMs = this.clock.monotonicMs();
-    const isFirst = this.failing.size === 0;
-    this.failing.set(caller, trouble);
-    if (isFirst) this.failingSinceMs = nowMs;
-    else if (nowMs - this.loggedMs < (this.events.repeatEveryMs ?? Number.POSITIVE_INFINITY)) return;
-    this.loggedMs = nowMs;
-    const effect = this.events.effect === undefined ? "" : `${this.events.effect}; `;
-    const fields = isFirst ? {} : { waitedMs: Math.round(nowMs - this.failingSinceMs) };
-    this.logger.warn(this.events.failing, `${effect}${what} failed and is retried: ${trouble.message}`, {
+  #failed(caller: object, what: string, trouble: Trouble): void {
+    const nowMs = this.#clock.monotonicMs();
+    const isFirst = this.#failing.size === 0;
+    this.#failing.set(caller, trouble);
+    if (isFirst) this.#failingSinceMs = nowMs;
+    else if (nowMs - this.#loggedMs < (this.#events.repeatEveryMs ?? Number.POSITIVE_INFINITY)) return;
+    this.#loggedMs = nowMs;
+    const effect = this.#events.effect === undefined ? "" : `${this.#events.effect}; `;
+    const fields = isFirst ? {} : { waitedMs: Math.round(nowMs - this.#failingSinceMs) };
+    this.#logger.warn(this.#events.failing, `${effect}${what} failed and is retried: ${trouble.message}`, {
       code: trouble.code,
       ...fields,
     });
   }
 
-  private succeeded(caller: object, what: string): void {
-    if (this.failing.delete(caller) && this.failing.size === 0) this.logger.info(this.events.working, `${what} succeeded again`);
+  #succeeded(caller: object, what: string): void {
+    if (this.#failing.delete(caller) && this.#failing.size === 0) this.#logger.info(this.#events.working, `${what} succeeded again`);
   }
 }

@@ -46,23 +46,23 @@ export function readDescriptorLimit(): number {
 }
 
 export class BunTransport implements Transport {
-  private readonly highestDescriptor: number;
-  private readonly limit: number;
-  private readonly listeners = new Set<BunListener>();
-  private readonly onBug: (error: unknown) => void;
+  readonly #highestDescriptor: number;
+  readonly #limit: number;
+  readonly #listeners = new Set<BunListener>();
+  readonly #onBug: (error: unknown) => void;
   readonly clock: Clock;
 
   /** `onBug`: something was thrown out of an event; the runtime would hand it to the socket's error handler, where nobody would see it. */
   constructor(onBug: (error: unknown) => void, descriptorLimit = readDescriptorLimit(), clock: Clock = new SystemClock()) {
-    this.onBug = onBug;
+    this.#onBug = onBug;
     this.clock = clock;
-    this.limit = descriptorLimit;
-    this.highestDescriptor = descriptorLimit - Math.min(RESERVED_DESCRIPTORS_MAX, Math.ceil(descriptorLimit / 4));
+    this.#limit = descriptorLimit;
+    this.#highestDescriptor = descriptorLimit - Math.min(RESERVED_DESCRIPTORS_MAX, Math.ceil(descriptorLimit / 4));
   }
 
   listen(options: ListenOptions, events: AcceptEvents): TransportListener {
     const listener = new BunListener(options, events, this);
-    this.listeners.add(listener);
+    this.#listeners.add(listener);
     return listener;
   }
 
@@ -71,12 +71,12 @@ export class BunTransport implements Transport {
     try {
       handler();
     } catch (error) {
-      this.onBug(error);
+      this.#onBug(error);
     }
   }
 
   async connect(host: string, port: number, events: ConnectionEvents, tls?: ClientTls): Promise<TransportConnection> {
-    if (tls !== undefined) return this.connectSecurely(host, port, events, tls);
+    if (tls !== undefined) return this.#connectSecurely(host, port, events, tls);
     const socket = await Bun.connect<undefined>({
       hostname: host,
       port,
@@ -92,7 +92,7 @@ export class BunTransport implements Transport {
     return new SocketConnection(socket);
   }
 
-  private connectSecurely(host: string, port: number, events: ConnectionEvents, tls: ClientTls): Promise<TransportConnection> {
+  #connectSecurely(host: string, port: number, events: ConnectionEvents, tls: ClientTls): Promise<TransportConnection> {
     const connected = Promise.withResolvers<TransportConnection>();
     let socket: Socket<undefined> | undefined;
     let isSettled = false;
@@ -141,98 +141,98 @@ export class BunTransport implements Transport {
 
   /** The reason to pause accepting when a new connection has got this descriptor, or undefined. */
   findShortage(descriptor: number): string | undefined {
-    return descriptor >= this.highestDescriptor ? `descriptor ${descriptor} of ${this.limit} is in use` : undefined;
+    return descriptor >= this.#highestDescriptor ? `descriptor ${descriptor} of ${this.#limit} is in use` : undefined;
   }
 
   /** A connection has closed: there is room for another one. */
   tryAgain(): void {
-    for (const listener of this.listeners) listener.endShortage();
+    for (const listener of this.#listeners) listener.endShortage();
   }
 
   forget(listener: BunListener): void {
-    this.listeners.delete(listener);
+    this.#listeners.delete(listener);
   }
 }
 
 class BunListener implements TransportListener {
   readonly port: number;
-  private readonly options: ListenOptions;
-  private readonly events: AcceptEvents;
-  private readonly transport: BunTransport;
-  private active: TCPSocketListener<SocketState | undefined> | undefined;
-  private tls: TlsSettings | undefined;
+  readonly #options: ListenOptions;
+  readonly #events: AcceptEvents;
+  readonly #transport: BunTransport;
+  #active: TCPSocketListener<SocketState | undefined> | undefined;
+  #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
-  private heldDescriptor = -1;
+  #heldDescriptor = -1;
   /** Why nothing is accepted: descriptors are short, or the owner says so. */
-  private isShort = false;
-  private isHeld = false;
-  private isClosed = false;
+  #isShort = false;
+  #isHeld = false;
+  #isClosed = false;
   /** What the socket had dropped when addresses were last ignored; undefined: none are. */
-  private dropsBefore: number | undefined;
+  #dropsBefore: number | undefined;
 
   constructor(options: ListenOptions, events: AcceptEvents, transport: BunTransport) {
-    this.options = options;
-    this.events = events;
-    this.transport = transport;
-    this.tls = options.tls;
-    this.active = this.open();
-    this.port = this.active.port;
-    const descriptor = descriptorOf(this.active);
+    this.#options = options;
+    this.#events = events;
+    this.#transport = transport;
+    this.#tls = options.tls;
+    this.#active = this.#open();
+    this.port = this.#active.port;
+    const descriptor = descriptorOf(this.#active);
     if (descriptor >= 0) setBacklog(descriptor, options.backlog);
   }
 
-  private open(): TCPSocketListener<SocketState | undefined> {
-    return listenOn(this.options.setting ?? "listeners", this.options, (place) => this.bind(place));
+  #open(): TCPSocketListener<SocketState | undefined> {
+    return listenOn(this.#options.setting ?? "listeners", this.#options, (place) => this.#bind(place));
   }
 
-  private bind(place: { hostname: string; port: number; fd?: number }): TCPSocketListener<SocketState | undefined> {
+  #bind(place: { hostname: string; port: number; fd?: number }): TCPSocketListener<SocketState | undefined> {
     return Bun.listen<SocketState | undefined>({
       ...place,
       data: undefined,
-      ...(this.tls === undefined ? {} : { tls: toServerOptions(this.tls) }),
+      ...(this.#tls === undefined ? {} : { tls: toServerOptions(this.#tls) }),
       socket: {
-        open: (socket) => this.transport.guard(() => this.opened(socket)),
-        ...(this.tls === undefined ? {} : { handshake: this.shaken }),
-        data: (socket, chunk) => this.transport.guard(() => socket.data?.events.data(chunk)),
-        drain: (socket) => this.transport.guard(() => socket.data?.events.drained()),
-        close: (socket) => this.transport.guard(() => this.closed(socket)),
+        open: (socket) => this.#transport.guard(() => this.#opened(socket)),
+        ...(this.#tls === undefined ? {} : { handshake: this.#shaken }),
+        data: (socket, chunk) => this.#transport.guard(() => socket.data?.events.data(chunk)),
+        drain: (socket) => this.#transport.guard(() => socket.data?.events.drained()),
+        close: (socket) => this.#transport.guard(() => this.#closed(socket)),
         // A network error is followed by `close`; without a handler the runtime would print it.
         error: () => {},
       },
     });
   }
 
-  private opened(socket: ServerSocket): void {
-    const shortage = this.transport.findShortage(descriptorOf(socket));
-    if (shortage !== undefined && !this.isShort) {
-      this.isShort = true;
-      if (this.stopAccepting()) this.events.paused(shortage);
-      else this.isShort = false;
+  #opened(socket: ServerSocket): void {
+    const shortage = this.#transport.findShortage(descriptorOf(socket));
+    if (shortage !== undefined && !this.#isShort) {
+      this.#isShort = true;
+      if (this.#stopAccepting()) this.#events.paused(shortage);
+      else this.#isShort = false;
     }
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
-    if (this.tls === undefined) {
-      socket.data = { events: this.events.accept(new SocketConnection(socket)) };
+    if (this.#tls === undefined) {
+      socket.data = { events: this.#events.accept(new SocketConnection(socket)) };
       return;
     }
     const connection = new TlsConnection(socket);
-    const events = this.events.accept(connection);
+    const events = this.#events.accept(connection);
     // Turned away: it is closed already, and nothing more comes of it.
     if (connection.isTerminated) return;
-    const timer = this.transport.clock.schedule(HANDSHAKE_MS, () => this.refuse(socket, `no TLS handshake within ${HANDSHAKE_MS} ms`));
+    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, `no TLS handshake within ${HANDSHAKE_MS} ms`));
     socket.data = { events, handshake: { connection, timer } };
   }
 
   /** The TLS handshake has ended, well or not. */
-  private readonly shaken = (socket: ServerSocket, isDone: boolean, error: unknown): void =>
-    this.transport.guard(() => {
+  readonly #shaken = (socket: ServerSocket, isDone: boolean, error: unknown): void =>
+    this.#transport.guard(() => {
       const state = socket.data;
       if (state?.handshake === undefined) return;
       const certificate = isDone ? readPeerCertificate(socket) : undefined;
-      const isMissing = certificate === undefined && this.tls?.clientAuth === "required";
+      const isMissing = certificate === undefined && this.#tls?.clientAuth === "required";
       if (!isDone || isMissing || (certificate !== undefined && error !== null)) {
         // A client that has gone by itself knows why.
-        if (codeOf(error) !== "ECONNRESET") this.refuse(socket, describeFailure(error));
+        if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, describeFailure(error));
         return;
       }
       state.handshake.timer.cancel();
@@ -244,92 +244,92 @@ class BunListener implements TransportListener {
       state.events.secured?.();
     });
 
-  private refuse(socket: ServerSocket, reason: string): void {
+  #refuse(socket: ServerSocket, reason: string): void {
     const handshake = socket.data?.handshake;
     if (handshake === undefined) return;
     handshake.timer.cancel();
-    this.events.refused?.(handshake.connection.remoteAddress, reason);
+    this.#events.refused?.(handshake.connection.remoteAddress, reason);
     socket.terminate();
   }
 
-  private closed(socket: ServerSocket): void {
+  #closed(socket: ServerSocket): void {
     const state = socket.data;
     state?.handshake?.timer.cancel();
     socket.data = undefined;
     state?.events.ended();
-    this.transport.tryAgain();
+    this.#transport.tryAgain();
   }
 
   renewTls(tls: TlsSettings): void {
-    const former = this.tls;
-    this.tls = tls;
+    const former = this.#tls;
+    this.#tls = tls;
     // Who waits in the backlog of a held listener meets the new certificate when accepting goes on.
-    if (this.active === undefined || this.isClosed) return;
-    const descriptor = duplicateDescriptor(descriptorOf(this.active));
+    if (this.#active === undefined || this.#isClosed) return;
+    const descriptor = duplicateDescriptor(descriptorOf(this.#active));
     try {
       if (descriptor < 0) throw new Error("no file descriptor is free");
-      const renewed = this.adopt(descriptor);
-      this.active.stop();
-      this.active = renewed;
+      const renewed = this.#adopt(descriptor);
+      this.#active.stop();
+      this.#active = renewed;
     } catch (error) {
-      this.tls = former;
+      this.#tls = former;
       if (descriptor >= 0) closeDescriptor(descriptor);
       throw error;
     }
   }
 
   hold(isHeld: boolean): void {
-    this.isHeld = isHeld;
-    if (isHeld) this.stopAccepting();
-    else this.goOnAccepting();
+    this.#isHeld = isHeld;
+    if (isHeld) this.#stopAccepting();
+    else this.#goOnAccepting();
   }
 
   endShortage(): void {
-    if (!this.isShort || this.isClosed) return;
-    this.isShort = false;
-    this.goOnAccepting();
-    this.events.resumed();
+    if (!this.#isShort || this.#isClosed) return;
+    this.#isShort = false;
+    this.#goOnAccepting();
+    this.#events.resumed();
   }
 
   ignore(hosts: readonly string[]): number | undefined {
-    const descriptor = this.active === undefined ? this.heldDescriptor : descriptorOf(this.active);
-    if (this.isClosed || descriptor < 0) return 0;
+    const descriptor = this.#active === undefined ? this.#heldDescriptor : descriptorOf(this.#active);
+    if (this.#isClosed || descriptor < 0) return 0;
     const drops = countDrops(descriptor);
-    const ignored = (drops - (this.dropsBefore ?? drops)) >>> 0;
+    const ignored = (drops - (this.#dropsBefore ?? drops)) >>> 0;
     const isDone = hosts.length === 0 ? detachFilter(descriptor) : attachFilter(descriptor, buildSourceFilter(hosts));
-    this.dropsBefore = isDone && hosts.length > 0 ? drops : undefined;
+    this.#dropsBefore = isDone && hosts.length > 0 ? drops : undefined;
     return isDone ? ignored : undefined;
   }
 
   /** False when it cannot be: without a duplicate the listening socket would be lost, so accepting goes on. */
-  private stopAccepting(): boolean {
-    if (this.active === undefined || this.isClosed) return true;
-    this.heldDescriptor = duplicateDescriptor(descriptorOf(this.active));
-    if (this.heldDescriptor < 0) return false;
-    this.active.stop();
-    this.active = undefined;
+  #stopAccepting(): boolean {
+    if (this.#active === undefined || this.#isClosed) return true;
+    this.#heldDescriptor = duplicateDescriptor(descriptorOf(this.#active));
+    if (this.#heldDescriptor < 0) return false;
+    this.#active.stop();
+    this.#active = undefined;
     return true;
   }
 
-  private goOnAccepting(): void {
-    if (this.heldDescriptor < 0 || this.isClosed || this.isShort || this.isHeld) return;
-    const descriptor = this.heldDescriptor;
-    this.heldDescriptor = -1;
-    this.active = this.adopt(descriptor);
+  #goOnAccepting(): void {
+    if (this.#heldDescriptor < 0 || this.#isClosed || this.#isShort || this.#isHeld) return;
+    const descriptor = this.#heldDescriptor;
+    this.#heldDescriptor = -1;
+    this.#active = this.#adopt(descriptor);
   }
 
   /** Goes on with a listening socket that is open already. */
-  private adopt(descriptor: number): TCPSocketListener<SocketState | undefined> {
-    return this.bind({ hostname: this.options.host === "" ? "::" : this.options.host, port: this.port, fd: descriptor });
+  #adopt(descriptor: number): TCPSocketListener<SocketState | undefined> {
+    return this.#bind({ hostname: this.#options.host === "" ? "::" : this.#options.host, port: this.port, fd: descriptor });
   }
 
   close(): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.active?.stop();
-    if (this.heldDescriptor >= 0) closeDescriptor(this.heldDescriptor);
-    this.heldDescriptor = -1;
-    this.transport.forget(this);
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#active?.stop();
+    if (this.#heldDescriptor >= 0) closeDescriptor(this.#heldDescriptor);
+    this.#heldDescriptor = -1;
+    this.#transport.forget(this);
   }
 }
 

@@ -49,21 +49,21 @@ interface ApiMetrics {
 }
 
 export class Dispatcher {
-  private readonly handlers = new Map<number, { readonly handler: ApiHandler; readonly metrics: ApiMetrics }>();
-  private readonly clock: Clock;
-  private readonly metrics: Metrics;
+  readonly #handlers = new Map<number, { readonly handler: ApiHandler; readonly metrics: ApiMetrics }>();
+  readonly #clock: Clock;
+  readonly #metrics: Metrics;
 
   constructor(clock: Clock, metrics: Metrics) {
-    this.clock = clock;
-    this.metrics = metrics;
+    this.#clock = clock;
+    this.#metrics = metrics;
   }
 
   /** Before it, every API is unserved. */
   setHandlers(handlers: readonly ApiHandler[]): void {
-    const { metrics } = this;
+    const metrics = this.#metrics;
     for (const handler of handlers) {
       const labels = { api: handler.api.name };
-      this.handlers.set(handler.api.key, {
+      this.#handlers.set(handler.api.key, {
         handler,
         metrics: {
           requests: metrics.counter("weir_requests_total", "Requests answered.", labels),
@@ -87,7 +87,7 @@ export class Dispatcher {
       return malformed(`a request header cannot be read: ${messageOf(error)}`, null);
     }
     const { apiKey, apiVersion, correlationId } = prefix;
-    const handler = this.handlers.get(apiKey)?.handler;
+    const handler = this.#handlers.get(apiKey)?.handler;
     if (handler === undefined) return unserved(`API key ${apiKey} version ${apiVersion} is not served`, String(apiKey), frame);
     const isServed = apiVersion >= handler.minVersion && apiVersion <= handler.maxVersion;
     if (!isServed && apiKey !== API_VERSIONS_KEY) {
@@ -106,7 +106,7 @@ export class Dispatcher {
         frame,
         bodyAt: isServed ? reader.pos : frame.length,
         codedVersion: isServed ? apiVersion : 0,
-        receivedMs: this.clock.monotonicMs(),
+        receivedMs: this.#clock.monotonicMs(),
       };
     } catch (error) {
       const { name } = handler.api;
@@ -116,9 +116,9 @@ export class Dispatcher {
 
   /** What comes after SaslHandshake 0: the messages of SaslAuthenticate without anything around them. */
   routeToken(frame: Uint8Array): RoutedRequest | Rejection {
-    const handler = this.handlers.get(saslAuthenticateApi.key)?.handler;
+    const handler = this.#handlers.get(saslAuthenticateApi.key)?.handler;
     if (handler === undefined) return unserved("logins are not served", saslAuthenticateApi.name, frame);
-    const receivedMs = this.clock.monotonicMs();
+    const receivedMs = this.#clock.monotonicMs();
     return {
       kind: "routed",
       handler,
@@ -168,9 +168,9 @@ export class Dispatcher {
   }
 
   recordAnswered(request: RoutedRequest): void {
-    const metrics = this.handlers.get(request.handler.api.key)?.metrics;
+    const metrics = this.#handlers.get(request.handler.api.key)?.metrics;
     metrics?.requests.add(1);
-    metrics?.seconds.observe((this.clock.monotonicMs() - request.receivedMs) / 1000);
+    metrics?.seconds.observe((this.#clock.monotonicMs() - request.receivedMs) / 1000);
   }
 }
 

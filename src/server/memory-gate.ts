@@ -16,8 +16,8 @@ export interface PressureListener {
 export class MemoryGate {
   readonly budget: ByteBudget;
   readonly connections = new Set<PressureListener>();
-  private heldChunkBytes = 0;
-  private pressing = false;
+  #heldChunkBytes = 0;
+  #pressing = false;
 
   constructor(capacityBytes: number) {
     this.budget = new ByteBudget(capacityBytes, {
@@ -27,56 +27,56 @@ export class MemoryGate {
   }
 
   get heldBytes(): number {
-    return this.heldChunkBytes;
+    return this.#heldChunkBytes;
   }
 
   get isPressing(): boolean {
-    return this.pressing;
+    return this.#pressing;
   }
 
   hold(bytes: number): void {
-    this.heldChunkBytes += bytes;
-    if (!this.pressing && this.heldChunkBytes > this.budget.capacityBytes / 2) this.setPressing(true);
+    this.#heldChunkBytes += bytes;
+    if (!this.#pressing && this.#heldChunkBytes > this.budget.capacityBytes / 2) this.#setPressing(true);
   }
 
   unhold(bytes: number): void {
-    this.heldChunkBytes -= bytes;
-    if (this.pressing && this.heldChunkBytes < this.budget.capacityBytes / 4) this.setPressing(false);
+    this.#heldChunkBytes -= bytes;
+    if (this.#pressing && this.#heldChunkBytes < this.budget.capacityBytes / 4) this.#setPressing(false);
   }
 
-  private setPressing(isPressing: boolean): void {
-    this.pressing = isPressing;
+  #setPressing(isPressing: boolean): void {
+    this.#pressing = isPressing;
     for (const connection of [...this.connections]) connection.setPressure(isPressing);
   }
 }
 
 /** A claim on the budget shared by the frames of one chunk; given back when the last of them is done. */
 export class MemoryLease {
-  private readonly budget: ByteBudget;
-  private readonly bytes: number;
-  private references = 1;
-  private whenReleased: (() => void) | undefined;
+  readonly #budget: ByteBudget;
+  readonly #bytes: number;
+  #references = 1;
+  #whenReleased: (() => void) | undefined;
 
   /** `bytes` are claimed already. */
   constructor(budget: ByteBudget, bytes: number) {
-    this.budget = budget;
-    this.bytes = bytes;
+    this.#budget = budget;
+    this.#bytes = bytes;
   }
 
   /** Called once, when the last reference is gone: nothing of the bytes is needed any more. */
   onReleased(callback: () => void): void {
-    this.whenReleased = callback;
+    this.#whenReleased = callback;
   }
 
   retain(): this {
-    this.references++;
+    this.#references++;
     return this;
   }
 
   release(): void {
-    this.references--;
-    if (this.references > 0) return;
-    this.whenReleased?.();
-    this.budget.release(this.bytes);
+    this.#references--;
+    if (this.#references > 0) return;
+    this.#whenReleased?.();
+    this.#budget.release(this.#bytes);
   }
 }

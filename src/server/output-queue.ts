@@ -25,54 +25,54 @@ export interface OutputSink {
 const sizeOf = (piece: OutputPiece): number => (piece instanceof Uint8Array ? piece.length : piece.sizeBytes);
 
 export class OutputQueue {
-  private readonly sink: OutputSink;
-  private readonly staging: Uint8Array;
-  private readonly onLoaded: (error: unknown) => void;
-  private pieces: OutputPiece[] = [];
-  private first = 0;
-  private firstOffset = 0;
-  private loading: ByteSource | undefined;
-  private isDisposed = false;
-  private heldBytes = 0;
+  readonly #sink: OutputSink;
+  readonly #staging: Uint8Array;
+  readonly #onLoaded: (error: unknown) => void;
+  #pieces: OutputPiece[] = [];
+  #first = 0;
+  #firstOffset = 0;
+  #loading: ByteSource | undefined;
+  #isDisposed = false;
+  #heldBytes = 0;
 
   /** `onLoaded` is called when a load has settled: with undefined, flush again; with an error, close the connection. */
   constructor(sink: OutputSink, staging: Uint8Array, onLoaded: (error: unknown) => void) {
-    this.sink = sink;
-    this.staging = staging;
-    this.onLoaded = onLoaded;
+    this.#sink = sink;
+    this.#staging = staging;
+    this.#onLoaded = onLoaded;
   }
 
   get isEmpty(): boolean {
-    return this.first === this.pieces.length;
+    return this.#first === this.#pieces.length;
   }
 
   /** Private memory that waits here; byte sources hold none. */
   get privateBytes(): number {
-    return this.heldBytes;
+    return this.#heldBytes;
   }
 
   push(pieces: readonly OutputPiece[]): void {
-    assert(!this.isDisposed, "output pushed after dispose");
+    assert(!this.#isDisposed, "output pushed after dispose");
     for (const piece of pieces) {
-      if (piece instanceof Uint8Array) this.heldBytes += piece.length;
-      this.pieces.push(piece);
+      if (piece instanceof Uint8Array) this.#heldBytes += piece.length;
+      this.#pieces.push(piece);
     }
   }
 
   /** Hands the socket as much as it takes. Returns the bytes taken beside the outcome. */
   flush(): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
     let writtenBytes = 0;
-    while (this.loading === undefined) {
-      this.dropFinished();
-      const head = this.pieces[this.first];
+    while (this.#loading === undefined) {
+      this.#dropFinished();
+      const head = this.#pieces[this.#first];
       if (head === undefined) return { outcome: "empty", writtenBytes };
-      const bytes = directBytes(head, this.firstOffset) ?? this.stage();
+      const bytes = directBytes(head, this.#firstOffset) ?? this.#stage();
       if (bytes.length === 0) {
-        this.load(head as ByteSource);
+        this.#load(head as ByteSource);
         break;
       }
-      const taken = this.sink.write(bytes);
-      this.advance(taken);
+      const taken = this.#sink.write(bytes);
+      this.#advance(taken);
       writtenBytes += taken;
       if (taken < bytes.length) return { outcome: "blocked", writtenBytes };
     }
@@ -80,75 +80,75 @@ export class OutputQueue {
   }
 
   dispose(): void {
-    if (this.isDisposed) return;
-    this.isDisposed = true;
-    for (let index = this.first; index < this.pieces.length; index++) releasePiece(this.pieces[index]);
-    this.pieces = [];
-    this.first = 0;
-    this.heldBytes = 0;
+    if (this.#isDisposed) return;
+    this.#isDisposed = true;
+    for (let index = this.#first; index < this.#pieces.length; index++) releasePiece(this.#pieces[index]);
+    this.#pieces = [];
+    this.#first = 0;
+    this.#heldBytes = 0;
   }
 
   /** Copies what fits, from the head on, up to the first piece that is not in memory or is better written directly. */
-  private stage(): Uint8Array {
+  #stage(): Uint8Array {
     let filled = 0;
-    let offset = this.firstOffset;
-    for (let index = this.first; index < this.pieces.length && filled < this.staging.length; index++) {
-      const piece = this.pieces[index]!;
-      if (index > this.first && directBytes(piece, 0) !== undefined) break;
-      const length = Math.min(sizeOf(piece) - offset, this.staging.length - filled);
+    let offset = this.#firstOffset;
+    for (let index = this.#first; index < this.#pieces.length && filled < this.#staging.length; index++) {
+      const piece = this.#pieces[index]!;
+      if (index > this.#first && directBytes(piece, 0) !== undefined) break;
+      const length = Math.min(sizeOf(piece) - offset, this.#staging.length - filled);
       if (piece instanceof Uint8Array) {
-        this.staging.set(piece.subarray(offset, offset + length), filled);
-      } else if (length > 0 && !piece.tryCopy(offset, length, this.staging, filled)) break;
+        this.#staging.set(piece.subarray(offset, offset + length), filled);
+      } else if (length > 0 && !piece.tryCopy(offset, length, this.#staging, filled)) break;
       filled += length;
       offset = 0;
     }
-    return this.staging.subarray(0, filled);
+    return this.#staging.subarray(0, filled);
   }
 
-  private load(source: ByteSource): void {
-    this.loading = source;
+  #load(source: ByteSource): void {
+    this.#loading = source;
     source.load().then(
-      () => this.loaded(undefined),
-      (error: unknown) => this.loaded(error ?? new Error("a byte source could not be read")),
+      () => this.#loaded(undefined),
+      (error: unknown) => this.#loaded(error ?? new Error("a byte source could not be read")),
     );
   }
 
-  private loaded(error: unknown): void {
-    this.loading = undefined;
-    if (!this.isDisposed) this.onLoaded(error);
+  #loaded(error: unknown): void {
+    this.#loading = undefined;
+    if (!this.#isDisposed) this.#onLoaded(error);
   }
 
-  private advance(taken: number): void {
+  #advance(taken: number): void {
     let left = taken;
     while (left > 0) {
-      const piece = this.pieces[this.first];
+      const piece = this.#pieces[this.#first];
       assert(piece !== undefined, "more was taken than was offered");
-      const rest = sizeOf(piece) - this.firstOffset;
+      const rest = sizeOf(piece) - this.#firstOffset;
       if (left < rest) {
-        this.firstOffset += left;
+        this.#firstOffset += left;
         return;
       }
       left -= rest;
-      this.pop(piece);
+      this.#pop(piece);
     }
   }
 
-  private dropFinished(): void {
-    for (let head = this.pieces[this.first]; head !== undefined && sizeOf(head) === this.firstOffset; head = this.pieces[this.first])
-      this.pop(head);
+  #dropFinished(): void {
+    for (let head = this.#pieces[this.#first]; head !== undefined && sizeOf(head) === this.#firstOffset; head = this.#pieces[this.#first])
+      this.#pop(head);
   }
 
-  private pop(piece: OutputPiece): void {
-    this.first++;
-    this.firstOffset = 0;
-    if (piece instanceof Uint8Array) this.heldBytes -= piece.length;
+  #pop(piece: OutputPiece): void {
+    this.#first++;
+    this.#firstOffset = 0;
+    if (piece instanceof Uint8Array) this.#heldBytes -= piece.length;
     else piece.release();
-    if (this.first === this.pieces.length) {
-      this.pieces.length = 0;
-      this.first = 0;
-    } else if (this.first >= COMPACT_AT) {
-      this.pieces.splice(0, this.first);
-      this.first = 0;
+    if (this.#first === this.#pieces.length) {
+      this.#pieces.length = 0;
+      this.#first = 0;
+    } else if (this.#first >= COMPACT_AT) {
+      this.#pieces.splice(0, this.#first);
+      this.#first = 0;
     }
   }
 }

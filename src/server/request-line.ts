@@ -32,140 +32,140 @@ export interface RequestLineEvents {
 }
 
 export class RequestLine {
-  private readonly dispatcher: Dispatcher;
-  private readonly view: ConnectionView;
-  private readonly events: RequestLineEvents;
-  private readonly slots: Slot[] = [];
+  readonly #dispatcher: Dispatcher;
+  readonly #view: ConnectionView;
+  readonly #events: RequestLineEvents;
+  readonly #slots: Slot[] = [];
   /** Index of the first slot that has not begun. */
-  private nextToBegin = 0;
-  private isSerialRunning = false;
-  private isAdmissionPending = false;
-  private isClosed = false;
-  private isAdvancing = false;
+  #nextToBegin = 0;
+  #isSerialRunning = false;
+  #isAdmissionPending = false;
+  #isClosed = false;
+  #isAdvancing = false;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestLineEvents) {
-    this.dispatcher = dispatcher;
-    this.view = view;
-    this.events = events;
+    this.#dispatcher = dispatcher;
+    this.#view = view;
+    this.#events = events;
   }
 
   get length(): number {
-    return this.slots.length;
+    return this.#slots.length;
   }
 
   /** A request runs that may delete the user of this connection. Nothing else runs then. */
   get mayEndOwnLogin(): boolean {
-    const request = this.isSerialRunning ? this.slots[0]?.request : undefined;
+    const request = this.#isSerialRunning ? this.#slots[0]?.request : undefined;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
   }
 
   /** The lease is given back when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
-    this.slots.push({ request, lease, state: "waiting", output: undefined });
-    this.advance();
+    this.#slots.push({ request, lease, state: "waiting", output: undefined });
+    this.#advance();
   }
 
   /** The connection is gone: nothing begins or is sent any more; what runs gives its memory back when it ends. */
   close(): void {
-    this.isClosed = true;
-    for (const slot of this.slots) {
+    this.#isClosed = true;
+    for (const slot of this.#slots) {
       if (slot.state === "waiting") slot.lease.release();
       else if (slot.state === "answered") for (const piece of slot.output?.pieces ?? []) releasePiece(piece);
     }
-    this.slots.length = 0;
-    this.nextToBegin = 0;
+    this.#slots.length = 0;
+    this.#nextToBegin = 0;
   }
 
-  private advance(): void {
-    if (this.isAdvancing) return;
-    this.isAdvancing = true;
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
     try {
       let isChanged = true;
-      while (isChanged && !this.isClosed) isChanged = this.emitAnswered() || this.beginNext();
+      while (isChanged && !this.#isClosed) isChanged = this.#emitAnswered() || this.#beginNext();
     } finally {
-      this.isAdvancing = false;
+      this.#isAdvancing = false;
     }
   }
 
-  private emitAnswered(): boolean {
-    const head = this.slots[0];
+  #emitAnswered(): boolean {
+    const head = this.#slots[0];
     if (head?.state !== "answered") return false;
-    this.slots.shift();
-    this.nextToBegin--;
-    if (head.output !== undefined) this.events.send(head.output);
-    if (!this.isClosed) this.events.shortened();
+    this.#slots.shift();
+    this.#nextToBegin--;
+    if (head.output !== undefined) this.#events.send(head.output);
+    if (!this.#isClosed) this.#events.shortened();
     return true;
   }
 
-  private beginNext(): boolean {
-    const slot = this.slots[this.nextToBegin];
-    if (slot === undefined || this.isSerialRunning || this.isAdmissionPending) return false;
+  #beginNext(): boolean {
+    const slot = this.#slots[this.#nextToBegin];
+    if (slot === undefined || this.#isSerialRunning || this.#isAdmissionPending) return false;
     const { request } = slot;
-    const isAlone = this.nextToBegin === 0;
+    const isAlone = this.#nextToBegin === 0;
     if (request.kind === "rejected") {
-      if (isAlone) this.events.rejected(request);
+      if (isAlone) this.#events.rejected(request);
       return false;
     }
     if (request.handler.kind === "serial" && !isAlone) return false;
-    const decoded = this.events.findRefusal(request) ?? this.dispatcher.decode(request);
+    const decoded = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request);
     if (decoded.kind === "rejected") {
       slot.request = decoded;
-      if (isAlone) this.events.rejected(decoded);
+      if (isAlone) this.#events.rejected(decoded);
       return false;
     }
     slot.state = "running";
-    this.nextToBegin++;
-    this.begin(slot, request, decoded.message);
+    this.#nextToBegin++;
+    this.#begin(slot, request, decoded.message);
     return true;
   }
 
-  private begin(slot: Slot, request: RoutedRequest, message: unknown): void {
+  #begin(slot: Slot, request: RoutedRequest, message: unknown): void {
     const { handler } = request;
-    const context = this.dispatcher.contextOf(request, this.view);
+    const context = this.#dispatcher.contextOf(request, this.#view);
     try {
       if (handler.kind === "serial") {
-        this.isSerialRunning = true;
+        this.#isSerialRunning = true;
         const answer = handler.handle(message, context);
-        if (answer instanceof Promise) this.await(slot, request, answer);
-        else this.answered(slot, request, answer);
+        if (answer instanceof Promise) this.#await(slot, request, answer);
+        else this.#answered(slot, request, answer);
         return;
       }
       const { admitted, answer } = handler.begin(message, context);
       if (admitted !== undefined) {
-        this.isAdmissionPending = true;
+        this.#isAdmissionPending = true;
         const goOn = (): void => {
-          this.isAdmissionPending = false;
-          this.advance();
+          this.#isAdmissionPending = false;
+          this.#advance();
         };
         admitted.then(goOn, goOn);
       }
-      this.await(slot, request, answer);
+      this.#await(slot, request, answer);
     } catch (error) {
-      this.failed(slot, request, error);
+      this.#failed(slot, request, error);
     }
   }
 
-  private await(slot: Slot, request: RoutedRequest, answer: Promise<unknown>): void {
-    answer.then((response) => this.answered(slot, request, response)).catch((error: unknown) => this.failed(slot, request, error));
+  #await(slot: Slot, request: RoutedRequest, answer: Promise<unknown>): void {
+    answer.then((response) => this.#answered(slot, request, response)).catch((error: unknown) => this.#failed(slot, request, error));
   }
 
-  private answered(slot: Slot, request: RoutedRequest, response: unknown): void {
-    const output = response === undefined ? undefined : this.dispatcher.encode(request, response);
+  #answered(slot: Slot, request: RoutedRequest, response: unknown): void {
+    const output = response === undefined ? undefined : this.#dispatcher.encode(request, response);
     slot.state = "answered";
     slot.lease.release();
-    this.dispatcher.recordAnswered(request);
-    if (this.isClosed) {
+    this.#dispatcher.recordAnswered(request);
+    if (this.#isClosed) {
       for (const piece of output?.pieces ?? []) releasePiece(piece);
       return;
     }
     slot.output = output;
-    if (request.handler.kind === "serial") this.isSerialRunning = false;
-    this.advance();
+    if (request.handler.kind === "serial") this.#isSerialRunning = false;
+    this.#advance();
   }
 
-  private failed(slot: Slot, request: RoutedRequest, error: unknown): void {
+  #failed(slot: Slot, request: RoutedRequest, error: unknown): void {
     if (slot.state === "running") slot.lease.release();
     slot.state = "answered";
-    if (!this.isClosed) this.events.failed(request, error);
+    if (!this.#isClosed) this.#events.failed(request, error);
   }
 }

@@ -10,25 +10,25 @@ import type { Clock } from "../base/clock.ts";
 const LATE_MS = 2_000;
 
 export class Standstill {
-  private readonly clock: Clock;
-  private dueMs: number;
-  private dueWallMs: number;
+  readonly #clock: Clock;
+  #dueMs: number;
+  #dueWallMs: number;
 
   constructor(clock: Clock) {
-    this.clock = clock;
-    this.dueMs = clock.monotonicMs();
-    this.dueWallMs = clock.wallMs();
+    this.#clock = clock;
+    this.#dueMs = clock.monotonicMs();
+    this.#dueWallMs = clock.wallMs();
   }
 
   /** The event loop takes its turns, and should take another one within `withinMs`. */
   expectTurn(withinMs: number): void {
-    this.dueMs = this.clock.monotonicMs() + withinMs;
-    this.dueWallMs = this.clock.wallMs() + withinMs;
+    this.#dueMs = this.#clock.monotonicMs() + withinMs;
+    this.#dueWallMs = this.#clock.wallMs() + withinMs;
   }
 
   /** How long the turn was overdue, when that is a standstill; undefined after `expectTurn`. */
   measure(nowMs: number): number | undefined {
-    const lateMs = Math.max(nowMs - this.dueMs, this.clock.wallMs() - this.dueWallMs);
+    const lateMs = Math.max(nowMs - this.#dueMs, this.#clock.wallMs() - this.#dueWallMs);
     return lateMs > LATE_MS ? lateMs : undefined;
   }
 }

@@ -14,23 +14,23 @@ export const HANDSHAKE_MS = 10_000;
 export class TlsConnection extends SocketConnection {
   peerSubject: string | undefined;
   isTerminated = false;
-  private isSecured = false;
-  private isPaused = false;
+  #isSecured = false;
+  #isPaused = false;
 
   secured(peerSubject: string | undefined): void {
     this.peerSubject = peerSubject;
-    this.isSecured = true;
-    if (this.isPaused) super.pause();
+    this.#isSecured = true;
+    if (this.#isPaused) super.pause();
   }
 
   override pause(): void {
-    this.isPaused = true;
-    if (this.isSecured) super.pause();
+    this.#isPaused = true;
+    if (this.#isSecured) super.pause();
   }
 
   override resume(): void {
-    this.isPaused = false;
-    if (this.isSecured) super.resume();
+    this.#isPaused = false;
+    if (this.#isSecured) super.resume();
   }
 
   override terminate(): void {

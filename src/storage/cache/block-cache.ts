@@ -17,48 +17,48 @@ interface CachedBlock {
 }
 
 export class BlockCache {
-  private readonly kept: LruCache<CachedBlock>;
-  private readonly passed: LruCache<CachedBlock>;
+  readonly #kept: LruCache<CachedBlock>;
+  readonly #passed: LruCache<CachedBlock>;
 
   constructor(capacityBytes: number) {
     const passedBytes = Math.min(Math.floor(capacityBytes / 4), PASSED_MAX_BYTES);
     const drop = ({ held }: CachedBlock): void => held.release();
-    this.passed = new LruCache(passedBytes, drop);
-    this.kept = new LruCache(capacityBytes - passedBytes, drop);
+    this.#passed = new LruCache(passedBytes, drop);
+    this.#kept = new LruCache(capacityBytes - passedBytes, drop);
   }
 
   get usedBytes(): number {
-    return this.kept.usedBytes + this.passed.usedBytes;
+    return this.#kept.usedBytes + this.#passed.usedBytes;
   }
 
   has(key: string): boolean {
-    return this.kept.has(key) || this.passed.has(key);
+    return this.#kept.has(key) || this.#passed.has(key);
   }
 
   /** Still the cache's: whoever goes on with it after this turn retains it first. */
   get(key: string): HeldBlock | undefined {
-    const kept = this.kept.get(key);
+    const kept = this.#kept.get(key);
     if (kept !== undefined) return kept.held;
-    const passed = this.passed.take(key);
+    const passed = this.#passed.take(key);
     if (passed === undefined) return undefined;
     // Handed to the caller before it can fall out again.
     const { held } = passed;
-    this.kept.set(key, passed, held.sizeBytes);
-    return this.kept.has(key) ? held : undefined;
+    this.#kept.set(key, passed, held.sizeBytes);
+    return this.#kept.has(key) ? held : undefined;
   }
 
   /** Takes over one hold of `held`. */
   set(key: string, held: HeldBlock): void {
-    this.passed.delete(key);
-    this.kept.set(key, { held, wasPassed: false }, held.sizeBytes);
+    this.#passed.delete(key);
+    this.#kept.set(key, { held, wasPassed: false }, held.sizeBytes);
   }
 
   /** A sequential reader has gone on behind the block. */
   notePassed(key: string): void {
-    const cached = this.kept.peek(key);
+    const cached = this.#kept.peek(key);
     if (cached === undefined || cached.wasPassed) return;
     cached.wasPassed = true;
-    this.kept.take(key);
-    this.passed.set(key, cached, cached.held.sizeBytes);
+    this.#kept.take(key);
+    this.#passed.set(key, cached, cached.held.sizeBytes);
   }
 }

@@ -8,37 +8,37 @@ interface Entry<Value> {
 
 export class LruCache<Value> {
   readonly capacityBytes: number;
-  private readonly entries = new Map<string, Entry<Value>>();
-  private readonly onDropped: ((value: Value) => void) | undefined;
-  private used = 0;
+  readonly #entries = new Map<string, Entry<Value>>();
+  readonly #onDropped: ((value: Value) => void) | undefined;
+  #used = 0;
 
   /** `onDropped` receives each value that falls out, is replaced, deleted or not kept at all; not of one that is taken. */
   constructor(capacityBytes: number, onDropped?: (value: Value) => void) {
     this.capacityBytes = capacityBytes;
-    this.onDropped = onDropped;
+    this.#onDropped = onDropped;
   }
 
   get usedBytes(): number {
-    return this.used;
+    return this.#used;
   }
   get size(): number {
-    return this.entries.size;
+    return this.#entries.size;
   }
 
   has(key: string): boolean {
-    return this.entries.has(key);
+    return this.#entries.has(key);
   }
 
   /** Without counting as a use. */
   peek(key: string): Value | undefined {
-    return this.entries.get(key)?.value;
+    return this.#entries.get(key)?.value;
   }
 
   get(key: string): Value | undefined {
-    const entry = this.entries.get(key);
+    const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    this.entries.delete(key);
-    this.entries.set(key, entry);
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
     return entry.value;
   }
 
@@ -47,32 +47,32 @@ export class LruCache<Value> {
     assert(sizeBytes >= 0, "a size is not negative");
     this.delete(key);
     if (sizeBytes > this.capacityBytes) {
-      this.onDropped?.(value);
+      this.#onDropped?.(value);
       return;
     }
-    this.entries.set(key, { value, sizeBytes });
-    this.used += sizeBytes;
-    for (const [oldest] of this.entries) {
-      if (this.used <= this.capacityBytes) break;
+    this.#entries.set(key, { value, sizeBytes });
+    this.#used += sizeBytes;
+    for (const [oldest] of this.#entries) {
+      if (this.#used <= this.capacityBytes) break;
       this.delete(oldest);
     }
   }
 
   /** Out of the cache and to the caller. */
   take(key: string): Value | undefined {
-    const entry = this.entries.get(key);
+    const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    this.entries.delete(key);
-    this.used -= entry.sizeBytes;
+    this.#entries.delete(key);
+    this.#used -= entry.sizeBytes;
     return entry.value;
   }
 
   delete(key: string): void {
     const value = this.take(key);
-    if (value !== undefined) this.onDropped?.(value);
+    if (value !== undefined) this.#onDropped?.(value);
   }
 
   clear(): void {
-    for (const key of [...this.entries.keys()]) this.delete(key);
+    for (const key of [...this.#entries.keys()]) this.delete(key);
   }
 }

@@ -16,34 +16,34 @@ export interface MemoryLease {
 }
 
 export class MemoryBudget {
-  private readonly budget: ByteBudget;
+  readonly #budget: ByteBudget;
 
   constructor(capacityBytes: number) {
-    this.budget = new ByteBudget(capacityBytes);
+    this.#budget = new ByteBudget(capacityBytes);
   }
 
   get capacityBytes(): number {
-    return this.budget.capacityBytes;
+    return this.#budget.capacityBytes;
   }
   /** 0 when nothing is held: the leak counter of M12. */
   get usedBytes(): number {
-    return this.budget.usedBytes;
+    return this.#budget.usedBytes;
   }
 
   tryAcquire(bytes: number): MemoryLease | undefined {
-    return this.budget.tryClaim(bytes) ? new Lease(this.budget, bytes) : undefined;
+    return this.#budget.tryClaim(bytes) ? new Lease(this.#budget, bytes) : undefined;
   }
 
   /** Rejects with `signal.reason` when aborted first. */
   async acquire(bytes: number, signal?: AbortSignal): Promise<MemoryLease> {
     signal?.throwIfAborted();
-    if (!this.budget.tryClaim(bytes)) await this.wait(bytes, signal);
-    return new Lease(this.budget, bytes);
+    if (!this.#budget.tryClaim(bytes)) await this.#wait(bytes, signal);
+    return new Lease(this.#budget, bytes);
   }
 
-  private wait(bytes: number, signal: AbortSignal | undefined): Promise<void> {
+  #wait(bytes: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const wait = this.budget.waitFor(bytes, () => {
+      const wait = this.#budget.waitFor(bytes, () => {
         signal?.removeEventListener("abort", onAbort);
         resolve();
       });
@@ -57,29 +57,29 @@ export class MemoryBudget {
 }
 
 class Lease implements MemoryLease {
-  private readonly budget: ByteBudget;
-  private held: number;
-  private isReleased = false;
+  readonly #budget: ByteBudget;
+  #held: number;
+  #isReleased = false;
 
   constructor(budget: ByteBudget, bytes: number) {
-    this.budget = budget;
-    this.held = bytes;
+    this.#budget = budget;
+    this.#held = bytes;
   }
 
   get bytes(): number {
-    return this.held;
+    return this.#held;
   }
 
   shrinkTo(bytes: number): void {
-    if (bytes >= this.held) return;
-    const given = this.held - bytes;
-    this.held = bytes;
-    this.budget.release(given);
+    if (bytes >= this.#held) return;
+    const given = this.#held - bytes;
+    this.#held = bytes;
+    this.#budget.release(given);
   }
 
   release(): void {
-    assert(!this.isReleased, "a lease is released once");
-    this.isReleased = true;
+    assert(!this.#isReleased, "a lease is released once");
+    this.#isReleased = true;
     this.shrinkTo(0);
   }
 }

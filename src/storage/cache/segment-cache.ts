@@ -59,77 +59,77 @@ interface FetchedRange {
 }
 
 export class SegmentCache {
-  private readonly store: ObjectStore;
-  private readonly jobs: Jobs;
-  private readonly crc32c: Crc32c;
-  private readonly fetchBudget: MemoryBudget;
-  private readonly rangeBuffers: BufferPool;
-  private readonly blockBuffers: BufferPool;
-  private readonly blocks: BlockCache;
-  private readonly indexes: LruCache<SegmentIndex>;
-  private readonly smallObjects: SmallObjects;
-  private readonly blockFlights = new Map<string, BlockFlight>();
+  readonly #store: ObjectStore;
+  readonly #jobs: Jobs;
+  readonly #crc32c: Crc32c;
+  readonly #fetchBudget: MemoryBudget;
+  readonly #rangeBuffers: BufferPool;
+  readonly #blockBuffers: BufferPool;
+  readonly #blocks: BlockCache;
+  readonly #indexes: LruCache<SegmentIndex>;
+  readonly #smallObjects: SmallObjects;
+  readonly #blockFlights = new Map<string, BlockFlight>();
   /** All checkpoints of an object, by its key. */
-  private readonly checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
-  private readonly checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
-  private readonly indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
+  readonly #checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
+  readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
+  readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
 
   constructor(options: SegmentCacheOptions) {
-    this.store = options.store;
-    this.jobs = options.jobs;
-    this.crc32c = options.crc32c;
-    this.fetchBudget = options.fetchBudget;
+    this.#store = options.store;
+    this.#jobs = options.jobs;
+    this.#crc32c = options.crc32c;
+    this.#fetchBudget = options.fetchBudget;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
-    this.indexes = new LruCache(indexCapacity);
+    this.#indexes = new LruCache(indexCapacity);
     const smallCapacity = Math.min(Math.floor(options.capacityBytes / 4), SMALL_OBJECTS_MAX_BYTES);
-    this.smallObjects = new SmallObjects(options.store, options.fetchBudget, smallCapacity);
-    this.blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity, 0));
+    this.#smallObjects = new SmallObjects(options.store, options.fetchBudget, smallCapacity);
+    this.#blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity, 0));
     const pool = { clock: options.clock, idleMs: MEMORY_IDLE_MS, poisonReleased: options.poisonReleased ?? false };
-    this.rangeBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_RANGE_BYTES });
-    this.blockBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_BLOCK_BYTES });
+    this.#rangeBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_RANGE_BYTES });
+    this.#blockBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_BLOCK_BYTES });
   }
 
   get usedBytes(): number {
-    return this.blocks.usedBytes + this.indexes.usedBytes + this.checkpoints.usedBytes + this.smallObjects.usedBytes;
+    return this.#blocks.usedBytes + this.#indexes.usedBytes + this.#checkpoints.usedBytes + this.#smallObjects.usedBytes;
   }
   /** Requests under way: 0 when idle. */
   get flightCount(): number {
-    return this.blockFlights.size + this.indexFlights.size + this.checkpointFlights.size;
+    return this.#blockFlights.size + this.#indexFlights.size + this.#checkpointFlights.size;
   }
 
   /** There is room to fetch what nobody waits for yet. */
   get canReadAhead(): boolean {
-    return this.fetchBudget.usedBytes * 2 <= this.fetchBudget.capacityBytes;
+    return this.#fetchBudget.usedBytes * 2 <= this.#fetchBudget.capacityBytes;
   }
 
   peekIndex(objectKey: string): SegmentIndex | undefined {
-    return this.indexes.get(objectKey);
+    return this.#indexes.get(objectKey);
   }
   /** A block that is at hand; the caller releases it. */
   takeBlock(objectKey: string, blockNumber: number): HeldBlock | undefined {
-    return this.blocks.get(blockKey(objectKey, blockNumber))?.retain();
+    return this.#blocks.get(blockKey(objectKey, blockNumber))?.retain();
   }
   /** A sequential reader has read the block to its end: it is not worth much memory, unless somebody asks for it again. */
   notePassed(objectKey: string, blockNumber: number): void {
-    this.blocks.notePassed(blockKey(objectKey, blockNumber));
+    this.#blocks.notePassed(blockKey(objectKey, blockNumber));
   }
 
   /** Undefined: there is no such object. One ranged read; of a small object it brings `stream`'s blocks along. */
   getIndex(objectKey: string, stream: StreamId): Promise<SegmentIndex | undefined> {
-    const cached = this.indexes.get(objectKey);
+    const cached = this.#indexes.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
-    return this.singleFlight(this.indexFlights, objectKey, () => this.fetchIndex(objectKey, stream));
+    return this.#singleFlight(this.#indexFlights, objectKey, () => this.#fetchIndex(objectKey, stream));
   }
 
-  private async fetchIndex(objectKey: string, stream: StreamId): Promise<SegmentIndex | undefined> {
-    const lease = await this.fetchBudget.acquire(SEGMENT_TAIL_BYTES);
+  async #fetchIndex(objectKey: string, stream: StreamId): Promise<SegmentIndex | undefined> {
+    const lease = await this.#fetchBudget.acquire(SEGMENT_TAIL_BYTES);
     try {
-      const tail = await this.store.getTail(objectKey, SEGMENT_TAIL_BYTES);
+      const tail = await this.#store.getTail(objectKey, SEGMENT_TAIL_BYTES);
       if (tail === undefined) return undefined;
-      const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.crc32c);
-      this.indexes.set(objectKey, index, index.sizeBytes);
-      this.adoptCheckpoints(index, tail.bytes, tail.sizeBytes - tail.bytes.length);
-      if (tail.bytes.length === tail.sizeBytes) await this.adoptBlocks(index, stream, tail.bytes);
+      const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#crc32c);
+      this.#indexes.set(objectKey, index, index.sizeBytes);
+      this.#adoptCheckpoints(index, tail.bytes, tail.sizeBytes - tail.bytes.length);
+      if (tail.bytes.length === tail.sizeBytes) await this.#adoptBlocks(index, stream, tail.bytes);
       return index;
     } finally {
       lease.release();
@@ -137,21 +137,21 @@ export class SegmentCache {
   }
 
   /** Checkpoints lie just before the index. Where they came with it, a new owner opens its partitions with one request. */
-  private adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
+  #adoptCheckpoints({ objectKey, checkpointsPosition, position }: SegmentIndex, tail: Uint8Array, tailPosition: number): void {
     if (checkpointsPosition < tailPosition || checkpointsPosition === position) return;
     const bytes = new Uint8Array(tail.subarray(checkpointsPosition - tailPosition, position - tailPosition));
-    this.checkpoints.set(objectKey, bytes, bytes.length);
+    this.#checkpoints.set(objectKey, bytes, bytes.length);
   }
 
   /** The whole object came with its tail: keep what the asker will want next. A damaged block is found again, and named, by who reads it. */
-  private async adoptBlocks(index: SegmentIndex, stream: StreamId, object: Uint8Array): Promise<void> {
+  async #adoptBlocks(index: SegmentIndex, stream: StreamId, object: Uint8Array): Promise<void> {
     const entry = index.findStream(stream);
     if (entry === undefined) return;
     for (let number = entry.firstBlock; number < entry.firstBlock + entry.blockCount; number += 1) {
       const block = index.getBlock(number);
       try {
         const stored = object.subarray(block.position, block.position + block.storedBytes);
-        this.blocks.set(blockKey(index.objectKey, number), await this.open(index, stream, block, stored));
+        this.#blocks.set(blockKey(index.objectKey, number), await this.#open(index, stream, block, stored));
       } catch {
         return;
       }
@@ -165,8 +165,8 @@ export class SegmentCache {
   async getBlock(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): Promise<HeldBlock | undefined> {
     const cached = this.takeBlock(index.objectKey, number);
     if (cached !== undefined) return cached;
-    if (!this.blockFlights.has(blockKey(index.objectKey, number))) this.startFetch(index, stream, number, throughNumber);
-    const flight = this.blockFlights.get(blockKey(index.objectKey, number));
+    if (!this.#blockFlights.has(blockKey(index.objectKey, number))) this.#startFetch(index, stream, number, throughNumber);
+    const flight = this.#blockFlights.get(blockKey(index.objectKey, number));
     assert(flight !== undefined, "a fetch that was started is under way");
     flight.waiters += 1;
     return flight.block;
@@ -174,28 +174,28 @@ export class SegmentCache {
 
   /** Asks for block `number` and those up to `throughNumber` that one GET brings along, if nobody has; returns the number after the last one. */
   prefetchBlocks(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
-    return this.isNear(index.objectKey, number) ? number + 1 : this.startFetch(index, stream, number, throughNumber);
+    return this.#isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
   }
 
   /** At hand or on its way. */
-  private isNear(objectKey: string, number: number): boolean {
+  #isNear(objectKey: string, number: number): boolean {
     const key = blockKey(objectKey, number);
-    return this.blockFlights.has(key) || this.blocks.has(key);
+    return this.#blockFlights.has(key) || this.#blocks.has(key);
   }
 
   /** One GET for `number` and the blocks behind it up to `throughNumber`, until one that is near; returns the number after the last one. */
-  private startFetch(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
+  #startFetch(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
     const entries = [index.getBlock(number)];
     let storedBytes = entries[0]?.storedBytes ?? 0;
     for (let next = number + 1; next <= throughNumber; next += 1) {
       const entry = index.getBlock(next);
-      if (storedBytes + entry.storedBytes > FETCH_MAX_BYTES || this.isNear(index.objectKey, next)) break;
+      if (storedBytes + entry.storedBytes > FETCH_MAX_BYTES || this.#isNear(index.objectKey, next)) break;
       storedBytes += entry.storedBytes;
       entries.push(entry);
     }
-    const whole = this.smallObjects.tryRead(index, stream);
-    const range = whole === undefined ? this.fetchRange(index.objectKey, entries) : this.shareRange(whole, entries);
-    const opened = entries.map((entry) => this.startFlight(index, stream, entry, range));
+    const whole = this.#smallObjects.tryRead(index, stream);
+    const range = whole === undefined ? this.#fetchRange(index.objectKey, entries) : this.#shareRange(whole, entries);
+    const opened = entries.map((entry) => this.#startFlight(index, stream, entry, range));
     void Promise.allSettled(opened).then(() =>
       range.then(
         (fetched) => fetched?.release(),
@@ -205,20 +205,20 @@ export class SegmentCache {
     return number + entries.length;
   }
 
-  private async fetchRange(objectKey: string, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
+  async #fetchRange(objectKey: string, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
     const start = entries[0]?.position ?? 0;
     const last = entries.at(-1);
     const end = (last?.position ?? 0) + (last?.storedBytes ?? 0);
     let cost = end - start;
     for (const entry of entries) cost += entry.rawBytes;
-    const lease = await this.fetchBudget.acquire(cost);
-    const memory = this.rangeBuffers.take(end - start);
+    const lease = await this.#fetchBudget.acquire(cost);
+    const memory = this.#rangeBuffers.take(end - start);
     const release = (): void => {
-      this.rangeBuffers.give(memory);
+      this.#rangeBuffers.give(memory);
       lease.release();
     };
     try {
-      const bytes = await this.store.get(objectKey, { start, end }, { into: memory.subarray(0, end - start) });
+      const bytes = await this.#store.get(objectKey, { start, end }, { into: memory.subarray(0, end - start) });
       if (bytes !== undefined) return { position: start, bytes, release };
     } catch (error) {
       release();
@@ -228,15 +228,15 @@ export class SegmentCache {
     return undefined;
   }
 
-  private async shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
+  async #shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
     const bytes = await whole;
     if (bytes === undefined) return undefined;
-    const lease = await this.fetchBudget.acquire(entries.reduce((sum, { rawBytes }) => sum + rawBytes, 0));
+    const lease = await this.#fetchBudget.acquire(entries.reduce((sum, { rawBytes }) => sum + rawBytes, 0));
     return { position: 0, bytes, release: () => lease.release() };
   }
 
   /** Settles once the block is in the cache, and held for each of those who wait for it. */
-  private startFlight(
+  #startFlight(
     index: SegmentIndex,
     stream: StreamId,
     entry: BlockEntry,
@@ -248,30 +248,30 @@ export class SegmentCache {
         const fetched = await range;
         if (fetched === undefined) return undefined;
         const position = entry.position - fetched.position;
-        const held = await this.open(index, stream, entry, fetched.bytes.subarray(position, position + entry.storedBytes));
+        const held = await this.#open(index, stream, entry, fetched.bytes.subarray(position, position + entry.storedBytes));
         for (let i = 0; i < flight.waiters; i += 1) held.retain();
-        this.blocks.set(key, held);
+        this.#blocks.set(key, held);
         return held;
       } finally {
-        this.blockFlights.delete(key);
+        this.#blockFlights.delete(key);
       }
     };
     const flight: BlockFlight = { block: start(), waiters: 0 };
-    this.blockFlights.set(key, flight);
+    this.#blockFlights.set(key, flight);
     // Read-ahead may leave a failure to nobody; who wants the block meets it again.
     flight.block.catch(() => undefined);
     return flight.block;
   }
 
   /** Held once, for the cache. */
-  private async open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
-    const memory = this.blockBuffers.take(entry.rawBytes);
+  async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
+    const memory = this.#blockBuffers.take(entry.rawBytes);
     try {
-      const block = await openBlock(index, stream, entry, stored, this.crc32c, this.jobs, memory);
-      return new HeldBlock(block, memory, this.blockBuffers, 1);
+      const block = await openBlock(index, stream, entry, stored, this.#crc32c, this.#jobs, memory);
+      return new HeldBlock(block, memory, this.#blockBuffers, 1);
     } catch (error) {
-      this.blockBuffers.give(memory);
-      this.smallObjects.forget(index.objectKey);
+      this.#blockBuffers.give(memory);
+      this.#smallObjects.forget(index.objectKey);
       throw error;
     }
   }
@@ -286,36 +286,36 @@ export class SegmentCache {
     const range = isSmall
       ? { start, end: index.position }
       : { start: checkpoint.position, end: checkpoint.position + checkpoint.sizeBytes };
-    const read = isSmall ? await this.getCheckpoints(index.objectKey, range) : await this.store.get(index.objectKey, range);
+    const read = isSmall ? await this.#getCheckpoints(index.objectKey, range) : await this.#store.get(index.objectKey, range);
     if (read === undefined) return undefined;
     const at = checkpoint.position - range.start;
     const bytes = read.slice(at, at + checkpoint.sizeBytes);
-    if (bytes.length !== checkpoint.sizeBytes || this.crc32c(bytes, 0, bytes.length) !== checkpoint.crc) {
-      this.checkpoints.delete(index.objectKey);
+    if (bytes.length !== checkpoint.sizeBytes || this.#crc32c(bytes, 0, bytes.length) !== checkpoint.crc) {
+      this.#checkpoints.delete(index.objectKey);
       throw segmentDamaged(index.objectKey, `checkpoint of ${streamKey(entry.stream)}`, "wrong CRC32C");
     }
     return bytes;
   }
 
   /** A broker that takes over opens all partitions of an object at once: one request brings their checkpoints. */
-  private getCheckpoints(objectKey: string, range: { readonly start: number; readonly end: number }): Promise<Uint8Array | undefined> {
-    const cached = this.checkpoints.get(objectKey);
+  #getCheckpoints(objectKey: string, range: { readonly start: number; readonly end: number }): Promise<Uint8Array | undefined> {
+    const cached = this.#checkpoints.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
-    return this.singleFlight(this.checkpointFlights, objectKey, async () => {
-      const bytes = await this.store.get(objectKey, range);
-      if (bytes !== undefined) this.checkpoints.set(objectKey, bytes, bytes.length);
+    return this.#singleFlight(this.#checkpointFlights, objectKey, async () => {
+      const bytes = await this.#store.get(objectKey, range);
+      if (bytes !== undefined) this.#checkpoints.set(objectKey, bytes, bytes.length);
       return bytes;
     });
   }
 
   /** After a 404: nothing about the object is to be believed. */
   forget(objectKey: string): void {
-    this.indexes.delete(objectKey);
-    this.smallObjects.forget(objectKey);
-    this.checkpoints.delete(objectKey);
+    this.#indexes.delete(objectKey);
+    this.#smallObjects.forget(objectKey);
+    this.#checkpoints.delete(objectKey);
   }
 
-  private singleFlight<Value>(flights: Map<string, Promise<Value>>, key: string, begin: () => Promise<Value>): Promise<Value> {
+  #singleFlight<Value>(flights: Map<string, Promise<Value>>, key: string, begin: () => Promise<Value>): Promise<Value> {
     const flying = flights.get(key);
     if (flying !== undefined) return flying;
     const flight = begin().finally(() => flights.delete(key));

@@ -40,22 +40,22 @@ export class SegmentIndex {
   readonly objectSizeBytes: number;
   /** Where the index begins: blocks and checkpoints lie below. */
   readonly position: number;
-  private readonly bytes: Uint8Array;
-  private readonly view: DataView;
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
 
   private constructor(objectKey: string, bytes: Uint8Array, position: number, objectSizeBytes: number) {
     this.objectKey = objectKey;
-    this.bytes = bytes;
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.position = position;
     this.objectSizeBytes = objectSizeBytes;
-    this.streamCount = this.view.getUint32(8);
-    this.blockCount = this.view.getUint32(12);
+    this.streamCount = this.#view.getUint32(8);
+    this.blockCount = this.#view.getUint32(12);
   }
 
   /** Bytes of memory that the index holds. */
   get sizeBytes(): number {
-    return this.bytes.length;
+    return this.#bytes.length;
   }
 
   /**
@@ -82,16 +82,16 @@ export class SegmentIndex {
     const start = footer - length;
     if (crc32c(tail, start, footer) !== view.getUint32(footer + 12)) throw damaged("index", "wrong CRC32C");
     const index = new SegmentIndex(objectKey, tail.slice(start, footer), position, objectSizeBytes);
-    index.check();
+    index.#check();
     return index;
   }
 
-  private check(): void {
+  #check(): void {
     const damaged = (detail: string) => format.segmentDamaged(this.objectKey, "index", detail);
-    if (!format.hasMagic(this.bytes, 0, format.INDEX_MAGIC)) throw damaged("wrong magic");
-    if (this.view.getUint16(4) !== format.SEGMENT_VERSION) throw format.segmentVersionUnknown(this.objectKey, this.view.getUint16(4));
+    if (!format.hasMagic(this.#bytes, 0, format.INDEX_MAGIC)) throw damaged("wrong magic");
+    if (this.#view.getUint16(4) !== format.SEGMENT_VERSION) throw format.segmentVersionUnknown(this.objectKey, this.#view.getUint16(4));
     const expected = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * this.streamCount + format.BLOCK_ENTRY_BYTES * this.blockCount;
-    if (expected !== this.bytes.length) throw damaged("its counts and length disagree");
+    if (expected !== this.#bytes.length) throw damaged("its counts and length disagree");
     let block = 0;
     for (let i = 0; i < this.streamCount; i += 1) {
       const stream = this.getStream(i);
@@ -116,8 +116,8 @@ export class SegmentIndex {
   getStream(i: number): StreamEntry {
     assert(i >= 0 && i < this.streamCount, "a stream entry's number is in range");
     const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * i;
-    const view = this.view;
-    const topicId = Buffer.from(this.bytes.buffer, this.bytes.byteOffset + at, 16).toString("base64url");
+    const view = this.#view;
+    const topicId = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + at, 16).toString("base64url");
     return {
       stream: { topicId, partition: view.getInt32(at + 16) },
       firstBlock: view.getUint32(at + 20),
@@ -138,7 +138,7 @@ export class SegmentIndex {
   get checkpointsPosition(): number {
     for (let i = 0; i < this.streamCount; i += 1) {
       const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * i;
-      if (this.view.getUint32(at + 28) !== 0) return getUint64(this.view, at + 32);
+      if (this.#view.getUint32(at + 28) !== 0) return getUint64(this.#view, at + 32);
     }
     return this.position;
   }
@@ -150,7 +150,7 @@ export class SegmentIndex {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * middle;
-      const order = Buffer.compare(this.bytes.subarray(at, at + 16), wanted) || this.view.getInt32(at + 16) - id.partition;
+      const order = Buffer.compare(this.#bytes.subarray(at, at + 16), wanted) || this.#view.getInt32(at + 16) - id.partition;
       if (order === 0) return this.getStream(middle);
       if (order < 0) low = middle + 1;
       else high = middle;
@@ -161,7 +161,7 @@ export class SegmentIndex {
   getBlock(number: number): BlockEntry {
     assert(number >= 0 && number < this.blockCount, "a block's number is in range");
     const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * this.streamCount + format.BLOCK_ENTRY_BYTES * number;
-    const view = this.view;
+    const view = this.#view;
     return {
       number,
       position: getUint64(view, at),
@@ -186,7 +186,7 @@ export class SegmentIndex {
     const ends = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * this.streamCount + 32;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (getUint64(this.view, ends + format.BLOCK_ENTRY_BYTES * middle) > offset) high = middle;
+      if (getUint64(this.#view, ends + format.BLOCK_ENTRY_BYTES * middle) > offset) high = middle;
       else low = middle + 1;
     }
     return low < end ? low : undefined;

@@ -38,28 +38,28 @@ function makeColumns(capacity: number): Columns {
 }
 
 export class BatchIndex {
-  private columns = makeColumns(INITIAL_CAPACITY);
-  private mask = INITIAL_CAPACITY - 1;
-  private head = 0;
-  private end = 0;
+  #columns = makeColumns(INITIAL_CAPACITY);
+  #mask = INITIAL_CAPACITY - 1;
+  #head = 0;
+  #end = 0;
 
   /** Sequence of the oldest batch held. */
   get headSequence(): number {
-    return this.head;
+    return this.#head;
   }
   /** Sequence that the next batch gets. */
   get endSequence(): number {
-    return this.end;
+    return this.#end;
   }
 
   push(baseOffset: number, lastOffset: number, maxTimestampMs: number, term: number, location: WalLocation): void {
-    if (this.end - this.head === this.columns.capacity) this.resize(this.columns.capacity * 2);
-    const columns = this.columns;
-    if (this.end > this.head) {
-      assert(baseOffset === (columns.lastOffset[(this.end - 1) & this.mask] ?? -1) + 1, "batches of a stream are contiguous");
+    if (this.#end - this.#head === this.#columns.capacity) this.#resize(this.#columns.capacity * 2);
+    const columns = this.#columns;
+    if (this.#end > this.#head) {
+      assert(baseOffset === (columns.lastOffset[(this.#end - 1) & this.#mask] ?? -1) + 1, "batches of a stream are contiguous");
     }
     assertSafe(lastOffset, "lastOffset");
-    const slot = this.end & this.mask;
+    const slot = this.#end & this.#mask;
     columns.baseOffset[slot] = baseOffset;
     columns.lastOffset[slot] = lastOffset;
     columns.maxTimestampMs[slot] = maxTimestampMs;
@@ -68,28 +68,28 @@ export class BatchIndex {
     columns.walOffset[slot] = location.offset;
     columns.length[slot] = location.length;
     columns.term[slot] = term;
-    this.end += 1;
+    this.#end += 1;
   }
 
   /** Drops batches below `sequence`. Gives memory back once three quarters of the columns are empty. */
   trimTo(sequence: number): void {
-    assert(sequence <= this.end, "an index is trimmed to what it holds");
-    if (sequence <= this.head) return;
-    this.head = sequence;
-    const count = this.end - this.head;
-    if (this.columns.capacity > 64 && count * 4 < this.columns.capacity) {
+    assert(sequence <= this.#end, "an index is trimmed to what it holds");
+    if (sequence <= this.#head) return;
+    this.#head = sequence;
+    const count = this.#end - this.#head;
+    if (this.#columns.capacity > 64 && count * 4 < this.#columns.capacity) {
       let capacity = INITIAL_CAPACITY;
       while (capacity < count * 2) capacity *= 2;
-      this.resize(capacity);
+      this.#resize(capacity);
     }
   }
 
-  private resize(capacity: number): void {
-    const from = this.columns;
+  #resize(capacity: number): void {
+    const from = this.#columns;
     const to = makeColumns(capacity);
     const mask = capacity - 1;
-    for (let sequence = this.head; sequence < this.end; sequence += 1) {
-      const source = sequence & this.mask;
+    for (let sequence = this.#head; sequence < this.#end; sequence += 1) {
+      const source = sequence & this.#mask;
       const target = sequence & mask;
       to.baseOffset[target] = from.baseOffset[source] ?? 0;
       to.lastOffset[target] = from.lastOffset[source] ?? 0;
@@ -100,40 +100,40 @@ export class BatchIndex {
       to.length[target] = from.length[source] ?? 0;
       to.term[target] = from.term[source] ?? 0;
     }
-    this.columns = to;
-    this.mask = mask;
+    this.#columns = to;
+    this.#mask = mask;
   }
 
   holds(sequence: number): boolean {
-    return sequence >= this.head && sequence < this.end;
+    return sequence >= this.#head && sequence < this.#end;
   }
 
-  private slot(sequence: number): number {
+  #slot(sequence: number): number {
     assert(this.holds(sequence), "a batch that is asked for is in the index");
-    return sequence & this.mask;
+    return sequence & this.#mask;
   }
 
   baseOffset(sequence: number): number {
-    return this.columns.baseOffset[this.slot(sequence)] ?? 0;
+    return this.#columns.baseOffset[this.#slot(sequence)] ?? 0;
   }
   lastOffset(sequence: number): number {
-    return this.columns.lastOffset[this.slot(sequence)] ?? 0;
+    return this.#columns.lastOffset[this.#slot(sequence)] ?? 0;
   }
   maxTimestampMs(sequence: number): number {
-    return this.columns.maxTimestampMs[this.slot(sequence)] ?? 0;
+    return this.#columns.maxTimestampMs[this.#slot(sequence)] ?? 0;
   }
   lengthBytes(sequence: number): number {
-    return this.columns.length[this.slot(sequence)] ?? 0;
+    return this.#columns.length[this.#slot(sequence)] ?? 0;
   }
   term(sequence: number): number {
-    return this.columns.term[this.slot(sequence)] ?? 0;
+    return this.#columns.term[this.#slot(sequence)] ?? 0;
   }
   lsn(sequence: number): Lsn {
-    return (this.columns.lsn[this.slot(sequence)] ?? 0) as Lsn;
+    return (this.#columns.lsn[this.#slot(sequence)] ?? 0) as Lsn;
   }
   location(sequence: number): WalLocation {
-    const slot = this.slot(sequence);
-    const columns = this.columns;
+    const slot = this.#slot(sequence);
+    const columns = this.#columns;
     return {
       lsn: (columns.lsn[slot] ?? 0) as Lsn,
       ringBlock: columns.ringBlock[slot] ?? 0,
@@ -144,11 +144,11 @@ export class BatchIndex {
 
   /** Sequence of the batch that contains `offset`, else of the first above it; `endSequence` when there is none. */
   find(offset: number): number {
-    let low = this.head;
-    let high = this.end;
+    let low = this.#head;
+    let high = this.#end;
     while (low < high) {
       const middle = low + Math.floor((high - low) / 2);
-      if ((this.columns.lastOffset[middle & this.mask] ?? 0) >= offset) high = middle;
+      if ((this.#columns.lastOffset[middle & this.#mask] ?? 0) >= offset) high = middle;
       else low = middle + 1;
     }
     return low;

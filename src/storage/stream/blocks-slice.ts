@@ -11,15 +11,15 @@ export class BlocksSlice implements RecordsSlice {
   readonly firstOffset: number;
   readonly nextOffset: number;
   readonly sizeBytes: number;
-  private pieces: readonly BlockPiece[] | undefined;
-  private readonly lease: MemoryLease;
+  #pieces: readonly BlockPiece[] | undefined;
+  readonly #lease: MemoryLease;
 
   /** Takes over the holds of `pieces` and the lease. */
   constructor(firstOffset: number, nextOffset: number, pieces: readonly BlockPiece[], lease: MemoryLease) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;
-    this.pieces = pieces;
-    this.lease = lease;
+    this.#pieces = pieces;
+    this.#lease = lease;
     this.sizeBytes = pieces.reduce((sum, { held, firstBatch, endBatch }) => {
       return sum + held.block.batchStart(endBatch) - held.block.batchStart(firstBatch);
     }, 0);
@@ -28,7 +28,7 @@ export class BlocksSlice implements RecordsSlice {
   tryCopy(from: number, length: number, target: Uint8Array, targetOffset: number): boolean {
     assert(from >= 0 && from + length <= this.sizeBytes, "a copy stays within the slice");
     for (let done = 0; done < length; ) {
-      const part = this.viewAt(from + done, length - done);
+      const part = this.#viewAt(from + done, length - done);
       target.set(part, targetOffset + done);
       done += part.length;
     }
@@ -36,14 +36,14 @@ export class BlocksSlice implements RecordsSlice {
   }
 
   tryView(from: number): Uint8Array {
-    return this.viewAt(from, this.sizeBytes);
+    return this.#viewAt(from, this.sizeBytes);
   }
 
   /** Bytes from `from` on as far as they lie in one block, at most `maxLength` of them. */
-  private viewAt(from: number, maxLength: number): Uint8Array {
-    assert(this.pieces !== undefined, "a slice is not used after its release");
+  #viewAt(from: number, maxLength: number): Uint8Array {
+    assert(this.#pieces !== undefined, "a slice is not used after its release");
     let position = 0;
-    for (const { held, firstBatch, endBatch } of this.pieces) {
+    for (const { held, firstBatch, endBatch } of this.#pieces) {
       const { block } = held;
       const start = block.batchStart(firstBatch) + from - position;
       const end = block.batchStart(endBatch);
@@ -58,9 +58,9 @@ export class BlocksSlice implements RecordsSlice {
   }
 
   release(): void {
-    assert(this.pieces !== undefined, "a slice is released once");
-    releasePieces(this.pieces);
-    this.pieces = undefined;
-    this.lease.release();
+    assert(this.#pieces !== undefined, "a slice is released once");
+    releasePieces(this.#pieces);
+    this.#pieces = undefined;
+    this.#lease.release();
   }
 }

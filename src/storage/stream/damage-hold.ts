@@ -11,45 +11,45 @@ import { type StreamId, type StreamKey, streamKey } from "../types.ts";
 import type { DamageReport, RecoveredEntry } from "../wal/wal.ts";
 
 export class DamageHold {
-  private readonly held = new Map<StreamKey, StreamId>();
-  private readonly gaps: string;
+  readonly #held = new Map<StreamKey, StreamId>();
+  readonly #gaps: string;
 
   /** `own`: entries of the present ownership (`findOwnEntries`). `streams`: all that were this broker's when the WAL was opened. */
   constructor(damage: DamageReport | undefined, own: readonly RecoveredEntry[], streams: Iterable<StreamId>) {
-    this.gaps = damage?.gaps.map(({ fromLsn, toLsn }) => `${fromLsn}-${toLsn}`).join(", ") ?? "";
+    this.#gaps = damage?.gaps.map(({ fromLsn, toLsn }) => `${fromLsn}-${toLsn}`).join(", ") ?? "";
     const lastGapEnd = damage?.gaps.at(-1)?.toLsn;
     if (lastGapEnd === undefined) return;
     const unharmed = findUnharmed(own, lastGapEnd);
     for (const id of streams) {
       const key = streamKey(id);
-      if (!unharmed.has(key)) this.held.set(key, id);
+      if (!unharmed.has(key)) this.#held.set(key, id);
     }
   }
 
   /** How many streams are held: 0 when there is no damage, or none that matters any more. */
   get size(): number {
-    return this.held.size;
+    return this.#held.size;
   }
 
   has(key: StreamKey): boolean {
-    return this.held.has(key);
+    return this.#held.has(key);
   }
 
   getStreams(): readonly StreamId[] {
-    return [...this.held.values()];
+    return [...this.#held.values()];
   }
 
   /** The stream is gone: what it may have lost does not matter. */
   drop(key: StreamKey): void {
-    this.held.delete(key);
+    this.#held.delete(key);
   }
 
   /** Throws Trouble "stream-damaged". */
   refuse(key: StreamKey): void {
-    if (!this.held.has(key)) return;
+    if (!this.#held.has(key)) return;
     throw new Trouble({
       code: "stream-damaged",
-      message: `partition ${key} is offline: the WAL cannot be read at LSN ${this.gaps}, and acknowledged records of the partition may be lost there`,
+      message: `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`,
       retryable: false,
       remedy: "restore the WAL's volume from a snapshot, or delete the topic; see docs/alerts.md#held-partitions",
     });

@@ -30,23 +30,23 @@ type EntryScratch = { -readonly [Field in keyof WalEntryInput]: WalEntryInput[Fi
 export class LocalStream implements Stream {
   readonly id: StreamId;
   readonly log: StreamLog;
-  private readonly wal: Wal;
-  private readonly releases: ReleaseTracker;
-  private readonly reader: CatchUpReader;
-  private readonly noteAppend: (log: StreamLog, bytes: number) => void;
-  private readonly readAhead: ReadAhead;
-  private readonly scratch: EntryScratch;
-  private isClosed = false;
+  readonly #wal: Wal;
+  readonly #releases: ReleaseTracker;
+  readonly #reader: CatchUpReader;
+  readonly #noteAppend: (log: StreamLog, bytes: number) => void;
+  readonly #readAhead: ReadAhead;
+  readonly #scratch: EntryScratch;
+  #isClosed = false;
 
   constructor(options: LocalStreamOptions) {
     this.log = options.log;
     this.id = options.log.id;
-    this.wal = options.wal;
-    this.releases = options.releases;
-    this.reader = options.reader;
-    this.noteAppend = options.noteAppend;
-    this.readAhead = new ReadAhead(options.reader.maxWindowBytes);
-    this.scratch = {
+    this.#wal = options.wal;
+    this.#releases = options.releases;
+    this.#reader = options.reader;
+    this.#noteAppend = options.noteAppend;
+    this.#readAhead = new ReadAhead(options.reader.maxWindowBytes);
+    this.#scratch = {
       stream: this.id,
       kind: BATCH_ENTRY_KIND,
       term: 0,
@@ -69,13 +69,14 @@ export class LocalStream implements Stream {
     return this.log.committedEndOffset;
   }
   get localStartOffset(): number {
-    this.dropUnreachable();
+    this.#dropUnreachable();
     return this.log.tailStartOffset;
   }
 
   append(input: AppendInput, reservation: Reservation): void {
-    const { log, scratch } = this;
-    assert(!this.isClosed, "a closed stream takes no appends");
+    const { log } = this;
+    const scratch = this.#scratch;
+    assert(!this.#isClosed, "a closed stream takes no appends");
     assert(input.baseOffset === log.nextOffset, "an append begins at the next offset");
     assert(input.lastOffset >= input.baseOffset && input.end > input.start, "a batch covers offsets and has bytes");
     scratch.term = input.term;
@@ -85,11 +86,11 @@ export class LocalStream implements Stream {
     scratch.source = input.source;
     scratch.start = input.start;
     scratch.end = input.end;
-    const location = this.wal.append(scratch, reservation);
+    const location = this.#wal.append(scratch, reservation);
     log.index.push(input.baseOffset, input.lastOffset, input.maxTimestampMs, input.term, location);
     log.nextOffset = input.lastOffset + 1;
-    this.releases.noteAppend(log, location.lsn, log.nextOffset);
-    this.noteAppend(log, input.end - input.start);
+    this.#releases.noteAppend(log, location.lsn, log.nextOffset);
+    this.#noteAppend(log, input.end - input.start);
   }
 
   tryRead(fromOffset: number, limits: ReadLimits): RecordsSlice | undefined {
@@ -99,24 +100,24 @@ export class LocalStream implements Stream {
     if (fromOffset < log.tailStartOffset) return undefined;
     const sequence = log.index.find(fromOffset);
     if (!log.index.holds(sequence)) return emptySlice(fromOffset);
-    if (this.wal.tryView(log.index.location(sequence)) === undefined) return undefined;
+    if (this.#wal.tryView(log.index.location(sequence)) === undefined) return undefined;
     const bounded = endOffset === limits.endOffset ? limits : { ...limits, endOffset };
     const selection = selectTail(log, sequence, fromOffset, bounded, Number.MAX_SAFE_INTEGER - sequence);
     if (selection.sizeBytes === 0) return emptySlice(fromOffset);
-    return new TailSlice(this.reader, log, sequence, log.index.baseOffset(sequence), selection.nextOffset, selection.sizeBytes);
+    return new TailSlice(this.#reader, log, sequence, log.index.baseOffset(sequence), selection.nextOffset, selection.sizeBytes);
   }
 
   async read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice> {
-    return this.tryRead(fromOffset, limits) ?? (await this.reader.read(this.log, fromOffset, limits, this.readAhead, signal));
+    return this.tryRead(fromOffset, limits) ?? (await this.#reader.read(this.log, fromOffset, limits, this.#readAhead, signal));
   }
 
   async findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined> {
     const bound = Math.min(endOffset, this.log.durableEndOffset);
-    return (await findFirstAtTime(this.log, this.reader.objects, timestampMs, fromOffset, bound))?.baseOffset;
+    return (await findFirstAtTime(this.log, this.#reader.objects, timestampMs, fromOffset, bound))?.baseOffset;
   }
 
   async findMaxTimestampBatch(fromOffset: number, endOffset: number): Promise<{ baseOffset: number; maxTimestampMs: number } | undefined> {
-    return await findGreatestTime(this.log, this.reader.objects, fromOffset, Math.min(endOffset, this.log.durableEndOffset));
+    return await findGreatestTime(this.log, this.#reader.objects, fromOffset, Math.min(endOffset, this.log.durableEndOffset));
   }
 
   /** What is not committed yet is still uploaded in order: the metadata log decides what becomes of it. */
@@ -130,16 +131,16 @@ export class LocalStream implements Stream {
   }
 
   /** Drops references to committed batches that neither ring nor device has any more. */
-  private dropUnreachable(): void {
+  #dropUnreachable(): void {
     const { index, committedSequence } = this.log;
     while (index.headSequence < committedSequence) {
       const head = index.headSequence;
-      if (this.wal.isOnDevice(index.lsn(head)) || this.wal.tryView(index.location(head)) !== undefined) return;
+      if (this.#wal.isOnDevice(index.lsn(head)) || this.#wal.tryView(index.location(head)) !== undefined) return;
       index.trimTo(head + 1);
     }
   }
 
   close(): void {
-    this.isClosed = true;
+    this.#isClosed = true;
   }
 }

@@ -49,35 +49,35 @@ const RESOLVE_ATTEMPTS = 4;
 const INDEXES_AHEAD = 8;
 
 export class ObjectReader {
-  private readonly ranges: CommittedRangesPort;
+  readonly #ranges: CommittedRangesPort;
   readonly cache: SegmentCache;
 
   constructor(ranges: CommittedRangesPort, cache: SegmentCache) {
-    this.ranges = ranges;
+    this.#ranges = ranges;
     this.cache = cache;
   }
 
   getRanges(id: StreamId): readonly CommittedRange[] {
-    return this.ranges.getRanges(id);
+    return this.#ranges.getRanges(id);
   }
 
   /** Selects batches from the one that contains `fromOffset` (else the first above it) on. The first block is fetched; later ones are taken when at hand. */
   async select(id: StreamId, fromOffset: number, limits: SelectLimits): Promise<Selection> {
     const pieces: BlockPiece[] = [];
     try {
-      return await this.selectInto(pieces, id, fromOffset, limits);
+      return await this.#selectInto(pieces, id, fromOffset, limits);
     } catch (error) {
       releasePieces(pieces);
       throw error;
     }
   }
 
-  private async selectInto(pieces: BlockPiece[], id: StreamId, fromOffset: number, limits: SelectLimits): Promise<Selection> {
+  async #selectInto(pieces: BlockPiece[], id: StreamId, fromOffset: number, limits: SelectLimits): Promise<Selection> {
     let sizeBytes = 0;
     let firstOffset = fromOffset;
     let nextOffset = fromOffset;
     while (nextOffset < limits.endOffset) {
-      const found = pieces.length === 0 ? await this.fetchBlock(id, nextOffset, limits.windowBytes) : this.takeBlock(id, nextOffset);
+      const found = pieces.length === 0 ? await this.fetchBlock(id, nextOffset, limits.windowBytes) : this.#takeBlock(id, nextOffset);
       if (found === undefined) break;
       const { held, range } = found;
       const { block } = held;
@@ -127,7 +127,7 @@ export class ObjectReader {
   async locate(id: StreamId, offset: number, missingKey: string | undefined): Promise<Located | undefined> {
     let missing = missingKey;
     for (let attempt = 0; attempt < RESOLVE_ATTEMPTS; attempt += 1) {
-      const range = this.ranges.findRange(id, offset);
+      const range = this.#ranges.findRange(id, offset);
       if (range === undefined) return undefined;
       if (range.objectKey === missing) throw segmentMissing(range.objectKey, `${streamKey(id)} at offset ${offset}`);
       const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id);
@@ -142,7 +142,7 @@ export class ObjectReader {
 
   /** The border of committed batches at `offset`, or the last one below it. Reads a block at most. */
   async findBorder(id: StreamId, offset: number): Promise<number> {
-    const range = this.ranges.findRange(id, offset);
+    const range = this.#ranges.findRange(id, offset);
     if (range === undefined || range.baseOffset >= offset) return offset;
     const found = await this.fetchBlock(id, offset, 0);
     if (found === undefined) return offset;
@@ -154,10 +154,10 @@ export class ObjectReader {
     if (start === offset) return offset;
     if (before !== undefined) return before;
     // The batches before lie in another block.
-    return Math.max(found.range.baseOffset, await this.findEndBefore(id, found));
+    return Math.max(found.range.baseOffset, await this.#findEndBefore(id, found));
   }
 
-  private async findEndBefore(id: StreamId, { range, blockNumber }: FoundBlock): Promise<number> {
+  async #findEndBefore(id: StreamId, { range, blockNumber }: FoundBlock): Promise<number> {
     const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id);
     const first = index?.findStream(range.storedAs ?? id)?.firstBlock;
     return index === undefined || first === undefined || first === blockNumber ? 0 : index.getBlock(blockNumber - 1).endOffset;
@@ -172,8 +172,8 @@ export class ObjectReader {
     }
   }
 
-  private takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
-    const range = this.ranges.findRange(id, offset);
+  #takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
+    const range = this.#ranges.findRange(id, offset);
     const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
     if (range === undefined || index === undefined) return undefined;
     const { blockNumber } = locateIn(index, range, id, offset);
@@ -193,7 +193,7 @@ export class ObjectReader {
         const located = await this.locate(id, cursor.aheadOffset, undefined);
         if (located === undefined) return;
         const { index, range, blockNumber } = located;
-        this.askForIndexes(id, range.endOffset, endOffset);
+        this.#askForIndexes(id, range.endOffset, endOffset);
         const end = this.cache.prefetchBlocks(index, id, blockNumber, lastWithin(located, left));
         for (let number = blockNumber; number < end; number += 1) {
           const entry = index.getBlock(number);
@@ -208,10 +208,10 @@ export class ObjectReader {
   }
 
   /** A stream with few records has a small range in each of many objects. One after the other, each of them would take a round trip. */
-  private askForIndexes(id: StreamId, fromOffset: number, endOffset: number): void {
+  #askForIndexes(id: StreamId, fromOffset: number, endOffset: number): void {
     let offset = fromOffset;
     for (let count = 0; count < INDEXES_AHEAD && offset < endOffset && this.cache.canReadAhead; count += 1) {
-      const range = this.ranges.findRange(id, offset);
+      const range = this.#ranges.findRange(id, offset);
       if (range === undefined) return;
       // Whoever needs it asks again, and receives the error.
       this.cache.getIndex(range.objectKey, range.storedAs ?? id).catch(() => undefined);

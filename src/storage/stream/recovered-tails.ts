@@ -32,52 +32,52 @@ export function findOwnEntries(
 }
 
 export class RecoveredTails {
-  private readonly entries = new Map<StreamKey, RecoveredEntry[]>();
+  readonly #entries = new Map<StreamKey, RecoveredEntry[]>();
   /** Streams with entries above their committed end, and the bytes of these. */
-  private readonly waiting = new Map<StreamKey, { readonly id: StreamId; bytes: number }>();
+  readonly #waiting = new Map<StreamKey, { readonly id: StreamId; bytes: number }>();
 
-  private readonly damageHold: DamageHold;
+  readonly #damageHold: DamageHold;
 
   /** `own`: see `findOwnEntries`. */
   constructor(own: readonly RecoveredEntry[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
-    this.damageHold = damageHold;
+    this.#damageHold = damageHold;
     for (const entry of own) {
       const key = streamKey(entry.stream);
-      const entries = this.entries.get(key);
-      if (entries === undefined) this.entries.set(key, [entry]);
+      const entries = this.#entries.get(key);
+      if (entries === undefined) this.#entries.set(key, [entry]);
       else entries.push(entry);
       if (entry.lastOffset < ranges.getCommittedEnd(entry.stream)) continue;
-      const waiting = this.waiting.get(key) ?? { id: entry.stream, bytes: 0 };
+      const waiting = this.#waiting.get(key) ?? { id: entry.stream, bytes: 0 };
       waiting.bytes += entry.location.length;
-      this.waiting.set(key, waiting);
+      this.#waiting.set(key, waiting);
     }
   }
 
   get isEmpty(): boolean {
-    return this.waiting.size === 0 && this.damageHold.size === 0;
+    return this.#waiting.size === 0 && this.#damageHold.size === 0;
   }
 
   getStreams(): readonly StreamId[] {
-    const held = this.damageHold.getStreams().filter((id) => !this.waiting.has(streamKey(id)));
-    return [...[...this.waiting.values()].map(({ id }) => id), ...held];
+    const held = this.#damageHold.getStreams().filter((id) => !this.#waiting.has(streamKey(id)));
+    return [...[...this.#waiting.values()].map(({ id }) => id), ...held];
   }
 
   /** Entries of the stream above its committed end wait for its opening, or may be lost. */
   isWaiting(id: StreamId): boolean {
     const key = streamKey(id);
-    return this.waiting.has(key) || this.damageHold.has(key);
+    return this.#waiting.has(key) || this.#damageHold.has(key);
   }
 
   /** Of the stream's entries above its committed end. */
   getWaitingBytes(id: StreamId): number {
-    return this.waiting.get(streamKey(id))?.bytes ?? 0;
+    return this.#waiting.get(streamKey(id))?.bytes ?? 0;
   }
 
   drop(id: StreamId): void {
     const key = streamKey(id);
-    this.entries.delete(key);
-    this.waiting.delete(key);
-    this.damageHold.drop(key);
+    this.#entries.delete(key);
+    this.#waiting.delete(key);
+    this.#damageHold.drop(key);
   }
 
   /**
@@ -87,7 +87,7 @@ export class RecoveredTails {
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
     const log = new StreamLog(id, options.term, options.committedEndOffset, options.logStartOffset);
-    const entries = this.entries.get(key) ?? [];
+    const entries = this.#entries.get(key) ?? [];
     assert(entries[0] === undefined || entries[0].term === options.term, `stream ${key} goes on under the term of its recovered entries`);
     const startOffset = log.nextOffset;
     const lastOffset = entries.at(-1)?.lastOffset ?? -1;
@@ -99,7 +99,7 @@ export class RecoveredTails {
       log.index.push(entry.baseOffset, entry.lastOffset, entry.maxTimestampMs, entry.term, entry.location);
       expectedOffset = entry.lastOffset + 1;
     }
-    this.damageHold.refuse(key);
+    this.#damageHold.refuse(key);
     log.nextOffset = Math.max(startOffset, expectedOffset ?? startOffset);
     log.durableEndOffset = log.nextOffset;
     const firstUncommitted = log.index.find(options.committedEndOffset);

@@ -23,79 +23,79 @@ interface RetainedRun {
 }
 
 export class RetainedTails {
-  private readonly wal: Wal;
-  private readonly maxBatches: number;
-  private readonly logs = new Map<StreamLog, RetainedLog>();
-  private runs: RetainedRun[] = [];
+  readonly #wal: Wal;
+  readonly #maxBatches: number;
+  readonly #logs = new Map<StreamLog, RetainedLog>();
+  #runs: RetainedRun[] = [];
   /** Index of the oldest run that was not released. */
-  private first = 0;
+  #first = 0;
   /** Runs from `first` on whose stream is gone. */
-  private goneCount = 0;
-  private count = 0;
+  #goneCount = 0;
+  #count = 0;
 
   constructor(wal: Wal, maxBatches: number) {
-    this.wal = wal;
-    this.maxBatches = maxBatches;
+    this.#wal = wal;
+    this.#maxBatches = maxBatches;
   }
 
   /** References to committed batches held, at most. */
   get batchCount(): number {
-    return this.count;
+    return this.#count;
   }
 
   /** Streams and runs in memory. */
   get heldCount(): number {
-    return this.logs.size + this.runs.length;
+    return this.#logs.size + this.#runs.length;
   }
 
   /** The log's batches up to `endSequence` are committed; `count` of them since the last call. */
   noteCommitted(log: StreamLog, endSequence: number, count: number): void {
     if (count > 0 && log.index.holds(endSequence - 1)) {
-      const of = this.logs.get(log) ?? { log, batchCount: 0, runCount: 0 };
-      this.logs.set(log, of);
-      this.runs.push({ of, endSequence, count, lastLsn: log.index.lsn(endSequence - 1) });
+      const of = this.#logs.get(log) ?? { log, batchCount: 0, runCount: 0 };
+      this.#logs.set(log, of);
+      this.#runs.push({ of, endSequence, count, lastLsn: log.index.lsn(endSequence - 1) });
       of.batchCount += count;
       of.runCount += 1;
-      this.count += count;
+      this.#count += count;
     }
-    let oldest = this.runs[this.first];
-    while (oldest !== undefined && (this.count > this.maxBatches || !this.wal.isOnDevice(oldest.lastLsn))) {
-      this.release(oldest);
-      this.first += 1;
-      oldest = this.runs[this.first];
+    let oldest = this.#runs[this.#first];
+    while (oldest !== undefined && (this.#count > this.#maxBatches || !this.#wal.isOnDevice(oldest.lastLsn))) {
+      this.#release(oldest);
+      this.#first += 1;
+      oldest = this.#runs[this.#first];
     }
-    this.sweep();
+    this.#sweep();
   }
 
   /** The stream is closed and all of it is in objects: nobody reads through this log any more. */
   forget(log: StreamLog): void {
-    const of = this.logs.get(log);
+    const of = this.#logs.get(log);
     if (of === undefined) return;
-    this.logs.delete(log);
+    this.#logs.delete(log);
     of.log = undefined;
-    this.count -= of.batchCount;
-    this.goneCount += of.runCount;
-    this.sweep();
+    this.#count -= of.batchCount;
+    this.#goneCount += of.runCount;
+    this.#sweep();
   }
 
-  private release({ of, endSequence, count }: RetainedRun): void {
+  #release({ of, endSequence, count }: RetainedRun): void {
     if (of.log === undefined) {
-      this.goneCount -= 1;
+      this.#goneCount -= 1;
       return;
     }
     of.log.index.trimTo(endSequence);
     of.batchCount -= count;
     of.runCount -= 1;
-    this.count -= count;
-    if (of.runCount === 0) this.logs.delete(of.log);
+    this.#count -= count;
+    if (of.runCount === 0) this.#logs.delete(of.log);
   }
 
   /** Rewrites the runs once most of them are of no use. */
-  private sweep(): void {
-    const useless = this.first + this.goneCount;
-    if (useless <= 256 || useless * 2 <= this.runs.length) return;
-    this.runs = this.runs.slice(this.first).filter(({ of }) => of.log !== undefined);
-    this.first = 0;
-    this.goneCount = 0;
+  #sweep(): void {
+    const useless = this.#first + this.#goneCount;
+    if (useless <= 256 || useless * 2 <= this.#runs.length) return;
+    this.#runs = this.#runs.slice(this.#first).filter(({ of }) => of.log !== undefined);
+    this.#first = 0;
+    this.#goneCount = 0;
   }
 }

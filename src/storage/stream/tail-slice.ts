@@ -21,67 +21,67 @@ export class TailSlice implements RecordsSlice {
   readonly firstOffset: number;
   readonly nextOffset: number;
   readonly sizeBytes: number;
-  private readonly source: TailSource;
-  private readonly log: StreamLog;
-  private readonly firstSequence: number;
+  readonly #source: TailSource;
+  readonly #log: StreamLog;
+  readonly #firstSequence: number;
   /** Where the last copy ended: copies go on from there. */
-  private cursorSequence: number;
-  private cursorStart = 0;
-  private loaded: Uint8Array | undefined;
-  private lease: MemoryLease | undefined;
-  private isReleased = false;
+  #cursorSequence: number;
+  #cursorStart = 0;
+  #loaded: Uint8Array | undefined;
+  #lease: MemoryLease | undefined;
+  #isReleased = false;
 
   constructor(source: TailSource, log: StreamLog, firstSequence: number, firstOffset: number, nextOffset: number, sizeBytes: number) {
-    this.source = source;
-    this.log = log;
-    this.firstSequence = firstSequence;
-    this.cursorSequence = firstSequence;
+    this.#source = source;
+    this.#log = log;
+    this.#firstSequence = firstSequence;
+    this.#cursorSequence = firstSequence;
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;
     this.sizeBytes = sizeBytes;
   }
 
   tryCopy(from: number, length: number, target: Uint8Array, targetOffset: number): boolean {
-    assert(!this.isReleased, "a slice is not used after its release");
+    assert(!this.#isReleased, "a slice is not used after its release");
     assert(from >= 0 && from + length <= this.sizeBytes, "a copy stays within the slice");
-    if (this.loaded !== undefined) {
-      target.set(this.loaded.subarray(from, from + length), targetOffset);
+    if (this.#loaded !== undefined) {
+      target.set(this.#loaded.subarray(from, from + length), targetOffset);
       return true;
     }
-    if (from < this.cursorStart) {
-      this.cursorSequence = this.firstSequence;
-      this.cursorStart = 0;
+    if (from < this.#cursorStart) {
+      this.#cursorSequence = this.#firstSequence;
+      this.#cursorStart = 0;
     }
-    const index = this.log.index;
+    const index = this.#log.index;
     let position = from;
     const end = from + length;
     while (position < end) {
-      if (!index.holds(this.cursorSequence)) return false;
-      const batchEnd = this.cursorStart + index.lengthBytes(this.cursorSequence);
+      if (!index.holds(this.#cursorSequence)) return false;
+      const batchEnd = this.#cursorStart + index.lengthBytes(this.#cursorSequence);
       if (batchEnd <= position) {
-        this.cursorSequence += 1;
-        this.cursorStart = batchEnd;
+        this.#cursorSequence += 1;
+        this.#cursorStart = batchEnd;
         continue;
       }
-      const view = this.source.wal.tryView(index.location(this.cursorSequence));
+      const view = this.#source.wal.tryView(index.location(this.#cursorSequence));
       if (view === undefined) return false;
       const copyEnd = Math.min(batchEnd, end);
-      const isWhole = position === this.cursorStart && copyEnd === batchEnd;
-      target.set(isWhole ? view : view.subarray(position - this.cursorStart, copyEnd - this.cursorStart), targetOffset + position - from);
+      const isWhole = position === this.#cursorStart && copyEnd === batchEnd;
+      target.set(isWhole ? view : view.subarray(position - this.#cursorStart, copyEnd - this.#cursorStart), targetOffset + position - from);
       position = copyEnd;
     }
     return true;
   }
 
   async load(): Promise<void> {
-    if (this.loaded !== undefined || this.isReleased) return;
-    const lease = await this.source.claimLoadBytes(this.sizeBytes);
+    if (this.#loaded !== undefined || this.#isReleased) return;
+    const lease = await this.#source.claimLoadBytes(this.sizeBytes);
     try {
       const bytes = new Uint8Array(this.sizeBytes);
-      await this.source.loadTail(this.log, this.firstOffset, this.nextOffset, bytes);
-      if (this.isReleased || this.loaded !== undefined) return lease.release();
-      this.loaded = bytes;
-      this.lease = lease;
+      await this.#source.loadTail(this.#log, this.firstOffset, this.nextOffset, bytes);
+      if (this.#isReleased || this.#loaded !== undefined) return lease.release();
+      this.#loaded = bytes;
+      this.#lease = lease;
     } catch (error) {
       lease.release();
       throw error;
@@ -89,9 +89,9 @@ export class TailSlice implements RecordsSlice {
   }
 
   release(): void {
-    assert(!this.isReleased, "a slice is released once");
-    this.isReleased = true;
-    this.loaded = undefined;
-    this.lease?.release();
+    assert(!this.#isReleased, "a slice is released once");
+    this.#isReleased = true;
+    this.#loaded = undefined;
+    this.#lease?.release();
   }
 }

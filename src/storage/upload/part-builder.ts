@@ -61,15 +61,15 @@ const TURN_BYTES = 512 * 1024;
 const URGENT_TURN_BYTES = 4 * TURN_BYTES;
 
 export class PartBuilder {
-  private readonly options: PartBuilderOptions;
-  private readonly buffers: BufferPool;
+  readonly #options: PartBuilderOptions;
+  readonly #buffers: BufferPool;
   /** How many of a stream's next blocks are stored without trying to compress them. */
-  private readonly untriedBlocks = new WeakMap<StreamLog, number>();
+  readonly #untriedBlocks = new WeakMap<StreamLog, number>();
 
   constructor(options: PartBuilderOptions) {
-    this.options = options;
+    this.#options = options;
     const retainedBytes = 2 * options.uploadSizeBytes + RETAINED_BLOCK_BYTES;
-    this.buffers = new BufferPool({
+    this.#buffers = new BufferPool({
       clock: options.clock,
       retainedBytes,
       idleMs: MEMORY_IDLE_MS,
@@ -88,14 +88,14 @@ export class PartBuilder {
   /** `isUrgent`: somebody waits for the upload now. */
   async build(part: PlannedPart, isUrgent: () => boolean = () => false): Promise<BuiltObject> {
     const runs = [...part.runs].sort((a, b) => compareStreams(a.log.id, b.log.id));
-    const buffer = this.buffers.take(objectBytesAtMost(part));
-    const writer = new SegmentWriter(buffer, this.options.crc32c);
+    const buffer = this.#buffers.take(objectBytesAtMost(part));
+    const writer = new SegmentWriter(buffer, this.#options.crc32c);
     const waiting = runs.flatMap((run) => run.blocks.map((planned) => ({ run, planned })));
     let turnBytes = 0;
     for (let next = 0; next < waiting.length; ) {
       const together = takeGroup(waiting, next, isUrgent());
       next += together.length;
-      const built = await Promise.all(together.map(({ run, planned }) => this.buildBlock(run.log, planned)));
+      const built = await Promise.all(together.map(({ run, planned }) => this.#buildBlock(run.log, planned)));
       for (const [at, { block, release }] of built.entries()) {
         const { run, planned } = together[at]!;
         if (planned === run.blocks[0])
@@ -108,17 +108,17 @@ export class PartBuilder {
       if (built.some(({ block }) => block.codec === CODEC_ZSTD)) turnBytes = 0;
       if (turnBytes < (isUrgent() ? URGENT_TURN_BYTES : TURN_BYTES)) continue;
       turnBytes = 0;
-      await new Promise<void>((resolve) => this.options.clock.defer(resolve));
+      await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
     }
-    return { bytes: writer.finish(), reuse: () => this.buffers.give(buffer) };
+    return { bytes: writer.finish(), reuse: () => this.#buffers.give(buffer) };
   }
 
   /** `release`: the block's bytes have been copied. A block that is never released is garbage. */
-  private async buildBlock(log: StreamLog, planned: PlannedBlock): Promise<{ block: FinishedBlock; release: () => void }> {
-    const { wal, isBatchCompressed } = this.options;
+  async #buildBlock(log: StreamLog, planned: PlannedBlock): Promise<{ block: FinishedBlock; release: () => void }> {
+    const { wal, isBatchCompressed } = this.#options;
     const index = log.index;
     const batchCount = planned.endSequence - planned.firstSequence;
-    const memory = this.buffers.take(rawBlockBytes(batchCount, planned.payloadBytes));
+    const memory = this.#buffers.take(rawBlockBytes(batchCount, planned.payloadBytes));
     const block = DataBlock.create(batchCount, planned.payloadBytes, memory);
     let compressedBytes = 0;
     let maxTimestampMs = index.maxTimestampMs(planned.firstSequence);
@@ -147,7 +147,7 @@ export class PartBuilder {
       }
     }
     if (places.length > 0) await wal.readAll(places, (i, bytes) => fill(bytes, starts[i] as number), "upload");
-    const { stored, codec } = await this.encode(log, block.bytes, compressedBytes * 2 >= planned.payloadBytes);
+    const { stored, codec } = await this.#encode(log, block.bytes, compressedBytes * 2 >= planned.payloadBytes);
     const finished = {
       stored,
       codec,
@@ -161,7 +161,7 @@ export class PartBuilder {
     };
     const release = (): void => {
       if (codec === CODEC_ZSTD) freeNow(stored);
-      this.buffers.give(memory);
+      this.#buffers.give(memory);
     };
     return { block: finished, release };
   }
@@ -170,17 +170,17 @@ export class PartBuilder {
    * Blocks that producers have mostly compressed are stored as they are (all are at level 0), and so is what zstd cannot make much smaller. After such a block the next
    * ones of the stream are not even tried, except one now and then.
    */
-  private async encode(log: StreamLog, raw: Uint8Array, isCompressed: boolean): Promise<{ stored: Uint8Array; codec: BlockCodec }> {
-    if (isCompressed || this.options.zstdLevel === 0) return { stored: raw, codec: CODEC_NONE };
-    const untried = this.untriedBlocks.get(log) ?? 0;
+  async #encode(log: StreamLog, raw: Uint8Array, isCompressed: boolean): Promise<{ stored: Uint8Array; codec: BlockCodec }> {
+    if (isCompressed || this.#options.zstdLevel === 0) return { stored: raw, codec: CODEC_NONE };
+    const untried = this.#untriedBlocks.get(log) ?? 0;
     if (untried > 0) {
-      this.untriedBlocks.set(log, untried - 1);
+      this.#untriedBlocks.set(log, untried - 1);
       return { stored: raw, codec: CODEC_NONE };
     }
-    const stored = await this.options.jobs.zstdCompress(raw, this.options.zstdLevel);
+    const stored = await this.#options.jobs.zstdCompress(raw, this.#options.zstdLevel);
     if (stored.length <= raw.length * WORTHWHILE_RATIO) return { stored, codec: CODEC_ZSTD };
     freeNow(stored);
-    this.untriedBlocks.set(log, BLOCKS_NOT_TRIED);
+    this.#untriedBlocks.set(log, BLOCKS_NOT_TRIED);
     return { stored: raw, codec: CODEC_NONE };
   }
 }

@@ -88,39 +88,39 @@ export function planParts(
 
 class OpenRun {
   readonly blocks: PlannedBlock[] = [];
-  private readonly run: CutRun;
-  private readonly baseOffset: number;
-  private maxTimestampMs = Number.NEGATIVE_INFINITY;
-  private sizeBytes = 0;
+  readonly #run: CutRun;
+  readonly #baseOffset: number;
+  #maxTimestampMs = Number.NEGATIVE_INFINITY;
+  #sizeBytes = 0;
   endOffset: number;
 
   constructor(run: CutRun, baseOffset: number) {
-    this.run = run;
-    this.baseOffset = baseOffset;
+    this.#run = run;
+    this.#baseOffset = baseOffset;
     this.endOffset = baseOffset;
   }
 
   add(block: PlannedBlock): void {
-    const index = this.run.log.index;
+    const index = this.#run.log.index;
     this.blocks.push(block);
-    this.sizeBytes += block.payloadBytes;
+    this.#sizeBytes += block.payloadBytes;
     for (let sequence = block.firstSequence; sequence < block.endSequence; sequence += 1) {
-      this.maxTimestampMs = Math.max(this.maxTimestampMs, index.maxTimestampMs(sequence));
+      this.#maxTimestampMs = Math.max(this.#maxTimestampMs, index.maxTimestampMs(sequence));
     }
     this.endOffset = index.lastOffset(block.endSequence - 1) + 1;
   }
 
   close(isLast: boolean): PartRun {
-    assert(!isLast || this.endOffset === this.run.endOffset, "the blocks of a run reach its end");
+    assert(!isLast || this.endOffset === this.#run.endOffset, "the blocks of a run reach its end");
     return {
-      log: this.run.log,
-      endSequence: this.blocks.at(-1)?.endSequence ?? this.run.firstSequence,
-      baseOffset: this.baseOffset,
+      log: this.#run.log,
+      endSequence: this.blocks.at(-1)?.endSequence ?? this.#run.firstSequence,
+      baseOffset: this.#baseOffset,
       endOffset: this.endOffset,
-      maxTimestampMs: this.maxTimestampMs,
-      sizeBytes: this.sizeBytes,
+      maxTimestampMs: this.#maxTimestampMs,
+      sizeBytes: this.#sizeBytes,
       blocks: this.blocks,
-      checkpoint: isLast ? this.run.checkpoint : undefined,
+      checkpoint: isLast ? this.#run.checkpoint : undefined,
     };
   }
 }

@@ -90,168 +90,168 @@ interface FlushWaiter {
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 
 export class Uploader {
-  private readonly options: UploaderOptions;
-  private readonly wal: Wal;
-  private readonly stopped = new AbortController();
-  private readonly uploadedObjects: Counter;
-  private readonly uploadedBytes: Counter;
-  private readonly payloadBytes: Counter;
+  readonly #options: UploaderOptions;
+  readonly #wal: Wal;
+  readonly #stopped = new AbortController();
+  readonly #uploadedObjects: Counter;
+  readonly #uploadedBytes: Counter;
+  readonly #payloadBytes: Counter;
 
-  private dirty: StreamLog[] = [];
-  private dirtyBytes = 0;
-  private timer: TimerHandle | undefined;
-  private isCutDeferred = false;
+  #dirty: StreamLog[] = [];
+  #dirtyBytes = 0;
+  #timer: TimerHandle | undefined;
+  #isCutDeferred = false;
   /** A cut was due while all uploads were busy. */
-  private isCutWanted = false;
-  private cutCount = 0;
-  private committedCuts = 0;
-  private lastCutLsn: number;
-  private lastCutMs: number;
-  private readonly queue: Part[] = [];
+  #isCutWanted = false;
+  #cutCount = 0;
+  #committedCuts = 0;
+  #lastCutLsn: number;
+  #lastCutMs: number;
+  readonly #queue: Part[] = [];
   /** Parts whose upload has begun, in commit order. */
-  private readonly started: Part[] = [];
-  private uploadingCount = 0;
-  private isCommitting = false;
-  private committedPosition: WalPosition;
-  private flushWaiters: FlushWaiter[] = [];
-  private failure: unknown;
+  readonly #started: Part[] = [];
+  #uploadingCount = 0;
+  #isCommitting = false;
+  #committedPosition: WalPosition;
+  #flushWaiters: FlushWaiter[] = [];
+  #failure: unknown;
 
   constructor(options: UploaderOptions) {
-    this.options = options;
-    this.wal = options.wal;
-    this.committedPosition = options.committedPosition;
-    this.lastCutLsn = options.wal.headLsn;
-    this.lastCutMs = options.clock.monotonicMs();
+    this.#options = options;
+    this.#wal = options.wal;
+    this.#committedPosition = options.committedPosition;
+    this.#lastCutLsn = options.wal.headLsn;
+    this.#lastCutMs = options.clock.monotonicMs();
     const { metrics } = options;
-    this.uploadedObjects = metrics.counter("weir_upload_objects_total", "Segment objects committed to the metadata log.");
-    this.uploadedBytes = metrics.counter("weir_upload_object_bytes_total", "Bytes of segment objects committed.");
-    this.payloadBytes = metrics.counter(
+    this.#uploadedObjects = metrics.counter("weir_upload_objects_total", "Segment objects committed to the metadata log.");
+    this.#uploadedBytes = metrics.counter("weir_upload_object_bytes_total", "Bytes of segment objects committed.");
+    this.#payloadBytes = metrics.counter(
       "weir_upload_payload_bytes_total",
       "Bytes of record batches in committed segment objects, before Weir's compression.",
     );
     metrics.observedGauge(
       "weir_upload_waiting_bytes",
       "Bytes of record batches in the WAL whose upload has not started.",
-      () => this.dirtyBytes,
+      () => this.#dirtyBytes,
     );
-    metrics.observedGauge("weir_upload_parts", "Objects being uploaded or waiting for upload or commit.", () => this.partCount);
+    metrics.observedGauge("weir_upload_parts", "Objects being uploaded or waiting for upload or commit.", () => this.#partCount);
   }
 
-  private get partCount(): number {
-    return this.queue.length + this.started.length;
+  get #partCount(): number {
+    return this.#queue.length + this.#started.length;
   }
   get isIdle(): boolean {
-    return this.dirty.length === 0 && this.partCount === 0;
+    return this.#dirty.length === 0 && this.#partCount === 0;
   }
 
   /** Hot path: a batch of `bytes` was appended to (or recovered for) the log. */
   noteAppend(log: StreamLog, bytes: number): void {
     log.dirtyBytes += bytes;
-    this.dirtyBytes += bytes;
+    this.#dirtyBytes += bytes;
     if (!log.isDirty) {
       log.isDirty = true;
-      this.dirty.push(log);
-      if (this.timer === undefined) this.timer = this.options.clock.schedule(this.options.uploadIntervalMs, this.onTimer);
+      this.#dirty.push(log);
+      if (this.#timer === undefined) this.#timer = this.#options.clock.schedule(this.#options.uploadIntervalMs, this.#onTimer);
     }
-    if (this.dirtyBytes >= this.options.uploadSizeBytes || this.isEarlyCutDue()) this.requestCut();
+    if (this.#dirtyBytes >= this.#options.uploadSizeBytes || this.#isEarlyCutDue()) this.#requestCut();
   }
 
-  private isEarlyCutDue(): boolean {
-    const { keepsTailShort, clock } = this.options;
-    if (keepsTailShort !== true || this.partCount > 0) return false;
-    if (this.dirtyBytes < Math.max(EARLY_CUT.bytes, this.dirty.length * EARLY_CUT.streamBytes)) return false;
-    return clock.monotonicMs() - this.lastCutMs >= EARLY_CUT.everyMs;
+  #isEarlyCutDue(): boolean {
+    const { keepsTailShort, clock } = this.#options;
+    if (keepsTailShort !== true || this.#partCount > 0) return false;
+    if (this.#dirtyBytes < Math.max(EARLY_CUT.bytes, this.#dirty.length * EARLY_CUT.streamBytes)) return false;
+    return clock.monotonicMs() - this.#lastCutMs >= EARLY_CUT.everyMs;
   }
 
-  private readonly onTimer = (): void => {
-    this.timer = undefined;
-    this.requestCut();
+  readonly #onTimer = (): void => {
+    this.#timer = undefined;
+    this.#requestCut();
   };
 
   /** After the present turn, so that an append's caller has brought its own state (what a checkpoint holds) up to date. */
-  private requestCut(): void {
-    if (this.isCutDeferred) return;
-    this.isCutDeferred = true;
-    this.options.clock.defer(this.onDeferred);
+  #requestCut(): void {
+    if (this.#isCutDeferred) return;
+    this.#isCutDeferred = true;
+    this.#options.clock.defer(this.#onDeferred);
   }
 
-  private readonly onDeferred = (): void => {
-    this.isCutDeferred = false;
-    if (this.stopped.signal.aborted) return;
-    if (this.partCount >= this.options.maxParallelUploads) {
-      this.isCutWanted = true;
+  readonly #onDeferred = (): void => {
+    this.#isCutDeferred = false;
+    if (this.#stopped.signal.aborted) return;
+    if (this.#partCount >= this.#options.maxParallelUploads) {
+      this.#isCutWanted = true;
       return;
     }
-    this.isCutWanted = false;
-    this.cut(false);
+    this.#isCutWanted = false;
+    this.#cut(false);
   };
 
   /** The WAL has released or refused something: it must not fill up with what nobody cut. */
   noteWalPressure(): void {
-    const { wal } = this;
+    const wal = this.#wal;
     const isFull = wal.state.kind === "full";
-    if (this.partCount > 0 || (!isFull && wal.usedBlocks * 2 <= wal.capacityBlocks)) return;
-    const isWorthwhile = wal.headLsn - this.lastCutLsn >= wal.capacityBlocks / 16;
-    if (isFull ? wal.usedBlocks > 0 && this.options.canAdvance() : isWorthwhile) this.requestCut();
+    if (this.#partCount > 0 || (!isFull && wal.usedBlocks * 2 <= wal.capacityBlocks)) return;
+    const isWorthwhile = wal.headLsn - this.#lastCutLsn >= wal.capacityBlocks / 16;
+    if (isFull ? wal.usedBlocks > 0 && this.#options.canAdvance() : isWorthwhile) this.#requestCut();
   }
 
   /** `movesPosition`: also when there is nothing to upload. */
-  private cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
-    const { options } = this;
-    const logs = partial === undefined ? this.dirty : this.dirty.filter((log) => partial.logs.has(log));
-    const totalBytes = partial === undefined ? this.dirtyBytes : logs.reduce((sum, log) => sum + log.dirtyBytes, 0);
-    this.dirty = partial === undefined ? [] : this.dirty.filter((log) => !partial.logs.has(log));
-    this.dirtyBytes -= totalBytes;
-    if (this.dirty.length === 0) {
-      this.timer?.cancel();
-      this.timer = undefined;
+  #cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
+    const options = this.#options;
+    const logs = partial === undefined ? this.#dirty : this.#dirty.filter((log) => partial.logs.has(log));
+    const totalBytes = partial === undefined ? this.#dirtyBytes : logs.reduce((sum, log) => sum + log.dirtyBytes, 0);
+    this.#dirty = partial === undefined ? [] : this.#dirty.filter((log) => !partial.logs.has(log));
+    this.#dirtyBytes -= totalBytes;
+    if (this.#dirty.length === 0) {
+      this.#timer?.cancel();
+      this.#timer = undefined;
     }
     const runs = logs.map((log) => takeRun(log, isForced));
-    if (runs.length === 0 && !movesPosition && (partial !== undefined || this.wal.state.kind !== "full")) return;
+    if (runs.length === 0 && !movesPosition && (partial !== undefined || this.#wal.state.kind !== "full")) return;
 
-    const walCut = this.wal.cut();
+    const walCut = this.#wal.cut();
     walCut.durable.catch(() => undefined);
-    if (partial === undefined) this.lastCutLsn = walCut.lsn;
-    this.lastCutMs = options.clock.monotonicMs();
-    this.cutCount += 1;
+    if (partial === undefined) this.#lastCutLsn = walCut.lsn;
+    this.#lastCutMs = options.clock.monotonicMs();
+    this.#cutCount += 1;
     const plans = planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
     plans.forEach((plan, i) => {
       const isLastOfCut = i === plans.length - 1;
-      this.queue.push({
+      this.#queue.push({
         plan,
         durable: walCut.durable,
         advances: advances && isLastOfCut,
         isLastOfCut,
-        cutNumber: this.cutCount,
+        cutNumber: this.#cutCount,
         onCommitting: isLastOfCut ? partial?.onCommitting : undefined,
         uploaded: undefined,
       });
     });
-    this.startUploads();
+    this.#startUploads();
   }
 
-  private startUploads(): void {
-    while (this.uploadingCount < this.options.maxParallelUploads && this.started.length < 2 * this.options.maxParallelUploads) {
-      const part = this.queue.shift();
+  #startUploads(): void {
+    while (this.#uploadingCount < this.#options.maxParallelUploads && this.#started.length < 2 * this.#options.maxParallelUploads) {
+      const part = this.#queue.shift();
       if (part === undefined) break;
-      this.uploadingCount += 1;
-      part.uploaded = this.upload(part).finally(() => {
-        this.uploadingCount -= 1;
-        if (!this.stopped.signal.aborted) this.startUploads();
+      this.#uploadingCount += 1;
+      part.uploaded = this.#upload(part).finally(() => {
+        this.#uploadingCount -= 1;
+        if (!this.#stopped.signal.aborted) this.#startUploads();
       });
       part.uploaded.catch(() => undefined);
-      this.started.push(part);
+      this.#started.push(part);
     }
-    if (!this.isCommitting && this.started.length > 0) {
-      this.isCommitting = true;
-      void this.commitStarted();
+    if (!this.#isCommitting && this.#started.length > 0) {
+      this.#isCommitting = true;
+      void this.#commitStarted();
     }
   }
 
-  private async upload(part: Part): Promise<UploadedObject> {
-    const { budget, builder, walRetry } = this.options;
-    const { signal } = this.stopped;
+  async #upload(part: Part): Promise<UploadedObject> {
+    const { budget, builder, walRetry } = this.#options;
+    const { signal } = this.#stopped;
     await part.durable;
     const { payloadBytes, largestBlockBytes } = part.plan;
     const lease = await budget.acquire(PartBuilder.memoryBytes(payloadBytes, largestBlockBytes), signal);
@@ -260,10 +260,10 @@ export class Uploader {
         "reading the WAL for an upload",
         signal,
         () => true,
-        () => builder.build(part.plan, () => this.flushWaiters.length > 0),
+        () => builder.build(part.plan, () => this.#flushWaiters.length > 0),
       );
-      const object = { key: await this.options.writer.write(bytes, signal), sizeBytes: bytes.length };
-      if (this.options.store.keepsNoBytes === true) reuse();
+      const object = { key: await this.#options.writer.write(bytes, signal), sizeBytes: bytes.length };
+      if (this.#options.store.keepsNoBytes === true) reuse();
       return object;
     } finally {
       lease.release();
@@ -271,30 +271,30 @@ export class Uploader {
   }
 
   /** One at a time, in LSN order. */
-  private async commitStarted(): Promise<void> {
+  async #commitStarted(): Promise<void> {
     try {
-      for (let part = this.started[0]; part !== undefined; part = this.started[0]) {
+      for (let part = this.#started[0]; part !== undefined; part = this.#started[0]) {
         assert(part.uploaded !== undefined, "a started part has its upload");
         const object = await part.uploaded;
-        await this.commit(part, object);
-        this.started.shift();
-        this.afterCommit(part);
+        await this.#commit(part, object);
+        this.#started.shift();
+        this.#afterCommit(part);
       }
-      this.isCommitting = false;
+      this.#isCommitting = false;
     } catch (error) {
-      this.isCommitting = false;
-      this.fail(error);
+      this.#isCommitting = false;
+      this.#fail(error);
     }
   }
 
-  private async commit(part: Part, object: UploadedObject): Promise<void> {
-    const { options } = this;
-    const walCommitted = part.advances ? await part.durable : this.committedPosition;
+  async #commit(part: Part, object: UploadedObject): Promise<void> {
+    const options = this.#options;
+    const walCommitted = part.advances ? await part.durable : this.#committedPosition;
     const uploadedMs = options.clock.wallMs();
     const commit = (): ObjectCommit => ({
       objectKey: object.key,
       objectSizeBytes: object.sizeBytes,
-      walId: this.wal.walId,
+      walId: this.#wal.walId,
       walCommitted,
       ranges: part.plan.runs.map((run) => ({
         stream: run.log.id,
@@ -309,41 +309,41 @@ export class Uploader {
     });
     const canRepeat = (trouble: Trouble) => trouble.retryable;
     let { onCommitting } = part;
-    const outcomes = await options.retry.run("committing segment objects", this.stopped.signal, canRepeat, () => {
+    const outcomes = await options.retry.run("committing segment objects", this.#stopped.signal, canRepeat, () => {
       const answer = options.commits.commitObject(commit());
       onCommitting?.();
       onCommitting = undefined;
       return answer;
     });
-    this.applyOutcomes(part, outcomes);
+    this.#applyOutcomes(part, outcomes);
     if (part.advances) {
-      assert(walCommitted.lsn >= this.committedPosition.lsn, "the WAL's committed position only rises");
-      this.committedPosition = walCommitted;
-      this.wal.trimTo(walCommitted);
+      assert(walCommitted.lsn >= this.#committedPosition.lsn, "the WAL's committed position only rises");
+      this.#committedPosition = walCommitted;
+      this.#wal.trimTo(walCommitted);
     }
-    this.uploadedObjects.add(1);
+    this.#uploadedObjects.add(1);
     options.storeUsage?.noteUpload(
       object.sizeBytes,
       part.plan.runs.map(({ log, sizeBytes }) => ({ topicId: log.id.topicId, sizeBytes })),
     );
-    this.uploadedBytes.add(object.sizeBytes);
-    this.payloadBytes.add(part.plan.payloadBytes);
+    this.#uploadedBytes.add(object.sizeBytes);
+    this.#payloadBytes.add(part.plan.payloadBytes);
   }
 
   /**
    * A range that is "gone" frees its place in the WAL like one that is accepted. That is safe: its stream was deleted, or has another owner, and it got one only
    * when everything of it was committed, this range too.
    */
-  private applyOutcomes(part: Part, outcomes: readonly RangeOutcome[]): void {
+  #applyOutcomes(part: Part, outcomes: readonly RangeOutcome[]): void {
     assert(outcomes.length === part.plan.runs.length, "a commit is answered range by range");
     part.plan.runs.forEach((run, i) => {
       const { log } = run;
       if (outcomes[i] === "accepted") log.advanceCommitted(run.endOffset);
       else {
-        const { ranges } = this.options;
+        const { ranges } = this.#options;
         const isSafe = ranges.getOwner(log.id) === undefined || ranges.getCommittedEnd(log.id) >= run.endOffset;
         assert(isSafe, `${log.key} has a new owner, and [${run.baseOffset}, ${run.endOffset}) lies in this WAL alone`);
-        this.options.logger.info(
+        this.#options.logger.info(
           "upload.range-gone",
           `${log.key} [${run.baseOffset}, ${run.endOffset}) was not committed: the partition was deleted or has moved`,
           { term: log.term },
@@ -352,45 +352,45 @@ export class Uploader {
       const count = run.endSequence - log.committedSequence;
       assert(count >= 0, "parts of a stream are committed in order");
       log.committedSequence = run.endSequence;
-      this.options.onCommitted(log, count);
+      this.#options.onCommitted(log, count);
     });
   }
 
-  private afterCommit(part: Part): void {
-    if (part.isLastOfCut) this.committedCuts = part.cutNumber;
-    const isReached = (waiter: FlushWaiter) => waiter.cutNumber <= this.committedCuts;
-    const reached = this.flushWaiters.filter(isReached);
-    this.flushWaiters = this.flushWaiters.filter((waiter) => !isReached(waiter));
+  #afterCommit(part: Part): void {
+    if (part.isLastOfCut) this.#committedCuts = part.cutNumber;
+    const isReached = (waiter: FlushWaiter) => waiter.cutNumber <= this.#committedCuts;
+    const reached = this.#flushWaiters.filter(isReached);
+    this.#flushWaiters = this.#flushWaiters.filter((waiter) => !isReached(waiter));
     for (const waiter of reached) waiter.resolve();
-    if (this.stopped.signal.aborted) return;
-    this.startUploads();
-    if (this.isCutWanted) this.requestCut();
+    if (this.#stopped.signal.aborted) return;
+    this.#startUploads();
+    if (this.#isCutWanted) this.#requestCut();
     else this.noteWalPressure();
   }
 
   /** Resolves when everything appended so far (to the streams of `partial`) is committed. Rejects when aborted, closed or failed. */
   flush(signal?: AbortSignal, partial?: PartialFlush): Promise<void> {
-    if (this.failure !== undefined) return Promise.reject(this.failure);
-    if (this.stopped.signal.aborted) return Promise.reject(storageClosed());
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (this.#stopped.signal.aborted) return Promise.reject(storageClosed());
     if (signal?.aborted) return Promise.reject(signal.reason);
-    this.cut(true, partial);
-    return this.whenCommitted(signal);
+    this.#cut(true, partial);
+    return this.#whenCommitted(signal);
   }
 
   /** Moves the WAL's committed position to its end, where uploads of some streams only have left it behind. */
   async commitPosition(): Promise<void> {
     await this.flush();
-    if (this.committedPosition.lsn === this.wal.headLsn || !this.options.canAdvance()) return;
-    this.cut(true, undefined, true);
-    await this.whenCommitted();
+    if (this.#committedPosition.lsn === this.#wal.headLsn || !this.#options.canAdvance()) return;
+    this.#cut(true, undefined, true);
+    await this.#whenCommitted();
   }
 
-  private whenCommitted(signal?: AbortSignal): Promise<void> {
-    const cutNumber = this.cutCount;
-    if (this.committedCuts >= cutNumber) return Promise.resolve();
+  #whenCommitted(signal?: AbortSignal): Promise<void> {
+    const cutNumber = this.#cutCount;
+    if (this.#committedCuts >= cutNumber) return Promise.resolve();
     return new Promise((resolve, reject) => {
       const onAbort = () => {
-        this.flushWaiters = this.flushWaiters.filter((other) => other !== waiter);
+        this.#flushWaiters = this.#flushWaiters.filter((other) => other !== waiter);
         reject(signal?.reason);
       };
       const settle = () => signal?.removeEventListener("abort", onAbort);
@@ -405,33 +405,33 @@ export class Uploader {
           reject(error);
         },
       };
-      this.flushWaiters.push(waiter);
+      this.#flushWaiters.push(waiter);
       signal?.addEventListener("abort", onAbort, { once: true });
     });
   }
 
-  private fail(error: unknown): void {
-    const wasClosed = this.stopped.signal.aborted;
-    this.stop(error);
+  #fail(error: unknown): void {
+    const wasClosed = this.#stopped.signal.aborted;
+    this.#stop(error);
     if (wasClosed) return;
-    this.failure = error;
-    this.options.logger.error("upload.failed", `uploads have stopped: ${messageOf(error)}`);
-    this.options.onFailed(error);
+    this.#failure = error;
+    this.#options.logger.error("upload.failed", `uploads have stopped: ${messageOf(error)}`);
+    this.#options.onFailed(error);
   }
 
-  private stop(reason: unknown): void {
-    this.stopped.abort(reason);
-    this.timer?.cancel();
-    this.timer = undefined;
-    const waiters = this.flushWaiters;
-    this.flushWaiters = [];
+  #stop(reason: unknown): void {
+    this.#stopped.abort(reason);
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    const waiters = this.#flushWaiters;
+    this.#flushWaiters = [];
     for (const waiter of waiters) waiter.reject(reason);
   }
 
   /** Gives up what is not committed (it stays in the WAL) and waits for attempts under way. */
   async close(): Promise<void> {
-    this.stop(storageClosed());
-    await Promise.allSettled(this.started.map((part) => part.uploaded));
+    this.#stop(storageClosed());
+    await Promise.allSettled(this.#started.map((part) => part.uploaded));
   }
 }
 
