@@ -1,8 +1,8 @@
 /**
- * One connection to a broker. It opens with ApiVersions, so that every later request goes out in the highest version that both sides know. Answers come in
- * request order (Kafka promises that), so what waits is a queue. A request that is not answered within its deadline ends the connection: the answers behind
- * it would be late too. Where a login lasts for a time only, it is renewed before the first request that comes near its end.
- * Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
+ * One connection to a broker. It opens with ApiVersions, so that every later request goes out in the highest version that both sides know.
+ * Answers come in request order (Kafka promises that), so what waits is a queue. A request that is not answered within its deadline ends
+ * the connection: the answers behind it would be late too. Where a login lasts for a time only, it is renewed before the first request that
+ * comes near its end. Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
@@ -131,7 +131,10 @@ export class ClientConnection {
     return this.#decode(api, version, frame, correlationId);
   }
 
-  /** A request without an answer (Produce with acks=0). Resolves when the network has taken all of it; rejects when the connection ends first. */
+  /**
+   * A request without an answer (Produce with acks=0). Resolves when the network has taken all of it; rejects when the connection ends
+   * first.
+   */
   async sendOnly<Request, Response>(api: ApiDefinition<Request, Response>, message: Request, bounds: VersionBounds = {}): Promise<void> {
     const version = this.pickVersion(api, bounds);
     if (this.#isClosed) throw connectionTrouble(formatPlace(this.place), "the connection is closed");

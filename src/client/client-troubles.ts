@@ -23,8 +23,8 @@ const REMEDIES: Partial<Record<ErrorCodeName, string>> = {
 };
 
 /**
- * `code`: Kafka's numeric error code, not NONE. `said`: the broker's own words, when it gave some. A topic that is not there is worth another try only
- * to who has just asked for its creation (`isAwaited`), though Kafka calls it retriable.
+ * `code`: Kafka's numeric error code, not NONE. `said`: the broker's own words, when it gave some. A topic that is not there is worth
+ * another try only to who has just asked for its creation (`isAwaited`), though Kafka calls it retriable.
  */
 export function kafkaTrouble(code: number, subject: string, said?: string | null, isAwaited = false): Trouble {
   const info = errorInfo(code);

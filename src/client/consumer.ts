@@ -1,6 +1,6 @@
 /**
- * Reads assigned partitions: offsets by place or time, and records in rounds, each round one Fetch to every leader. Records of a partition come in
- * offset order; control batches and what lies below the asked offset are left out, as every Kafka client does.
+ * Reads assigned partitions: offsets by place or time, and records in rounds, each round one Fetch to every leader. Records of a partition
+ * come in offset order; control batches and what lies below the asked offset are left out, as every Kafka client does.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
@@ -117,7 +117,10 @@ export class Consumer {
     this.#positions.delete(partition);
   }
 
-  /** One round; empty when nothing came within `maxWaitMs`. Moves the positions. Rejects with a Trouble when the bounded retries are used up. */
+  /**
+   * One round; empty when nothing came within `maxWaitMs`. Moves the positions. Rejects with a Trouble when the bounded retries are used
+   * up.
+   */
   async poll(maxWaitMs: number): Promise<readonly ConsumedRecord[]> {
     let isFirst = true;
     return this.#client.retrying(async () => {

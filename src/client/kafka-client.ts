@@ -1,7 +1,7 @@
 /**
- * Whom to ask: any broker, the controller, a partition's leader, a group's coordinator. Bootstrap addresses are tried in their order; after that brokers are
- * reached where the cluster says they are. Retries are bounded in number and wait longer each time, with jitter; only troubles that call themselves
- * retryable are tried again, each time with fresh metadata.
+ * Whom to ask: any broker, the controller, a partition's leader, a group's coordinator. Bootstrap addresses are tried in their order; after
+ * that brokers are reached where the cluster says they are. Retries are bounded in number and wait longer each time, with jitter; only
+ * troubles that call themselves retryable are tried again, each time with fresh metadata.
  */
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -71,7 +71,9 @@ export class KafkaClient {
     }
   }
 
-  /** A connection to whichever bootstrap server answers first in order. Rejects with Trouble "broker-unreachable" that names all of them. */
+  /**
+   * A connection to whichever bootstrap server answers first in order. Rejects with Trouble "broker-unreachable" that names all of them.
+   */
   async any(): Promise<ClientConnection> {
     if (this.#bootstrapPlace !== undefined) {
       try {

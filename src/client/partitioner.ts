@@ -1,4 +1,7 @@
-/** Kafka's default partitioner for records with a key: murmur2 of the key, made positive, modulo partitions. Fixed by every Java client that exists. */
+/**
+ * Kafka's default partitioner for records with a key: murmur2 of the key, made positive, modulo partitions. Fixed by every Java client that
+ * exists.
+ */
 const SEED = 0x9747b28c;
 const MULTIPLIER = 0x5bd1e995;
 const ROTATION = 24;

@@ -1,6 +1,6 @@
 /**
- * Sends records in batches, one per partition at a time. With acks=all it is idempotent unless told otherwise (KIP-98): a batch keeps its sequence through every
- * retry, so that a lost answer never doubles it. Partitions of one `send` go out together, leader by leader.
+ * Sends records in batches, one per partition at a time. With acks=all it is idempotent unless told otherwise (KIP-98): a batch keeps its
+ * sequence through every retry, so that a lost answer never doubles it. Partitions of one `send` go out together, leader by leader.
  */
 
 import type { Crc32c } from "../base/crc32c.ts";

@@ -1,7 +1,7 @@
 /**
- * Writes one new file durably. Large contents go past the page cache (O_DIRECT): copying a segment object into fresh cache pages costs several times the
- * write itself, and what was just uploaded is read from ring or WAL, not from here. A file system that refuses
- * O_DIRECT, or memory that is not aligned, gets an ordinary write of the same bytes.
+ * Writes one new file durably. Large contents go past the page cache (O_DIRECT): copying a segment object into fresh cache pages costs
+ * several times the write itself, and what was just uploaded is read from ring or WAL, not from here. A file system that refuses O_DIRECT,
+ * or memory that is not aligned, gets an ordinary write of the same bytes.
  */
 import { constants as fsConstants } from "node:fs";
 import { type FileHandle, open, unlink } from "node:fs/promises";
@@ -10,18 +10,25 @@ const DIRECT_FROM_BYTES = 256 * 1024;
 /** What O_DIRECT may ask of places and lengths, on every device (logical blocks are at most as large). */
 const DIRECT_BLOCK_BYTES = 4096;
 /**
- * What others write to the same device, such as a WAL, waits behind each write. So small objects are written in small pieces: writes of 4 MiB nearly doubled the p99 latency of
- * producers. Large objects mean much load. Their pieces grow, because on a busy disk each write takes long.
+ * What others write to the same device, such as a WAL, waits behind each write. So small objects are written in small pieces: writes of 4
+ * MiB nearly doubled the p99 latency of producers. Large objects mean much load. Their pieces grow, because on a busy disk each write takes
+ * long.
  */
 const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
 const WRITES_OF_OBJECT = 32;
-/** Each piece waits for a turn of the event loop. Where that takes so long, pieces grow further: else uploads fall behind producers, and the WAL fills up. */
+/**
+ * Each piece waits for a turn of the event loop. Where that takes so long, pieces grow further: else uploads fall behind producers, and the
+ * WAL fills up.
+ */
 const BUSY_WRITE_MS = 8;
 const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL;
 const MODE = 0o644;
 
-/** Resolves when `bytes` are durable under `path`, which must not exist. Rejects with the error of the system call; then a part may be there. */
+/**
+ * Resolves when `bytes` are durable under `path`, which must not exist. Rejects with the error of the system call; then a part may be
+ * there.
+ */
 export async function writeNewFile(path: string, bytes: Uint8Array): Promise<void> {
   if (bytes.length >= DIRECT_FROM_BYTES && (await tryWriteDirect(path, bytes))) return;
   const file = await open(path, NEW_FILE, MODE);

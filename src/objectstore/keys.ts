@@ -1,7 +1,7 @@
 /**
- * What an object key may look like, checked where a store takes one. Keys are made by our own code, so a bad one is a bug, not a trouble; the
- * configured prefix is the operator's and gets a trouble (`checkPrefix`). The rules are what every known S3 server takes and lists in the
- * same order: ASCII, no empty part, no "." or ".." part.
+ * What an object key may look like, checked where a store takes one. Keys are made by our own code, so a bad one is a bug, not a trouble;
+ * the configured prefix is the operator's and gets a trouble (`checkPrefix`). The rules are what every known S3 server takes and lists in
+ * the same order: ASCII, no empty part, no "." or ".." part.
  */
 import { AssertionFailure, assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";

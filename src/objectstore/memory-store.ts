@@ -1,6 +1,6 @@
 /**
- * Objects in memory: for `--memory` and for tests. Takes and gives private copies, so that nobody's later change reaches a stored object. As strict
- * as the strictest server: a key may not be another key's folder.
+ * Objects in memory: for `--memory` and for tests. Takes and gives private copies, so that nobody's later change reaches a stored object.
+ * As strict as the strictest server: a key may not be another key's folder.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";

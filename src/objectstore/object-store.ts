@@ -3,13 +3,16 @@
  * key's folder (some S3 servers refuse that). Bodies: s3, directory, memory; decorators: retry, meter, faults.
  *
  * Outcomes that callers expect are values; everything else is a Trouble with code "store-unavailable" (retryable), "store-access-denied",
- * "store-no-bucket", "store-wrong-region", "store-clock-skew", "store-checksum-mismatch", ... "Unreadable is not absent": only a definite 404
- * is `undefined`.
+ * "store-no-bucket", "store-wrong-region", "store-clock-skew", "store-checksum-mismatch", ... "Unreadable is not absent": only a definite
+ * 404 is `undefined`.
  */
 import type { Trouble } from "../base/trouble.ts";
 
 export interface PutResult {
-  /** "created": this call's bytes are there. "exists": somebody's bytes were there before (412). "unknown" never leaves this interface: see createOnce. */
+  /**
+   * "created": this call's bytes are there. "exists": somebody's bytes were there before (412). "unknown" never leaves this interface: see
+   * createOnce.
+   */
   readonly outcome: "created" | "exists";
 }
 
@@ -41,8 +44,8 @@ export interface StoreCallOptions {
 
 export interface GetOptions extends StoreCallOptions {
   /**
-   * Memory of the range's length that the body may read into; then the answer is that array. Nothing is written to it once the call has settled. A body
-   * may as well answer with memory of its own.
+   * Memory of the range's length that the body may read into; then the answer is that array. Nothing is written to it once the call has
+   * settled. A body may as well answer with memory of its own.
    */
   readonly into?: Uint8Array;
 }
@@ -72,8 +75,8 @@ export interface ObjectStore {
   list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage>;
 
   /**
-   * Resolves with the objects that are still there, each with its reason; all others are gone for certain. Deleting what is not there is fine. Rejects
-   * when the store did not answer for single keys, and then any of them may be gone. See `deleteAll`.
+   * Resolves with the objects that are still there, each with its reason; all others are gone for certain. Deleting what is not there is
+   * fine. Rejects when the store did not answer for single keys, and then any of them may be gone. See `deleteAll`.
    */
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]>;
 
@@ -81,8 +84,8 @@ export interface ObjectStore {
   readonly clockSkewMs: number | undefined;
 
   /**
-   * True: once `createOnce` or `put` has settled, however it ended, nothing reads the bytes that it was given, and the caller may write others
-   * there. Otherwise they are left to the garbage collector.
+   * True: once `createOnce` or `put` has settled, however it ended, nothing reads the bytes that it was given, and the caller may write
+   * others there. Otherwise they are left to the garbage collector.
    */
   readonly keepsNoBytes?: boolean;
 

@@ -1,11 +1,11 @@
 /**
  * Whether Weir can use a store, found out at start.
  *
- * It must honour If-None-Match: *: the metadata log's safety rests on it. A store that ignores it would let two brokers write one slot. The probe uses a
- * random key and removes it: four requests, one after another.
+ * It must honour If-None-Match: *: the metadata log's safety rests on it. A store that ignores it would let two brokers write one slot. The
+ * probe uses a random key and removes it: four requests, one after another.
  *
- * It must list keys in byte order and from a key on. Directory buckets (S3 Express One Zone) do neither and are known by their name: no cluster is created
- * in one. A cluster that is there already still opens.
+ * It must list keys in byte order and from a key on. Directory buckets (S3 Express One Zone) do neither and are known by their name: no
+ * cluster is created in one. A cluster that is there already still opens.
  */
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -20,7 +20,10 @@ export function findDirectoryBucketTrouble(config: ObjectStoreConfig): Trouble |
   return storeTrouble("store-unordered-listing", { store: `s3://${config.bucket}`, operation: "create cluster", key: "", detail });
 }
 
-/** `store`: the cluster's folder, to which every key belongs. Rejects with Trouble "store-no-conditional-writes", or with whatever the store itself answers. */
+/**
+ * `store`: the cluster's folder, to which every key belongs. Rejects with Trouble "store-no-conditional-writes", or with whatever the store
+ * itself answers.
+ */
 export async function probeConditionalWrites(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   const nonce = Buffer.from(random.fillBytes(new Uint8Array(16))).toString("hex");
   const key = `probe/${nonce}`;

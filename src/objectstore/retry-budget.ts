@@ -1,7 +1,8 @@
 /**
- * What all retries of one store may cost together, so that a store in trouble gets less to do and not more: the retry quota of the AWS SDKs' standard
- * mode. A bucket of tokens: each retry takes some, more after a timeout; a call that succeeds at its first attempt brings one, one that succeeds after
- * retries brings back what its last retry took. An empty bucket means first attempts only, so in the long run at most one request in six is a retry.
+ * What all retries of one store may cost together, so that a store in trouble gets less to do and not more: the retry quota of the AWS
+ * SDKs' standard mode. A bucket of tokens: each retry takes some, more after a timeout; a call that succeeds at its first attempt brings
+ * one, one that succeeds after retries brings back what its last retry took. An empty bucket means first attempts only, so in the long run
+ * at most one request in six is a retry.
  *
  * No clock: a store that answers nothing gets no retries, however long it takes. Callers that wait for it pause by themselves.
  */

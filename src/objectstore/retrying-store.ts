@@ -1,6 +1,7 @@
 /**
- * Repeats what may be repeated, with full jitter, until an attempt succeeds, the trouble is not retryable, or attempts, the deadline or the budget of all
- * retries (`retry-budget.ts`) run out. One attempt does not get the whole deadline: a connection that went silent is given up and the next one tried.
+ * Repeats what may be repeated, with full jitter, until an attempt succeeds, the trouble is not retryable, or attempts, the deadline or the
+ * budget of all retries (`retry-budget.ts`) run out. One attempt does not get the whole deadline: a connection that went silent is given up
+ * and the next one tried.
  *
  * `createOnce` is repeated only after outcomes that certainly left nothing behind ("store-unavailable", "store-conflict"). After an
  * unknown outcome a repeat would meet its own object and call it somebody else's, so that trouble goes to the caller, who knows the bytes.

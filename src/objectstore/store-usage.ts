@@ -1,6 +1,6 @@
 /**
- * What this process has asked of the object store, and for which topics, since it started: `weir cluster cost` shows it in dollars. Prices are in the classes of Amazon S3
- * (https://aws.amazon.com/s3/pricing/). Deletions are free.
+ * What this process has asked of the object store, and for which topics, since it started: `weir cluster cost` shows it in dollars. Prices
+ * are in the classes of Amazon S3 (https://aws.amazon.com/s3/pricing/). Deletions are free.
  */
 export const STORE_OPERATIONS = ["createOnce", "put", "get", "getTail", "head", "list", "delete"] as const;
 export type StoreOperation = (typeof STORE_OPERATIONS)[number];

@@ -1,9 +1,10 @@
 /**
- * Whether the store answers, decided in one place from every request to it: one `store.unavailable` when it has stopped, repeated once a minute while
- * that lasts, one `store.recovered` at its first answer. A single refusal or lost reply says nothing: those are what retries are for.
+ * Whether the store answers, decided in one place from every request to it: one `store.unavailable` when it has stopped, repeated once a
+ * minute while that lasts, one `store.recovered` at its first answer. A single refusal or lost reply says nothing: those are what retries
+ * are for.
  *
- * While the store is unavailable only a few requests a second are let through to ask whether it is back (the others fail at once, certainly not applied): what
- * waits for it grows with connections and partitions, and a store that comes back must not be met by all of it at once.
+ * While the store is unavailable only a few requests a second are let through to ask whether it is back (the others fail at once, certainly
+ * not applied): what waits for it grows with connections and partitions, and a store that comes back must not be met by all of it at once.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -104,7 +105,9 @@ export class WatchedStore extends StoreDecorator {
     return this.#watch("list", prefix, () => this.inner.list(prefix, after, options));
   }
 
-  /** A failure here is never an outage: no client waits for a deletion, and stores refuse deletions alone (no permission, too many at once). */
+  /**
+   * A failure here is never an outage: no client waits for a deletion, and stores refuse deletions alone (no permission, too many at once).
+   */
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]> {
     return this.#watch("delete", keys[0] ?? "", () => this.inner.delete(keys, options));
   }

@@ -1,8 +1,9 @@
 /**
  * The object stores' troubles, made in one place so that codes and remedies stay the same whichever body speaks.
  *
- * For `createOnce` the code tells what is known: "store-unreachable", "store-unavailable", "store-conflict" and what the server refuses to hear at all (credentials, clock) mean *certainly not applied*;
- * "store-outcome-unknown" means it may have been. For every other call all of them mean "try again".
+ * For `createOnce` the code tells what is known: "store-unreachable", "store-unavailable", "store-conflict" and what the server refuses to
+ * hear at all (credentials, clock) mean *certainly not applied*; "store-outcome-unknown" means it may have been. For every other call all
+ * of them mean "try again".
  */
 import { Trouble } from "../base/trouble.ts";
 

@@ -2,8 +2,8 @@
  * Kafka's compression codecs for batch payloads, always bounded: a small frame that would expand beyond `maxBytes` is refused before the
  * memory is taken. gzip and zstd are the runtime's; raw snappy blocks and lz4 frames come from the native addon (`BlockCodecs`).
  *
- * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, then blocks of int32 length and raw snappy. A payload without
- * the magic is one raw block, which librdkafka-based clients of old sent and Kafka accepts.
+ * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, then blocks of int32 length and raw snappy. A payload
+ * without the magic is one raw block, which librdkafka-based clients of old sent and Kafka accepts.
  */
 import { constants, gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { messageOf } from "../base/trouble.ts";
@@ -21,8 +21,8 @@ export interface BlockCodecs {
   /** lz4's high-compression levels, 1 to 17 (above 12 as 12). */
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
   /**
-   * A batch's records (message format 2) at one look, compressed or not. Null or undefined: something is odd. Else greatest timestamp (-1: none is set),
-   * least one that is set (Infinity: none is), records without a key, length of the longest record, length of the content.
+   * A batch's records (message format 2) at one look, compressed or not. Null or undefined: something is odd. Else greatest timestamp (-1:
+   * none is set), least one that is set (Infinity: none is), records without a key, length of the longest record, length of the content.
    */
   scanRecords?(
     codec: number,
@@ -39,7 +39,10 @@ const XERIAL_VERSION = 1;
 /** snappy-java's default. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
-/** Kafka's default levels (CompressionType): gzip's is the library's own; lz4's means the fast codec, every other level the high-compression one. */
+/**
+ * Kafka's default levels (CompressionType): gzip's is the library's own; lz4's means the fast codec, every other level the high-compression
+ * one.
+ */
 export const GZIP_DEFAULT_LEVEL = -1;
 export const LZ4_DEFAULT_LEVEL = 9;
 export const ZSTD_DEFAULT_LEVEL = 3;

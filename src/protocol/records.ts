@@ -45,8 +45,8 @@ const MIN_RECORD_BYTES = 7;
 export type Decompress = (codec: number, payload: Uint8Array) => Uint8Array;
 
 /**
- * Records of the batch that begins at `at`; keys and values are views. DecodeError for anything malformed, and for a compressed batch when no
- * `decompress` is given.
+ * Records of the batch that begins at `at`; keys and values are views. DecodeError for anything malformed, and for a compressed batch when
+ * no `decompress` is given.
  */
 export function* iterateRecords(bytes: Uint8Array, at: number, decompress?: Decompress): Generator<DecodedRecord> {
   const end = batchEnd(bytes, at);

@@ -1,8 +1,10 @@
 /**
- * Decides whether the next connection may be accepted: counts connections, of each listener and each address, measures how fast they come, and holds listeners back
- * while a bound is reached, so that who comes then waits in the backlog. Only what is above the bound of its address is turned away.
+ * Decides whether the next connection may be accepted: counts connections, of each listener and each address, measures how fast they come,
+ * and holds listeners back while a bound is reached, so that who comes then waits in the backlog. Only what is above the bound of its
+ * address is turned away.
  *
- * A rate is kept as Kafka keeps it, on average over a window: after a quiet time so many may come at once, and later ones as fast as the rate.
+ * A rate is kept as Kafka keeps it, on average over a window: after a quiet time so many may come at once, and later ones as fast as the
+ * rate.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";

@@ -1,8 +1,8 @@
 /**
  * Finds the handler for a request frame, and encodes its response.
  *
- * An unsupported API key or version closes the connection, as in Kafka. ApiVersions is the exception: an unknown version of it is answered in version 0,
- * so that a newer client can retry with an older version (KIP-511).
+ * An unsupported API key or version closes the connection, as in Kafka. ApiVersions is the exception: an unknown version of it is answered
+ * in version 0, so that a newer client can retry with an older version (KIP-511).
  */
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";

@@ -1,8 +1,8 @@
 /**
- * Cuts Kafka's frames (4-byte big-endian length, then as many bytes) out of the chunks that a socket brings. Frames that lie whole in a chunk are
- * views of it; those that span chunks are gathered in a buffer of their own, which the caller lets grow only after it has
- * claimed the frame's bytes. Memory follows what has arrived: the announced size alone allocates little. These buffers come from a pool, and whoever
- * knows that a frame is not needed any more may give its buffer back.
+ * Cuts Kafka's frames (4-byte big-endian length, then as many bytes) out of the chunks that a socket brings. Frames that lie whole in a
+ * chunk are views of it; those that span chunks are gathered in a buffer of their own, which the caller lets grow only after it has claimed
+ * the frame's bytes. Memory follows what has arrived: the announced size alone allocates little. These buffers come from a pool, and
+ * whoever knows that a frame is not needed any more may give its buffer back.
  */
 import { assert } from "../base/assert.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";

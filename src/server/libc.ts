@@ -26,7 +26,10 @@ const SO_MEMINFO = 55;
 /** SK_MEMINFO_DROPS */
 const DROPS_INDEX = 8;
 
-/** The kernel runs the program (classic BPF, 8 bytes an instruction) for each packet that comes to the socket, in place of a former one. False: it refuses. */
+/**
+ * The kernel runs the program (classic BPF, 8 bytes an instruction) for each packet that comes to the socket, in place of a former one.
+ * False: it refuses.
+ */
 export function attachFilter(descriptor: number, program: Uint8Array): boolean {
   // struct sock_fprog
   const description = new BigUint64Array([BigInt(program.length / 8), BigInt(ptr(program))]);

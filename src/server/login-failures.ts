@@ -1,12 +1,14 @@
 /**
- * Failed logins and TLS handshakes of all connections: a log line (the logger writes one a minute for each address and reason), and a short ban for an address that fails
- * often, because each try costs the work of a handshake.
+ * Failed logins and TLS handshakes of all connections: a log line (the logger writes one a minute for each address and reason), and a short
+ * ban for an address that fails often, because each try costs the work of a handshake.
  *
- * A client that opens a thousand connections a second would have hundreds of handshakes and password checks begun before twenty of them have failed. So logins that are under way count too, once more of
- * the address have failed than succeeded. All clients of an address can come back at once, also with a broken one among them.
+ * A client that opens a thousand connections a second would have hundreds of handshakes and password checks begun before twenty of them
+ * have failed. So logins that are under way count too, once more of the address have failed than succeeded. All clients of an address can
+ * come back at once, also with a broken one among them.
  *
- * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients log in at the same time. Each that succeeds makes room for another one.
- * Bans never grow. Behind one address (NAT, a proxy) may be many clients with one that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
+ * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients log in at the
+ * same time. Each that succeeds makes room for another one. Bans never grow. Behind one address (NAT, a proxy) may be many clients with one
+ * that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
  */
 import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
@@ -71,7 +73,10 @@ export class LoginFailures {
     this.#failed = count("failed");
   }
 
-  /** A client of the address begins to log in, or its TLS handshake where no login follows. The answer is called when it has, or when its connection ends: once. */
+  /**
+   * A client of the address begins to log in, or its TLS handshake where no login follows. The answer is called when it has, or when its
+   * connection ends: once.
+   */
   begin(host: string): () => void {
     this.#unfinished.set(host, (this.#unfinished.get(host) ?? 0) + 1);
     let isOver = false;

@@ -1,8 +1,10 @@
 /**
- * The login of one connection by SASL: which requests it may make, and what its principal is. Before the login it may only ask for versions and log in, with small
- * requests, and all of it takes at most `LOGIN_MS`. After it the client may log in again, as the same user and with the same mechanism (KIP-368).
+ * The login of one connection by SASL: which requests it may make, and what its principal is. Before the login it may only ask for versions
+ * and log in, with small requests, and all of it takes at most `LOGIN_MS`. After it the client may log in again, as the same user and with
+ * the same mechanism (KIP-368).
  *
- * Neighbours: `security/sasl` knows the mechanisms, `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` the answers.
+ * Neighbours: `security/sasl` knows the mechanisms, `api/handlers/17-sasl-handshake.ts` and `api/handlers/36-sasl-authenticate.ts` the
+ * answers.
  */
 import type { LoginAnswer, LoginPort } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";

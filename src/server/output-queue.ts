@@ -1,7 +1,7 @@
 /**
- * What a connection has yet to send. Byte sources (views into ring, cache or object store by reference) are resolved only when the socket has room: what
- * lies in large pieces of private memory is written from there, the rest by copying into one staging buffer that all connections share; nothing is
- * kept in it between calls.
+ * What a connection has yet to send. Byte sources (views into ring, cache or object store by reference) are resolved only when the socket
+ * has room: what lies in large pieces of private memory is written from there, the rest by copying into one staging buffer that all
+ * connections share; nothing is kept in it between calls.
  *
  * Invariant: every ByteSource pushed is released exactly once: when its last byte was taken by the socket, or at `dispose`.
  */

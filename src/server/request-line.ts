@@ -1,6 +1,6 @@
 /**
- * The requests of one connection, in order of arrival. A serial request begins when all before it have been answered; a pipelined one as soon as
- * the one before it has been admitted. Answers leave in request order whatever order they come in.
+ * The requests of one connection, in order of arrival. A serial request begins when all before it have been answered; a pipelined one as
+ * soon as the one before it has been admitted. Answers leave in request order whatever order they come in.
  *
  * Invariant: at most one serial request runs, and then nothing else does.
  */

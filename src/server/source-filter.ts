@@ -1,6 +1,7 @@
 /**
- * A program for the kernel (classic BPF) that drops what some addresses send to open a connection. A listening socket runs it for each packet that it gets, and this process
- * never hears of those that are dropped. The client's kernel tries again after a second. Accepted connections inherit the program, which lets all their packets through.
+ * A program for the kernel (classic BPF) that drops what some addresses send to open a connection. A listening socket runs it for each
+ * packet that it gets, and this process never hears of those that are dropped. The client's kernel tries again after a second. Accepted
+ * connections inherit the program, which lets all their packets through.
  *
  * | instructions      | what they do                                                              |
  * |-------------------|---------------------------------------------------------------------------|

@@ -1,12 +1,17 @@
 /**
- * Notices that this process stood still: it was stopped (SIGSTOP, a frozen container), its machine slept, or it was too busy to take its turns. Others may have
- * changed the cluster meanwhile, and clients may know of it. So a request that is read after that waits until this broker has caught up.
+ * Notices that this process stood still: it was stopped (SIGSTOP, a frozen container), its machine slept, or it was too busy to take its
+ * turns. Others may have changed the cluster meanwhile, and clients may know of it. So a request that is read after that waits until this
+ * broker has caught up.
  *
- * Both clocks are looked at, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not noticed.
+ * Both clocks are looked at, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not
+ * noticed.
  */
 import type { Clock } from "../base/clock.ts";
 
-/** How late a turn may be. On a machine with far too much to do, some are late by a second, and nobody shall wait for the object store too then. */
+/**
+ * How late a turn may be. On a machine with far too much to do, some are late by a second, and nobody shall wait for the object store too
+ * then.
+ */
 const LATE_MS = 2_000;
 
 export class Standstill {

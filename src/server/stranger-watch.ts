@@ -1,6 +1,7 @@
 /**
- * Addresses that send an open listener no Kafka requests, a hundred times a second: a client that speaks TLS there, for instance. Each of these connections costs the event loop
- * more than a request, so the address is ignored for a second. Listeners with TLS or logins are stricter (`login-failures.ts`).
+ * Addresses that send an open listener no Kafka requests, a hundred times a second: a client that speaks TLS there, for instance. Each of
+ * these connections costs the event loop more than a request, so the address is ignored for a second. Listeners with TLS or logins are
+ * stricter (`login-failures.ts`).
  */
 import type { Clock } from "../base/clock.ts";
 

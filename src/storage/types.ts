@@ -85,17 +85,20 @@ export interface Stream {
    */
   append(input: AppendInput, reservation: Reservation): void;
 
-  /** Synchronous read from the ring from the batch that contains `fromOffset`; undefined when the first batch is not in the ring ("needs `read`"). Empty slice: nothing below the limit. */
+  /**
+   * Synchronous read from the ring from the batch that contains `fromOffset`; undefined when the first batch is not in the ring ("needs
+   * `read`"). Empty slice: nothing below the limit.
+   */
   tryRead(fromOffset: number, limits: ReadLimits): RecordsSlice | undefined;
   /**
-   * As tryRead, from ring, WAL device, block cache or object store; waits for the catch-up budget, a bounded time. Rejects with a Trouble ("catch-up-busy",
-   * retryable, when slices held elsewhere leave no memory), or with `signal.reason`.
+   * As tryRead, from ring, WAL device, block cache or object store; waits for the catch-up budget, a bounded time. Rejects with a Trouble
+   * ("catch-up-busy", retryable, when slices held elsewhere leave no memory), or with `signal.reason`.
    */
   read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice>;
 
   /**
-   * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of the first batch whose max
-   * timestamp reaches it; undefined when none. At most two ranged reads of the object store.
+   * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of
+   * the first batch whose max timestamp reaches it; undefined when none. At most two ranged reads of the object store.
    */
   findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined>;
   /** Base offset of the batch with the greatest max timestamp (the earliest such), for ListOffsets MAX_TIMESTAMP. */

@@ -1,6 +1,6 @@
 /**
- * The file of `audit.log`: lines are appended, and the file is opened for each, so that it may be renamed or removed at any time (logrotate). Brokers of one machine may share
- * it. What cannot be written is not lost: it goes to the ordinary log.
+ * The file of `audit.log`: lines are appended, and the file is opened for each, so that it may be renamed or removed at any time
+ * (logrotate). Brokers of one machine may share it. What cannot be written is not lost: it goes to the ordinary log.
  */
 import { appendFileSync } from "node:fs";
 import { messageOf, Trouble } from "../base/trouble.ts";

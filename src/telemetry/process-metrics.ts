@@ -1,6 +1,6 @@
 /**
- * What every process exposes by Prometheus's conventions (process_...), and which build this is. Read from /proc when scraped; a figure that cannot be read
- * is NaN, never 0.
+ * What every process exposes by Prometheus's conventions (process_...), and which build this is. Read from /proc when scraped; a figure
+ * that cannot be read is NaN, never 0.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import type { Clock } from "../base/clock.ts";

@@ -23,8 +23,8 @@ export interface GroupHost {
   /** A random UUID in its usual form. */
   newUuid(): string;
   /**
-   * Stores the group with these assignments (every member's). Calls `done` when it is durable, or at once with why it cannot be; never when the
-   * coordinator loses the group meanwhile (`unload` comes then).
+   * Stores the group with these assignments (every member's). Calls `done` when it is durable, or at once with why it cannot be; never when
+   * the coordinator loses the group meanwhile (`unload` comes then).
    */
   store(group: GroupView, assignments: ReadonlyMap<string, Uint8Array>, done: (failure: GroupError | undefined) => void): void;
   onRebalanceStarted(group: GroupView, reason: string): void;

@@ -1,6 +1,6 @@
 /**
- * The members of a classic group: who there is, who leads, which protocols all of them know, who waits for an answer. Knows nothing of states or
- * timers; `classic-group.ts` decides with it.
+ * The members of a classic group: who there is, who leads, which protocols all of them know, who waits for an answer. Knows nothing of
+ * states or timers; `classic-group.ts` decides with it.
  *
  * Invariants
  * - The leader is a member whenever there are members.

@@ -1,6 +1,6 @@
 /**
- * What the log last said of each classic group, byte for byte: a group in memory runs ahead of it while members join, and a rewrite of the log has to say what
- * the log said.
+ * What the log last said of each classic group, byte for byte: a group in memory runs ahead of it while members join, and a rewrite of the
+ * log has to say what the log said.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 

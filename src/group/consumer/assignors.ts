@@ -1,9 +1,9 @@
 /**
  * The assignors of consumer groups: who shall own which partitions. Pure.
  *
- * `range` gives every member a contiguous range of each of its topics, so that equal partition numbers of topics with as many partitions come together.
- * `uniform` gives every member as many partitions as any other that could take them, or some that others could take who could then give theirs, give or
- * take one, and moves as few as it can.
+ * `range` gives every member a contiguous range of each of its topics, so that equal partition numbers of topics with as many partitions
+ * come together. `uniform` gives every member as many partitions as any other that could take them, or some that others could take who
+ * could then give theirs, give or take one, and moves as few as it can.
  *
  * Both give every partition of a subscribed topic to exactly one member that is subscribed to it. Racks are not looked at.
  */
@@ -198,7 +198,10 @@ function balance(slots: readonly Slot[]): void {
   }
 }
 
-/** Members looked at on the way to somebody with fewer, in one assignment: some tens of milliseconds. Groups of thousands with topics of their own may end less even. */
+/**
+ * Members looked at on the way to somebody with fewer, in one assignment: some tens of milliseconds. Groups of thousands with topics of
+ * their own may end less even.
+ */
 const MAX_CHAIN_LOOKS = 1_000_000;
 
 /** Who cannot give to a member with two fewer may give to one that can. */

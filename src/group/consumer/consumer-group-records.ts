@@ -8,7 +8,8 @@
  *     key type 8   ConsumerGroupCurrentMemberAssignment    how far a member has come
  *     key type 16  ConsumerGroupRegularExpression          the topics that a pattern matched
  *
- * Key type 4 (ConsumerGroupPartitionMetadata) was written before Kafka 4.1; the hash has taken its place, and it says nothing that is needed.
+ * Key type 4 (ConsumerGroupPartitionMetadata) was written before Kafka 4.1; the hash has taken its place, and it says nothing that is
+ * needed.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";

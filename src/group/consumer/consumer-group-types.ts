@@ -1,6 +1,6 @@
 /**
- * Words of the consumer protocol (KIP-848): what a member says of itself, what it owns, and the changes that the log holds of a group. Everything here
- * is a value: a change replaces, nothing is altered in place.
+ * Words of the consumer protocol (KIP-848): what a member says of itself, what it owns, and the changes that the log holds of a group.
+ * Everything here is a value: a change replaces, nothing is altered in place.
  */
 import type { ClientIdentity, GroupError, MemberProtocol } from "../group-types.ts";
 

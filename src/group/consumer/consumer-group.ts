@@ -1,6 +1,6 @@
 /**
- * One group of the consumer protocol (KIP-848): its members, their target and what they own, as the log's records say. No IO and no decisions: `apply` takes
- * one record at a time, at the load as in life, and what is asked of the group is answered from what was applied.
+ * One group of the consumer protocol (KIP-848): its members, their target and what they own, as the log's records say. No IO and no
+ * decisions: `apply` takes one record at a time, at the load as in life, and what is asked of the group is answered from what was applied.
  *
  *     Empty --member--> Assigning --target of the group's epoch--> Reconciling --all members there--> Stable
  *
@@ -8,7 +8,8 @@
  * - State = the records applied, in order. Counts and owners are derived from members as they come and go.
  * - A partition has at most one owner; what a member is to revoke is its own until it says that it has let go.
  *
- * Neighbours: `consumer-heartbeat.ts` and `classic-members.ts` (which records a request makes), `shard-consumer-groups.ts` (writes and applies them).
+ * Neighbours: `consumer-heartbeat.ts` and `classic-members.ts` (which records a request makes), `shard-consumer-groups.ts` (writes and
+ * applies them).
  */
 
 import type { Timer } from "../../coordinator/timer-queue.ts";

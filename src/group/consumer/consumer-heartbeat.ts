@@ -1,11 +1,13 @@
 /**
- * What a heartbeat of the consumer protocol does to its group (KIP-848), as records to write and the answer that leaves when they are durable. Pure: time and
- * topics are given.
+ * What a heartbeat of the consumer protocol does to its group (KIP-848), as records to write and the answer that leaves when they are
+ * durable. Pure: time and topics are given.
  *
- * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions, the preferred assignor or the topics have changed, (3) makes a new
- * target when the epoch is above the target's and the last target is old enough, (4) takes the member a step towards its target.
+ * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions, the preferred assignor or the topics have
+ * changed, (3) makes a new target when the epoch is above the target's and the last target is old enough, (4) takes the member a step
+ * towards its target.
  *
- * Neighbours: `consumer-member.ts` (the step), `assignors.ts` (the target), `classic-members.ts` (members of the classic protocol do the same by joining).
+ * Neighbours: `consumer-member.ts` (the step), `assignors.ts` (the target), `classic-members.ts` (members of the classic protocol do the
+ * same by joining).
  */
 import { assert } from "../../base/assert.ts";
 import { ASSIGNORS, type AssignorMember } from "./assignors.ts";
@@ -58,7 +60,10 @@ export interface MemberUpdate {
   readonly replaced: ConsumerMember | undefined;
   readonly subscription: MemberSubscription;
   readonly owned: Assignment | undefined;
-  /** The group is classic once the member is in it: its epoch stays, nobody makes a target any more, and a member with another subscription keeps what it has until it is given some. */
+  /**
+   * The group is classic once the member is in it: its epoch stays, nobody makes a target any more, and a member with another subscription
+   * keeps what it has until it is given some.
+   */
   readonly downgrades?: boolean;
 }
 

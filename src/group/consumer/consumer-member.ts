@@ -1,12 +1,12 @@
 /**
- * How a member comes to own its target (KIP-848): first it gives up what is not in the target, and says so; then it moves to the target's epoch and is given
- * what is free; what others still hold it is given later.
+ * How a member comes to own its target (KIP-848): first it gives up what is not in the target, and says so; then it moves to the target's
+ * epoch and is given what is free; what others still hold it is given later.
  *
  *     stable --new target--> unrevoked-partitions --no longer owned--> unreleased-partitions --all free--> stable
  *
  * Invariants
- * - A partition has at most one owner: it is given only when `isFree` says so, and an owner keeps it, also while it is to be revoked, until the member says
- *   that it has let go.
+ * - A partition has at most one owner: it is given only when `isFree` says so, and an owner keeps it, also while it is to be revoked, until
+ *   the member says that it has let go.
  * - The epoch rises only when nothing is left to be revoked.
  */
 import type { Assignment, ConsumerMember, MemberProgress, MemberState, OwnedPartitions } from "./consumer-group-types.ts";

@@ -1,8 +1,10 @@
 /**
- * What consumers of the classic protocol tell each other through the coordinator: ConsumerProtocolSubscription and ConsumerProtocolAssignment, versions 0-3. A
- * consumer group that has such members reads the one and writes the other (KIP-848, "online migration").
+ * What consumers of the classic protocol tell each other through the coordinator: ConsumerProtocolSubscription and
+ * ConsumerProtocolAssignment, versions 0-3. A consumer group that has such members reads the one and writes the other (KIP-848, "online
+ * migration").
  *
- *     subscription   int16 version, array of string, nullable bytes; v1+: array of (string, array of int32) owned; v2+: int32 generation; v3+: nullable string rack
+ *     subscription   int16 version, array of string, nullable bytes; v1+: array of (string, array of int32) owned;
+ *                    v2+: int32 generation; v3+: nullable string rack
  *     assignment     int16 version, array of (string, array of int32), nullable bytes
  *
  * A later version begins as the last one known does.

@@ -1,6 +1,7 @@
 /**
- * A group that goes from one protocol to the other while it is in use (KIP-848, `group.consumer.migration.policy`): a classic group of consumers becomes a
- * consumer group when a first member of the new protocol joins, and is classic again when the last one has left. Members keep what they have.
+ * A group that goes from one protocol to the other while it is in use (KIP-848, `group.consumer.migration.policy`): a classic group of
+ * consumers becomes a consumer group when a first member of the new protocol joins, and is classic again when the last one has left.
+ * Members keep what they have.
  */
 import type { ClassicGroup } from "../classic/classic-group.ts";
 import type { StoredGroup } from "../classic/group-host.ts";
@@ -133,8 +134,8 @@ export function canDowngrade(group: ConsumerGroup, leaving: ReadonlySet<string>,
 }
 
 /**
- * Whoever joins by the classic protocol with this instance id takes the place of the last member of the consumer protocol. One that goes on by the classic protocol under its
- * id alone does not make the group classic.
+ * Whoever joins by the classic protocol with this instance id takes the place of the last member of the consumer protocol. One that goes on
+ * by the classic protocol under its id alone does not make the group classic.
  */
 export function downgradesByJoin(group: ConsumerGroup, instanceId: string | undefined, context: DowngradeContext): boolean {
   const known = group.getStaticMember(instanceId);
@@ -143,8 +144,8 @@ export function downgradesByJoin(group: ConsumerGroup, instanceId: string | unde
 }
 
 /**
- * The classic group with the members that stay, under the group's epoch, each with what it has: a consumer group that this one becomes before they have joined again
- * must not take any of it for free.
+ * The classic group with the members that stay, under the group's epoch, each with what it has: a consumer group that this one becomes
+ * before they have joined again must not take any of it for free.
  */
 export function describeDowngraded(
   group: ConsumerGroup,

@@ -1,6 +1,7 @@
 /**
- * Which topics patterns match, for all groups of a coordinator: found once for each pattern, and brought up to date with the topics that came and went since. With
- * many topics and patterns that takes long, so it is done in stretches, others are served in between, and who has not asked before waits for it.
+ * Which topics patterns match, for all groups of a coordinator: found once for each pattern, and brought up to date with the topics that
+ * came and went since. With many topics and patterns that takes long, so it is done in stretches, others are served in between, and who has
+ * not asked before waits for it.
  *
  * Invariant: what `find` answers is what all topics of now, matched again, would give, in order.
  *

@@ -1,7 +1,7 @@
 /**
- * The topics that subscriptions by pattern match (KIP-848, RE2's syntax). A pattern is resolved when its first member comes with it; all patterns of a group are
- * looked at again together when topics have come or gone, at most every ten seconds, and when they have not been looked at for
- * `group.consumer.regex.refresh.interval.ms`, so that one change makes one rebalance.
+ * The topics that subscriptions by pattern match (KIP-848, RE2's syntax). A pattern is resolved when its first member comes with it; all
+ * patterns of a group are looked at again together when topics have come or gone, at most every ten seconds, and when they have not been
+ * looked at for `group.consumer.regex.refresh.interval.ms`, so that one change makes one rebalance.
  */
 import type { InvalidPattern } from "../../base/linear-pattern.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";

@@ -1,6 +1,6 @@
 /**
- * The consumer groups of one shard: what their members ask is planned, written and applied in one synchronous step, and answered when it is durable. Sessions,
- * and the time that members have to give partitions up, run here.
+ * The consumer groups of one shard: what their members ask is planned, written and applied in one synchronous step, and answered when it is
+ * durable. Sessions, and the time that members have to give partitions up, run here.
  *
  * Neighbours: `coordinator-shard.ts` (the map of groups and the log), `consumer-heartbeat.ts` (the plans), `consumer-group.ts` (the state).
  */
@@ -273,8 +273,8 @@ export class ConsumerGroups {
   }
 
   /**
-   * The classic group's records take the place of the consumer group's in one step. One that has to rebalance is written without a leader: nobody has assigned what those
-   * who leave had, and the next coordinator sees it by that.
+   * The classic group's records take the place of the consumer group's in one step. One that has to rebalance is written without a leader:
+   * nobody has assigned what those who leave had, and the next coordinator sees it by that.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {
     const { groups, wallMs, write, classicHost } = this.#options;

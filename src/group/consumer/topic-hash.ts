@@ -1,6 +1,7 @@
 /**
- * The hash by which a consumer group notices that its topics have changed (KIP-1101), as Kafka 4.4 makes it: XXH3, of all subscribed topics that exist, in the
- * order of their names. Racks, which Kafka puts in where its brokers have any, are left out: a partition that moves to another broker is no reason to rebalance.
+ * The hash by which a consumer group notices that its topics have changed (KIP-1101), as Kafka 4.4 makes it: XXH3, of all subscribed topics
+ * that exist, in the order of their names. Racks, which Kafka puts in where its brokers have any, are left out: a partition that moves to
+ * another broker is no reason to rebalance.
  */
 export interface HashedTopic {
   readonly name: string;

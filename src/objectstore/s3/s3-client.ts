@@ -1,7 +1,7 @@
 /**
- * The AWS SDK's client as Weir uses it. It does not retry (`retrying-store.ts` does), and it sends nothing that stores beside Amazon's or proxies in
- * between are known to refuse: no `Expect`, no trailing checksums, and `Content-MD5` with DeleteObjects, which many of them require and the SDK replaced
- * by checksums of its own.
+ * The AWS SDK's client as Weir uses it. It does not retry (`retrying-store.ts` does), and it sends nothing that stores beside Amazon's or
+ * proxies in between are known to refuse: no `Expect`, no trailing checksums, and `Content-MD5` with DeleteObjects, which many of them
+ * require and the SDK replaced by checksums of its own.
  */
 import { createHash } from "node:crypto";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";

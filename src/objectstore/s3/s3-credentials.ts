@@ -1,9 +1,9 @@
 /**
- * The credentials that requests are signed with: from the AWS default chain, and asked for again without a restart when they are about to expire and when
- * the server refuses them.
+ * The credentials that requests are signed with: from the AWS default chain, and asked for again without a restart when they are about to
+ * expire and when the server refuses them.
  *
- * The SDK by itself keeps what has no expiry for ever, reads the shared files once per process, and has no request signed while a renewal fails, even
- * though the old credentials hold for some minutes more; so it is told to keep nothing, and this file does.
+ * The SDK by itself keeps what has no expiry for ever, reads the shared files once per process, and has no request signed while a renewal
+ * fails, even though the old credentials hold for some minutes more; so it is told to keep nothing, and this file does.
  */
 import type { Clock } from "../../base/clock.ts";
 

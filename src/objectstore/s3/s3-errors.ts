@@ -1,10 +1,11 @@
 /**
  * S3's and the network's errors, translated once into troubles.
  *
- * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was refused before it was executed (4xx,
- * 503 SlowDown, connection refused, name not found) or never sent. Everything else (500, a broken connection, a timeout) is unknown.
+ * What matters most is whether a failed `createOnce` may have been applied. Certainly not: the request was refused before it was executed
+ * (4xx, 503 SlowDown, connection refused, name not found) or never sent. Everything else (500, a broken connection, a timeout) is unknown.
  *
- * A 4xx is a mistake that waiting does not correct, with exceptions that are known by name: a body that came too slowly, a clock, credentials that ended.
+ * A 4xx is a mistake that waiting does not correct, with exceptions that are known by name: a body that came too slowly, a clock,
+ * credentials that ended.
  */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { Trouble } from "../../base/trouble.ts";

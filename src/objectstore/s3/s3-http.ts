@@ -1,9 +1,10 @@
 /**
  * The SDK's requests as fetches of the runtime.
  *
- * Invariants: a request that was given up before its turn never looks at its body. `fetch` has copied the body when it returns (the runtime does so, and the
- * test of this file holds it to that), so once a call of the store has ended nobody reads the caller's bytes, even where the copy is still being sent. The
- * copy is freed with its request: the SDK's own handler makes a Request, which keeps one more until the garbage collector comes.
+ * Invariants: a request that was given up before its turn never looks at its body. `fetch` has copied the body when it returns (the runtime
+ * does so, and the test of this file holds it to that), so once a call of the store has ended nobody reads the caller's bytes, even where
+ * the copy is still being sent. The copy is freed with its request: the SDK's own handler makes a Request, which keeps one more until the
+ * garbage collector comes.
  *
  * Neighbours: `s3-store.ts`, which promises `keepsNoBytes` on this ground.
  */

@@ -41,7 +41,8 @@ export async function readLifecycleRules(
 }
 
 /**
- * Versions that are not current, markers of deletions and uploads that were given up are nothing that Weir reads, and objects with tags are none of ours.
+ * Versions that are not current, markers of deletions and uploads that were given up are nothing that Weir reads, and objects with tags are
+ * none of ours.
  */
 function doesHarm({ Filter, Expiration, Transitions = [] }: LifecycleRuleOutput): boolean {
   if (Filter?.Tag !== undefined || (Filter?.And?.Tags ?? []).length > 0) return false;

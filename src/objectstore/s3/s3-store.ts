@@ -149,7 +149,9 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  /** One byte is fetched instead of a HEAD: the answer to a HEAD has no body, so it could not tell a missing object from a missing bucket. */
+  /**
+   * One byte is fetched instead of a HEAD: the answer to a HEAD has no body, so it could not tell a missing object from a missing bucket.
+   */
   async head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined> {
     assertKey(key);
     return this.#call("head", key, options, async (abortSignal) => {
@@ -281,8 +283,8 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * The body's bytes; with `into`, as much of it as they fill. After the abort nothing is written there any more: its owner uses it for something else
-   * (`endingWith` does not wait for this).
+   * The body's bytes; with `into`, as much of it as they fill. After the abort nothing is written there any more: its owner uses it for
+   * something else (`endingWith` does not wait for this).
    */
   async #readBody(
     key: string,

@@ -11,8 +11,8 @@ export const UNTRUSTED_STORE_REMEDY =
   "The check cannot be turned off.";
 
 /**
- * The certificate authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws Trouble
- * "tls-bad-certificate".
+ * The certificate authorities of the file and those that the runtime trusts anyway, as PEM. Undefined: the variable is not set. Throws
+ * Trouble "tls-bad-certificate".
  */
 export function readAwsAuthorities(path = readProcessEnvironment().AWS_CA_BUNDLE): string | undefined {
   if (path === undefined || path === "") return undefined;

@@ -1,7 +1,7 @@
 /**
- * Blocks at hand, in two lists. *Kept*: what somebody may still want. *Passed*: what a sequential reader has read to its end and nobody asked for
- * since; it is small, so that the memory of a scan goes round among few buffers instead of filling the whole cache with what is read once. A passed
- * block that is asked for again was worth keeping: it stays until it is the least recently used one.
+ * Blocks at hand, in two lists. *Kept*: what somebody may still want. *Passed*: what a sequential reader has read to its end and nobody
+ * asked for since; it is small, so that the memory of a scan goes round among few buffers instead of filling the whole cache with what is
+ * read once. A passed block that is asked for again was worth keeping: it stays until it is the least recently used one.
  *
  * Invariant: the cache holds each block in it once (`held-block.ts`), and releases it when it falls out.
  */

@@ -1,8 +1,9 @@
 /**
- * A checked block in memory that is used again once nobody holds it: the cache is one holder, each reader that was handed the block another.
+ * A checked block in memory that is used again once nobody holds it: the cache is one holder, each reader that was handed the block
+ * another.
  *
- * Invariant: whoever holds it releases it exactly once, and looks at neither the block nor a view of its bytes after that. A holder that never
- * releases costs garbage, not damage: the memory then goes to the collector and not back to the pool.
+ * Invariant: whoever holds it releases it exactly once, and looks at neither the block nor a view of its bytes after that. A holder that
+ * never releases costs garbage, not damage: the memory then goes to the collector and not back to the pool.
  */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";

@@ -1,8 +1,9 @@
 /**
- * Claims on a bounded number of bytes of private memory, as leases: what was claimed is given back by one object, once, also in parts. Fair, and a
- * claim larger than the whole budget passes alone (`base/byte-budget.ts`).
+ * Claims on a bounded number of bytes of private memory, as leases: what was claimed is given back by one object, once, also in parts.
+ * Fair, and a claim larger than the whole budget passes alone (`base/byte-budget.ts`).
  *
- * Whoever waits here while holding another lease of the same budget can wait for ever: such a caller uses `tryAcquire`, or a signal with a deadline.
+ * Whoever waits here while holding another lease of the same budget can wait for ever: such a caller uses `tryAcquire`, or a signal with a
+ * deadline.
  */
 import { assert } from "../../base/assert.ts";
 import { ByteBudget } from "../../base/byte-budget.ts";

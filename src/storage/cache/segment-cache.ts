@@ -1,9 +1,9 @@
 /**
- * Checked blocks and indexes of segment objects in private memory, with one request at a time for the same thing. What is being fetched is charged to the
- * fetch budget until it is in the cache, so that no number of readers can hold more than budget + cache.
+ * Checked blocks and indexes of segment objects in private memory, with one request at a time for the same thing. What is being fetched is
+ * charged to the fetch budget until it is in the cache, so that no number of readers can hold more than budget + cache.
  *
- * Blocks, and the stored bytes that they are made of, lie in memory that is used again (`base/buffer-pool.ts`): who is given a block releases it
- * (`held-block.ts`). A caller's abort never ends a fetch that others share: callers stop waiting, the fetch goes on.
+ * Blocks, and the stored bytes that they are made of, lie in memory that is used again (`base/buffer-pool.ts`): who is given a block
+ * releases it (`held-block.ts`). A caller's abort never ends a fetch that others share: callers stop waiting, the fetch goes on.
  */
 import { assert } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
@@ -143,7 +143,9 @@ export class SegmentCache {
     this.#checkpoints.set(objectKey, bytes, bytes.length);
   }
 
-  /** The whole object came with its tail: keep what the asker will want next. A damaged block is found again, and named, by who reads it. */
+  /**
+   * The whole object came with its tail: keep what the asker will want next. A damaged block is found again, and named, by who reads it.
+   */
   async #adoptBlocks(index: SegmentIndex, stream: StreamId, object: Uint8Array): Promise<void> {
     const entry = index.findStream(stream);
     if (entry === undefined) return;
@@ -159,8 +161,8 @@ export class SegmentCache {
   }
 
   /**
-   * Block `number` of the object, for the caller to release; undefined: there is no such object any more. The same ranged GET brings the blocks up
-   * to `throughNumber` of the same stream along, as far as they are not at hand.
+   * Block `number` of the object, for the caller to release; undefined: there is no such object any more. The same ranged GET brings the
+   * blocks up to `throughNumber` of the same stream along, as far as they are not at hand.
    */
   async getBlock(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): Promise<HeldBlock | undefined> {
     const cached = this.takeBlock(index.objectKey, number);
@@ -172,7 +174,10 @@ export class SegmentCache {
     return flight.block;
   }
 
-  /** Asks for block `number` and those up to `throughNumber` that one GET brings along, if nobody has; returns the number after the last one. */
+  /**
+   * Asks for block `number` and those up to `throughNumber` that one GET brings along, if nobody has; returns the number after the last
+   * one.
+   */
   prefetchBlocks(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
     return this.#isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
   }

@@ -1,8 +1,9 @@
 /**
- * Small objects of many streams, read whole. Consumers that follow their partitions to a new owner need a few kilobytes of each, from the last objects of the old owner.
- * One request for each block would be hundreds of requests for one megabyte.
+ * Small objects of many streams, read whole. Consumers that follow their partitions to a new owner need a few kilobytes of each, from the
+ * last objects of the old owner. One request for each block would be hundreds of requests for one megabyte.
  *
- * An object is read whole when a second stream of it is wanted, so a reader of one partition never pays for the others. The bytes are not checked here.
+ * An object is read whole when a second stream of it is wanted, so a reader of one partition never pays for the others. The bytes are not
+ * checked here.
  */
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
@@ -23,7 +24,9 @@ export class SmallObjects {
   readonly #maxBytes: number;
   /** All blocks of an object, from its first byte on. */
   readonly #objects: LruCache<Promise<Uint8Array | undefined>>;
-  /** By object key: the stream that was read first. Null: the object was read whole once, which is not repeated when it has left the cache. */
+  /**
+   * By object key: the stream that was read first. Null: the object was read whole once, which is not repeated when it has left the cache.
+   */
   readonly #firstStreams = new LruCache<StreamKey | null>(REMEMBERED_OBJECTS);
 
   constructor(store: ObjectStore, fetchBudget: MemoryBudget, capacityBytes: number) {

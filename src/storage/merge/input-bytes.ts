@@ -1,6 +1,6 @@
 /**
- * The stored blocks that one merged object is made of, read with few requests: the streams of an output lie side by side in each input, because all objects
- * hold streams in the same order.
+ * The stored blocks that one merged object is made of, read with few requests: the streams of an output lie side by side in each input,
+ * because all objects hold streams in the same order.
  */
 import { assert } from "../../base/assert.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

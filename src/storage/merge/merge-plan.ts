@@ -1,8 +1,9 @@
 /**
- * Which committed ranges become one, and which of them share an object. Pure: reads the metadata's ranges and the objects' indexes, no data.
+ * Which committed ranges become one, and which of them share an object. Pure: reads the metadata's ranges and the objects' indexes, no
+ * data.
  *
- * Uploads make an object for all partitions every few seconds, so that a partition has a small range in each. A merge copies an hour of them at once, partition by
- * partition, so that a partition has one range an hour. `tier-plan.ts` chooses which of those are merged again.
+ * Uploads make an object for all partitions every few seconds, so that a partition has a small range in each. A merge copies an hour of
+ * them at once, partition by partition, so that a partition has one range an hour. `tier-plan.ts` chooses which of those are merged again.
  */
 import { assert } from "../../base/assert.ts";
 import type { CommittedRange } from "../ports.ts";
@@ -49,7 +50,10 @@ export interface PlannedRun extends MergeRun {
   readonly isShortLived?: boolean;
 }
 
-/** What ranges span that are to become one. Each costs the same, however many there are: a log that was never merged has hundreds of thousands. */
+/**
+ * What ranges span that are to become one. Each costs the same, however many there are: a log that was never merged has hundreds of
+ * thousands.
+ */
 export class RangeSpan {
   #sizeBytes = 0;
   #oldestMs = Number.POSITIVE_INFINITY;
@@ -112,8 +116,8 @@ export const MAX_RUN_SHARE = OUTPUT_MEMORY_SHARE / 2;
 const MAX_BLOCKS = Math.floor((INDEX_MAX_BYTES - indexBytes(1, 0)) / BLOCK_ENTRY_BYTES);
 
 /**
- * The blocks of a run from `keepFrom` on, small ones joined: less to ask for and to decompress, and a smaller index. A large run is divided between
- * ranges, each time that it has reached `objectBytes`.
+ * The blocks of a run from `keepFrom` on, small ones joined: less to ask for and to decompress, and a smaller index. A large run is divided
+ * between ranges, each time that it has reached `objectBytes`.
  */
 export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, objectBytes: number, keepFrom: number): PlannedRun[] {
   const planned: PlannedRun[] = [];
@@ -173,8 +177,8 @@ function memoryOf({ entry }: SourceBlock): number {
 const PACK_COUNT = 4;
 
 /**
- * Runs in the order in which an object holds them -> objects of up to about `objectBytes`. One larger run is an object by itself. An object has one section for each stream, so that a
- * stream's runs go to different objects.
+ * Runs in the order in which an object holds them -> objects of up to about `objectBytes`. One larger run is an object by itself. An object
+ * has one section for each stream, so that a stream's runs go to different objects.
  */
 export async function* packRuns(
   runs: Iterable<PlannedRun> | AsyncIterable<PlannedRun>,

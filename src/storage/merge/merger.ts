@@ -1,8 +1,9 @@
 /**
  * Merges segment objects: one *pass* copies what its streams have in many objects into few, and names the new places in the metadata log.
  *
- * No record of a log is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so that a pass may run beside uploads,
- * retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that nobody names.
+ * No record of a log is removed: batches are copied byte for byte. Each stream of an object is judged by itself when it is committed, so
+ * that a pass may run beside uploads, retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that
+ * nobody names.
  *
  * A damaged block stays where it is, and so does the rest of its range; the pass goes on without it.
  */
@@ -125,7 +126,10 @@ export class Merger {
     return parts === undefined || !(parts.has(WHOLE_OBJECT) || parts.has(streamKey(stream)));
   }
 
-  /** Keys of the small objects in which these streams have data or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others get their turns between. */
+  /**
+   * Keys of the small objects in which these streams have data or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others
+   * get their turns between.
+   */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
     const turns = new Turns(this.#options.clock);
@@ -165,7 +169,10 @@ export class Merger {
     return object !== undefined && object.sizeBytes < SMALL_SHARE * this.#options.objectBytes * Math.max(object.references, 1);
   }
 
-  /** One pass over the oldest `inputs`, as many as their indexes fit in memory. Rejects with a Trouble when the store or the log do not answer, or with `signal.reason`. */
+  /**
+   * One pass over the oldest `inputs`, as many as their indexes fit in memory. Rejects with a Trouble when the store or the log do not
+   * answer, or with `signal.reason`.
+   */
   async merge(streams: readonly MergeStream[], inputs: ReadonlySet<string>, signal: AbortSignal): Promise<MergeResult> {
     const { objectBytes, budget } = this.#options;
     const { keys, indexBytes } = this.#chooseInputs(inputs);

@@ -2,9 +2,10 @@
  * Chooses ranges that were merged already and are merged again, so that a stream's ranges stay few however long it lives. Pure.
  *
  * Two rules bound the bytes that are written again:
- * - Tiny ranges are joined when 16 lie side by side and none is more than an eighth of the result. A byte is therefore copied once for each factor
- *   of eight between its first range and the limit for tiny ranges.
- * - Larger ranges are joined only when the stream has too many, and then to the size of a whole object. That is the last copy of their bytes.
+ * - Tiny ranges are joined when 16 lie side by side and none is more than an eighth of the result. A byte is therefore copied once for each
+ *   factor of eight between its first range and the limit for tiny ranges.
+ * - Larger ranges are joined only when the stream has too many, and then to the size of a whole object. That is the last copy of their
+ *   bytes.
  */
 import type { CommittedRange } from "../ports.ts";
 import { findRuns, MAX_RUN_SHARE, type MergeLimits } from "./merge-plan.ts";
@@ -80,8 +81,8 @@ function fill(run: Run, fullBytes: number): Run[] {
 }
 
 /**
- * The groups that save `count` ranges for the fewest bytes, in offset order. Among groups of about the same price the newest win. They stay the
- * longest, and partitions that share objects choose the same objects.
+ * The groups that save `count` ranges for the fewest bytes, in offset order. Among groups of about the same price the newest win. They stay
+ * the longest, and partitions that share objects choose the same objects.
  */
 function selectCheapest(groups: readonly Run[], count: number): Run[] {
   const priced = groups.map((run, at) => ({ run, at, price: Math.floor(Math.log2(1 + sizeOf(run) / (run.length - 1)) / 2) }));

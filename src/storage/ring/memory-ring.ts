@@ -2,11 +2,11 @@
  * The memory ring: one fixed mapping that is the WAL's write buffer and the tail-read cache. Positions are counted in blocks and only rise
  * (block p lies at p mod capacity), so that whether a position still holds its bytes is a comparison.
  *
- * Invariants: [tail, head) may not be overwritten (its write is open or in flight); [head - capacity, tail) is the read cache; the ring never wraps
- * inside a claim. Views are for the synchronous section that made them.
+ * Invariants: [tail, head) may not be overwritten (its write is open or in flight); [head - capacity, tail) is the read cache; the ring
+ * never wraps inside a claim. Views are for the synchronous section that made them.
  *
- * Neighbours: `wal/group-commit-wal.ts`, its only writer, and before it the recovery scan (`wal/scan.ts`). Ring positions have nothing to do with places on the
- * device.
+ * Neighbours: `wal/group-commit-wal.ts`, its only writer, and before it the recovery scan (`wal/scan.ts`). Ring positions have nothing to
+ * do with places on the device.
  */
 import { assert } from "../../base/assert.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
@@ -83,7 +83,9 @@ export class MemoryRing {
     this.#tail = block;
   }
 
-  /** Bytes [offset, offset + length) counted from the start of `block`; undefined when a part of them was overwritten. They must not wrap. */
+  /**
+   * Bytes [offset, offset + length) counted from the start of `block`; undefined when a part of them was overwritten. They must not wrap.
+   */
   tryView(block: number, offset: number, length: number): Uint8Array | undefined {
     const firstBlock = block + Math.floor(offset / WAL_BLOCK_BYTES);
     if (firstBlock < this.#head - this.capacityBlocks) return undefined;

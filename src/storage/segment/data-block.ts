@@ -27,8 +27,8 @@ export class DataBlock {
   }
 
   /**
-   * A block to fill: `addBatch` once for each batch in order, and the caller copies the batch's bytes to the place it returns. It lies at the start of
-   * `memory`, which holds anything and is written in full.
+   * A block to fill: `addBatch` once for each batch in order, and the caller copies the batch's bytes to the place it returns. It lies at
+   * the start of `memory`, which holds anything and is written in full.
    */
   static create(
     batchCount: number,

@@ -9,8 +9,8 @@ import { CODEC_NONE, CODEC_ZSTD, segmentDamaged } from "./segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "./segment-index.ts";
 
 /**
- * `stored` may be a view of a larger read. The block lies at the start of `memory`, which has room for `entry.rawBytes`, holds anything, and is
- * nobody else's until this settles. Rejects with Trouble "segment-damaged" that names the block.
+ * `stored` may be a view of a larger read. The block lies at the start of `memory`, which has room for `entry.rawBytes`, holds anything,
+ * and is nobody else's until this settles. Rejects with Trouble "segment-damaged" that names the block.
  */
 export async function openBlock(
   index: SegmentIndex,

@@ -14,8 +14,8 @@ export interface IndexSource {
 }
 
 /**
- * Asks for `tailBytes` first. A larger index costs a second request. Undefined: the object is not in the store. Rejects with a Trouble of the
- * store, or with one for which `isUnreadable` is true.
+ * Asks for `tailBytes` first. A larger index costs a second request. Undefined: the object is not in the store. Rejects with a Trouble of
+ * the store, or with one for which `isUnreadable` is true.
  */
 export async function readIndex(
   { store, crc32c }: IndexSource,

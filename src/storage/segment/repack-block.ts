@@ -1,4 +1,7 @@
-/** What is stored of a block that is made of others: compressed again only if we had compressed what it is made of, and if that makes it smaller. */
+/**
+ * What is stored of a block that is made of others: compressed again only if we had compressed what it is made of, and if that makes it
+ * smaller.
+ */
 import type { Jobs } from "../../base/jobs.ts";
 import type { DataBlock } from "./data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD } from "./segment-format.ts";

@@ -1,6 +1,6 @@
 /**
- * Checks every byte of a segment object: CRCs, places, directories, and that no byte lies outside of them. `checkSegment` finds all damaged parts, for `weir audit` and
- * `weir object inspect`; `verifySegment` throws the first.
+ * Checks every byte of a segment object: CRCs, places, directories, and that no byte lies outside of them. `checkSegment` finds all damaged
+ * parts, for `weir audit` and `weir object inspect`; `verifySegment` throws the first.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";

@@ -1,7 +1,7 @@
 /**
- * Where the batches of one stream's tail lie: typed columns in a circular buffer rather than an object per batch, so that a tail of a million
- * batches is a few arrays to the garbage collector. A batch is named by its *sequence*, which counts up from 0 for the life of the index and is never
- * used again; a reference into the index stays checkable after its batch was dropped.
+ * Where the batches of one stream's tail lie: typed columns in a circular buffer rather than an object per batch, so that a tail of a
+ * million batches is a few arrays to the garbage collector. A batch is named by its *sequence*, which counts up from 0 for the life of the
+ * index and is never used again; a reference into the index stays checkable after its batch was dropped.
  *
  * Invariant: batches ascend without gaps (the next base is the last one's lastOffset + 1).
  */

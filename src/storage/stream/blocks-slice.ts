@@ -1,6 +1,6 @@
 /**
- * Records where they lie in cached blocks, which it holds until `release`; charged to the catch-up budget meanwhile. Nothing is copied until a
- * connection sends it.
+ * Records where they lie in cached blocks, which it holds until `release`; charged to the catch-up budget meanwhile. Nothing is copied
+ * until a connection sends it.
  */
 import { assert } from "../../base/assert.ts";
 import type { MemoryLease } from "../cache/memory-budget.ts";

@@ -1,8 +1,8 @@
 /**
  * The owner's handle on one stream (the storage of a partition).
  *
- * Append is the hot path: one copy into the ring and one row in the index, without a promise or a closure. Reads that the ring can serve return references
- * synchronously. All other reads use the catch-up reader.
+ * Append is the hot path: one copy into the ring and one row in the index, without a promise or a closure. Reads that the ring can serve
+ * return references synchronously. All other reads use the catch-up reader.
  */
 import { assert } from "../../base/assert.ts";
 import type { AppendInput, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";

@@ -61,7 +61,10 @@ export class ObjectReader {
     return this.#ranges.getRanges(id);
   }
 
-  /** Selects batches from the one that contains `fromOffset` (else the first above it) on. The first block is fetched; later ones are taken when at hand. */
+  /**
+   * Selects batches from the one that contains `fromOffset` (else the first above it) on. The first block is fetched; later ones are taken
+   * when at hand.
+   */
   async select(id: StreamId, fromOffset: number, limits: SelectLimits): Promise<Selection> {
     const pieces: BlockPiece[] = [];
     try {
@@ -182,8 +185,8 @@ export class ObjectReader {
   }
 
   /**
-   * Asks for `bytes` of blocks from `cursor.aheadOffset` on, some GETs at a time, and does not wait for them; stops when others need the room, or at the
-   * first thing that does not work. `cursor` may go on meanwhile.
+   * Asks for `bytes` of blocks from `cursor.aheadOffset` on, some GETs at a time, and does not wait for them; stops when others need the
+   * room, or at the first thing that does not work. `cursor` may go on meanwhile.
    */
   async prefetch(id: StreamId, cursor: Cursor, endOffset: number, bytes: number): Promise<void> {
     cursor.isFetching = true;

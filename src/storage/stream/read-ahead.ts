@@ -1,6 +1,6 @@
 /**
- * Recognises sequential consumers of one stream: a read that begins where an earlier one ended is one of them, and its window doubles. A reader that
- * jumps starts from none, so that a lookup does not fetch what nobody reads.
+ * Recognises sequential consumers of one stream: a read that begins where an earlier one ended is one of them, and its window doubles. A
+ * reader that jumps starts from none, so that a lookup does not fetch what nobody reads.
  *
  * What is asked for ahead is topped up when half of the window is used up, so that one request brings many blocks along.
  */
@@ -35,7 +35,10 @@ export class ReadAhead {
     return cursor;
   }
 
-  /** The consumer's read has brought `readBytes` and ended before `nextOffset`. Returns how many bytes to fetch from `cursor.aheadOffset` on, 0 for none. */
+  /**
+   * The consumer's read has brought `readBytes` and ended before `nextOffset`. Returns how many bytes to fetch from `cursor.aheadOffset`
+   * on, 0 for none.
+   */
   advance(nextOffset: number, cursor: Cursor, readBytes: number): number {
     const wasSequential = cursor.windowBytes > 0;
     cursor.windowBytes = Math.min(wasSequential ? cursor.windowBytes * 2 : FIRST_WINDOW_BYTES, this.#maxWindowBytes);

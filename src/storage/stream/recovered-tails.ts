@@ -1,6 +1,7 @@
 /**
- * What the recovery scan found, until each stream's owner opens it (or the caller says that nobody ever will). While a stream waits here, the WAL's
- * committed position must not pass it. The same holds for streams of which a damaged WAL may have lost entries (`damage-hold.ts`).
+ * What the recovery scan found, until each stream's owner opens it (or the caller says that nobody ever will). While a stream waits here,
+ * the WAL's committed position must not pass it. The same holds for streams of which a damaged WAL may have lost entries
+ * (`damage-hold.ts`).
  *
  * Only entries of the present ownership count (`findOwnEntries`).
  */
@@ -14,9 +15,9 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * The entries that this WAL holds as the owner of their streams. A stream gets another owner or term only when everything of it is committed. So whatever
- * belongs to an earlier ownership is in objects, also when the stream is elsewhere now, and nobody needs it here. Throws Trouble "bucket-behind" when an
- * entry is newer than what the metadata log knows.
+ * The entries that this WAL holds as the owner of their streams. A stream gets another owner or term only when everything of it is
+ * committed. So whatever belongs to an earlier ownership is in objects, also when the stream is elsewhere now, and nobody needs it here.
+ * Throws Trouble "bucket-behind" when an entry is newer than what the metadata log knows.
  */
 export function findOwnEntries(
   recovered: readonly RecoveredEntry[],
@@ -81,8 +82,8 @@ export class RecoveredTails {
   }
 
   /**
-   * The stream with its recovered tail above the committed end. Entries below it are kept for reads. Throws Trouble "stream-damaged", and goes on holding
-   * the entries, when offsets are missing between committed end and tail or within the tail, or may be missing at its end.
+   * The stream with its recovered tail above the committed end. Entries below it are kept for reads. Throws Trouble "stream-damaged", and
+   * goes on holding the entries, when offsets are missing between committed end and tail or within the tail, or may be missing at its end.
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);

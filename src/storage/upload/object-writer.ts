@@ -1,6 +1,6 @@
 /**
- * Creates segment objects. An attempt that failed may have succeeded unseen, and so may one that was sent twice: what "exists" decides, by its last
- * bytes (size, place and CRCs of everything). Somebody else's means another key; a key has one content ever.
+ * Creates segment objects. An attempt that failed may have succeeded unseen, and so may one that was sent twice: what "exists" decides, by
+ * its last bytes (size, place and CRCs of everything). Somebody else's means another key; a key has one content ever.
  */
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";

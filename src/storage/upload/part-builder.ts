@@ -44,7 +44,9 @@ interface WaitingBlock {
 
 /** Of one stream. */
 const PARALLEL_BLOCKS = 2;
-/** Of any streams, while somebody waits. Each group waits for a turn of the event loop, and hundreds of partitions have a small block each. */
+/**
+ * Of any streams, while somebody waits. Each group waits for a turn of the event loop, and hundreds of partitions have a small block each.
+ */
 const URGENT_PARALLEL_BLOCKS = 128;
 /** Index, directories, checkpoints. */
 const OVERHEAD_BYTES = 64 * 1024;
@@ -55,7 +57,10 @@ const WORTHWHILE_RATIO = 0.95;
 /** Blocks of a stream stored without trying after one that was not worthwhile. */
 const BLOCKS_NOT_TRIED = 15;
 const MEMORY_IDLE_MS = 5_000;
-/** Copied in one turn of the event loop: nothing interrupts it where nothing is compressed, and a whole object takes hundreds of milliseconds. */
+/**
+ * Copied in one turn of the event loop: nothing interrupts it where nothing is compressed, and a whole object takes hundreds of
+ * milliseconds.
+ */
 const TURN_BYTES = 512 * 1024;
 /** The same while somebody waits for the upload: producers write on meanwhile, and each turn of a busy event loop is long. */
 const URGENT_TURN_BYTES = 4 * TURN_BYTES;
@@ -78,8 +83,8 @@ export class PartBuilder {
   }
 
   /**
-   * Private memory that a build needs at most: the object with all blocks stored as they are, and as much again for blocks under way. `largestBlockBytes`: a large
-   * batch is a block by itself, and lies there compressed too.
+   * Private memory that a build needs at most: the object with all blocks stored as they are, and as much again for blocks under way.
+   * `largestBlockBytes`: a large batch is a block by itself, and lies there compressed too.
    */
   static memoryBytes(payloadBytes: number, largestBlockBytes = 0): number {
     return 2 * payloadBytes + OVERHEAD_BYTES + (largestBlockBytes > LARGE_BATCH_BYTES ? largestBlockBytes : 0);
@@ -167,8 +172,8 @@ export class PartBuilder {
   }
 
   /**
-   * Blocks that producers have mostly compressed are stored as they are (all are at level 0), and so is what zstd cannot make much smaller. After such a block the next
-   * ones of the stream are not even tried, except one now and then.
+   * Blocks that producers have mostly compressed are stored as they are (all are at level 0), and so is what zstd cannot make much smaller.
+   * After such a block the next ones of the stream are not even tried, except one now and then.
    */
   async #encode(log: StreamLog, raw: Uint8Array, isCompressed: boolean): Promise<{ stored: Uint8Array; codec: BlockCodec }> {
     if (isCompressed || this.#options.zstdLevel === 0) return { stored: raw, codec: CODEC_NONE };

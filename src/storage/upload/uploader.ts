@@ -1,12 +1,13 @@
 /**
- * Uploads the records of the WAL as segment objects. It cuts by size and age, uploads several objects at a time, commits them strictly in LSN order, and then lets the
- * WAL reuse the range.
+ * Uploads the records of the WAL as segment objects. It cuts by size and age, uploads several objects at a time, commits them strictly in
+ * LSN order, and then lets the WAL reuse the range.
  *
- * A cut is one synchronous moment at which the WAL position, the end of every stream and its checkpoint agree. Each object has its own key and is created once. Its
- * memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so an idle broker stays idle.
+ * A cut is one synchronous moment at which the WAL position, the end of every stream and its checkpoint agree. Each object has its own key
+ * and is created once. Its memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so
+ * an idle broker stays idle.
  *
- * Invariant: `walCommitted` of a commit covers only appends that are in this or an earlier commit, or whose stream was deleted. It does not advance while recovered
- * entries wait for their streams to be opened.
+ * Invariant: `walCommitted` of a commit covers only appends that are in this or an earlier commit, or whose stream was deleted. It does not
+ * advance while recovered entries wait for their streams to be opened.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -73,7 +74,10 @@ interface Part {
   uploaded: Promise<UploadedObject> | undefined;
 }
 
-/** A cut of some streams only, whose appends have ended. The WAL's committed position stays where it is: the next cut of all streams moves it. */
+/**
+ * A cut of some streams only, whose appends have ended. The WAL's committed position stays where it is: the next cut of all streams moves
+ * it.
+ */
 export interface PartialFlush {
   readonly logs: ReadonlySet<StreamLog>;
   /** As in `MovableStorage.flushStreams`. */
@@ -86,7 +90,10 @@ interface FlushWaiter {
   readonly reject: (error: unknown) => void;
 }
 
-/** A cut that keeps the tail short has at least so much in all and for each stream, and is not made more often: each costs two requests, and a range for each stream. */
+/**
+ * A cut that keeps the tail short has at least so much in all and for each stream, and is not made more often: each costs two requests, and
+ * a range for each stream.
+ */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 
 export class Uploader {
@@ -331,8 +338,8 @@ export class Uploader {
   }
 
   /**
-   * A range that is "gone" frees its place in the WAL like one that is accepted. That is safe: its stream was deleted, or has another owner, and it got one only
-   * when everything of it was committed, this range too.
+   * A range that is "gone" frees its place in the WAL like one that is accepted. That is safe: its stream was deleted, or has another
+   * owner, and it got one only when everything of it was committed, this range too.
    */
   #applyOutcomes(part: Part, outcomes: readonly RangeOutcome[]): void {
     assert(outcomes.length === part.plan.runs.length, "a commit is answered range by range");

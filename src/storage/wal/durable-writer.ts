@@ -1,6 +1,6 @@
 /**
- * Writes to the WAL device and retries a failed write with the same bytes at the same position, because an append cannot be undone. If writes have failed for
- * `failAfterMs`, the writer stops for good and reports no write as durable any more.
+ * Writes to the WAL device and retries a failed write with the same bytes at the same position, because an append cannot be undone. If
+ * writes have failed for `failAfterMs`, the writer stops for good and reports no write as durable any more.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -38,7 +38,9 @@ export class DurableWriter {
     return this.#inFlight;
   }
 
-  /** Calls `onDurable` once when `bytes` are durable at `deviceOffset`; never after the writer stopped. `bytes` must not change until then. */
+  /**
+   * Calls `onDurable` once when `bytes` are durable at `deviceOffset`; never after the writer stopped. `bytes` must not change until then.
+   */
   write(bytes: Uint8Array, deviceOffset: number, onDurable: () => void): void {
     this.#inFlight += 1;
     this.#attempt(bytes, deviceOffset, onDurable, undefined, 0);

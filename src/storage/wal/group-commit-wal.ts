@@ -1,5 +1,6 @@
 /**
- * Implements `Wal`. Appends are collected in an open commit at the head of the ring. Commits are written to the device and released strictly in LSN order.
+ * Implements `Wal`. Appends are collected in an open commit at the head of the ring. Commits are written to the device and released
+ * strictly in LSN order.
  *
  * A commit is sealed:
  * - if no write is in progress: at the end of the event-loop turn that appended, so an idle broker acknowledges after one device write
@@ -8,13 +9,14 @@
  *
  * It stays open for longer while the volume has no room for another write (`volume/volume-budget.ts`).
  *
- * A batch that is larger than such a commit has a commit of its own. The first one waits until the header allows longer commits. A WAL without such batches keeps
- * little of its device free, and a recovery scans little behind its end.
+ * A batch that is larger than such a commit has a commit of its own. The first one waits until the header allows longer commits. A WAL
+ * without such batches keeps little of its device free, and a recovery scans little behind its end.
  *
- * States of a commit: open -> closed (padded, its end LSN is fixed) -> submitted (header with predecessor, durable LSN and checksum, in LSN order)
- * -> durable -> released. `#commits` contains the commits that are not released, in LSN order. Only the last one can be open.
+ * States of a commit: open -> closed (padded, its end LSN is fixed) -> submitted (header with predecessor, durable LSN and checksum, in LSN
+ * order) -> durable -> released. `#commits` contains the commits that are not released, in LSN order. Only the last one can be open.
  *
- * Neighbours: `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory), `wal-format.ts` (bytes).
+ * Neighbours: `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory), `wal-format.ts`
+ * (bytes).
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -72,7 +74,10 @@ export interface GroupCommitOptions {
   readonly prewrites?: boolean | undefined;
 }
 
-/** Bytes beyond the durable LSN at most, when the largest commit has so many blocks: at most one of those that are longer than usual is under way. */
+/**
+ * Bytes beyond the durable LSN at most, when the largest commit has so many blocks: at most one of those that are longer than usual is
+ * under way.
+ */
 export function inFlightBytesOf(
   { writeDepth, maxCommitBlocks }: Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks">,
   largest: number,
@@ -440,7 +445,10 @@ export class GroupCommitWal implements Wal {
     return true;
   }
 
-  /** A long commit waits while the one before it is on its way: a scan looks for what follows a damaged place no further than the header says. */
+  /**
+   * A long commit waits while the one before it is on its way: a scan looks for what follows a damaged place no further than the header
+   * says.
+   */
   #isTooFarAhead(commit: Commit): boolean {
     if (commit.blockCount <= this.#options.maxCommitBlocks || commit.lsn === this.#released.lsn) return false;
     return (endOf(commit) - this.#released.lsn) * WAL_BLOCK_BYTES > this.#allowedInFlightBytes;

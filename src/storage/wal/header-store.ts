@@ -16,8 +16,8 @@ export type ReadHeaderResult =
   | { readonly kind: "blank" };
 
 /**
- * Rejects with Trouble "wal-newer-format" when either copy was written by a later version, "wal-header-damaged" when a copy bears our magic and none is
- * whole. "blank" only when neither copy is ours.
+ * Rejects with Trouble "wal-newer-format" when either copy was written by a later version, "wal-header-damaged" when a copy bears our magic
+ * and none is whole. "blank" only when neither copy is ours.
  */
 export async function readHeader(device: WalDevice, crc32c: Crc32c): Promise<ReadHeaderResult> {
   const bytes = await device.read(0, HEADER_COPIES * WAL_BLOCK_BYTES);

@@ -1,9 +1,11 @@
 /**
- * Payloads from the device. Those that lie near each other come with one read: a device read costs as much as the transfer of some tens of KiB, and what lives
- * for each (promises, arrays, native memory that the garbage collector takes late) was most of what a broker grew by while it uploaded a backlog.
+ * Payloads from the device. Those that lie near each other come with one read: a device read costs as much as the transfer of some tens of
+ * KiB, and what lives for each (promises, arrays, native memory that the garbage collector takes late) was most of what a broker grew by
+ * while it uploaded a backlog.
  *
- * Invariants: every payload is checked against its entry header before anybody sees it; at most READ_DEPTH spans of one call lie in memory, and each is freed at
- * once; all calls together read READING_BYTES at a time, however many partitions are opened or read at once; when a call has settled, nothing of it is under way.
+ * Invariants: every payload is checked against its entry header before anybody sees it; at most READ_DEPTH spans of one call lie in memory,
+ * and each is freed at once; all calls together read READING_BYTES at a time, however many partitions are opened or read at once; when a
+ * call has settled, nothing of it is under way.
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";

@@ -1,6 +1,7 @@
 /**
- * Writes zeros ahead of the head during the first lap of a WAL file (docs/decisions/0003). The first durable write into an allocated block also
- * changes the file system's metadata, which doubles the device operations of a small commit. One large write pays that for many commits.
+ * Writes zeros ahead of the head during the first lap of a WAL file (docs/decisions/0003). The first durable write into an allocated block
+ * also changes the file system's metadata, which doubles the device operations of a small commit. One large write pays that for many
+ * commits.
  *
  * Invariants:
  * - Zeros are written only above the head and only in the first lap, where nothing acknowledged can lie.

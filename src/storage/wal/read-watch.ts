@@ -1,9 +1,11 @@
 /**
- * Tells a device that has a bad place from one that is lost: when reads fail and none has succeeded for a while, the header is read. Who reads the header of this
- * opening has a device, and goes on repeating what fails. Who cannot for `failAfterMs`, or finds another header, has none: what is acknowledged onto it could never be
- * uploaded, so the owner must stop, also when it writes nothing (a write would tell as much).
+ * Tells a device that has a bad place from one that is lost: when reads fail and none has succeeded for a while, the header is read. Who
+ * reads the header of this opening has a device, and goes on repeating what fails. Who cannot for `failAfterMs`, or finds another header,
+ * has none: what is acknowledged onto it could never be uploaded, so the owner must stop, also when it writes nothing (a write would tell
+ * as much).
  *
- * Nothing is read while reads succeed, or while there are none: what lies on the device alone is read for its upload within `upload.interval.ms`.
+ * Nothing is read while reads succeed, or while there are none: what lies on the device alone is read for its upload within
+ * `upload.interval.ms`.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -99,7 +101,8 @@ export class ReadWatch {
       this.#lose(`reads fail, and the device now holds ${found} instead of WAL ${header.walId} of epoch ${header.walEpoch}`);
       return;
     }
-    // A bad place: whoever reads it says so, and tries again. The device is looked at again for as long as that fails and nothing else is read.
+    // A bad place: whoever reads it says so, and tries again. The device is looked at again for as long as that fails and nothing else is
+    // read.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
     if (this.#hasFailedAgain) this.#lookLater();

@@ -4,7 +4,8 @@
  *
  * Invariant: held + reserved + slack <= capacity, for ring and device both. The slack covers what is lost where a commit would wrap.
  *
- * Of large batches, those that have a commit of their own, few are on their way at a time: whatever is appended behind one is acknowledged after it.
+ * Of large batches, those that have a commit of their own, few are on their way at a time: whatever is appended behind one is acknowledged
+ * after it.
  */
 import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";

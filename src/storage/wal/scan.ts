@@ -1,14 +1,17 @@
 /**
- * The recovery scan: follows the chain of commits from a position and stops at the first break, so that neither a stale lap nor a write beyond
- * a hole can return. Then it looks behind the break, as far as writes can have been in flight: a later commit of this WAL that states the break's place
- * to have been durable proves damage, and the scan goes on behind the damaged stretch.
+ * The recovery scan: follows the chain of commits from a position and stops at the first break, so that neither a stale lap nor a write
+ * beyond a hole can return. Then it looks behind the break, as far as writes can have been in flight: a later commit of this WAL that
+ * states the break's place to have been durable proves damage, and the scan goes on behind the damaged stretch.
  *
- * A commit continues the chain when: its place says its own LSN (no stale lap), WAL id matches, it names the checksum of its predecessor, its epoch is
- * not below the chain's and not above the header's, it keeps inside the data area, and its own checksum holds over every written byte.
+ * A commit continues the chain when: its place says its own LSN (no stale lap), WAL id matches, it names the checksum of its predecessor,
+ * its epoch is not below the chain's and not above the header's, it keeps inside the data area, and its own checksum holds over every
+ * written byte.
  *
- * What it has read is kept in the ring, as far as that has room. The streams that are opened next, and the first upload, need all of it again.
+ * What it has read is kept in the ring, as far as that has room. The streams that are opened next, and the first upload, need all of it
+ * again.
  *
- * Known limit: a flip in one of the last commits (those submitted before the next one became durable) cannot be distinguished from a torn write.
+ * Known limit: a flip in one of the last commits (those submitted before the next one became durable) cannot be distinguished from a torn
+ * write.
  */
 import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
@@ -101,8 +104,8 @@ export class WalScanner {
   }
 
   /**
-   * The device holds the commit that ends at `position`, by its header. Looks back as far as a commit was ever allowed to be long. What lies there is
-   * never overwritten while `position` is the committed one, so its absence means another history than the metadata log's.
+   * The device holds the commit that ends at `position`, by its header. Looks back as far as a commit was ever allowed to be long. What
+   * lies there is never overwritten while `position` is the committed one, so its absence means another history than the metadata log's.
    */
   async holdsCommitBefore(position: WalPosition): Promise<boolean> {
     const { header } = this.#options;
@@ -170,8 +173,9 @@ export class WalScanner {
   }
 
   /**
-   * Where the chain goes on behind a damaged stretch that begins at `broken`; undefined when nothing proves that there was anything. The proof is a whole
-   * commit of no earlier epoch that states a durable LSN above the break. From it back, the earliest commit whose chain leads to it is taken.
+   * Where the chain goes on behind a damaged stretch that begins at `broken`; undefined when nothing proves that there was anything. The
+   * proof is a whole commit of no earlier epoch that states a durable LSN above the break. From it back, the earliest commit whose chain
+   * leads to it is taken.
    */
   async #findBehind(broken: WalPosition, lastLsn: number): Promise<WalPosition | undefined> {
     const { header: wal } = this.#options;
@@ -197,7 +201,10 @@ export class WalScanner {
     return undefined;
   }
 
-  /** The first place from `lsn` on that the window does not show to hold no commit. Nearly all blocks behind the end of the log are passed over so. */
+  /**
+   * The first place from `lsn` on that the window does not show to hold no commit. Nearly all blocks behind the end of the log are passed
+   * over so.
+   */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;
     let next = lsn;
@@ -205,7 +212,10 @@ export class WalScanner {
     return next;
   }
 
-  /** Blocks [lsn, lsn + count) from the window; else the window is read again, in one large piece from `readFrom` on. None of it crosses the end of the data area. */
+  /**
+   * Blocks [lsn, lsn + count) from the window; else the window is read again, in one large piece from `readFrom` on. None of it crosses the
+   * end of the data area.
+   */
   async #blocks(lsn: number, count: number, readFrom = lsn): Promise<Buffer> {
     const { device, header } = this.#options;
     const windowBlocks = this.#window.length / WAL_BLOCK_BYTES;

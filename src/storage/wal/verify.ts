@@ -1,7 +1,8 @@
 /**
- * Reads a whole WAL without knowing where the metadata log stands, for `weir wal verify`: every commit of the data area in place order, joined into
- * runs by LSN and predecessor. The run of the highest epoch that ends last is the log's end; what is missing before it, in the lap that the device can still
- * hold and below what the log states to have been durable, is damage. Commits beyond the log's end are leftovers of writes that a crash cut off from the chain.
+ * Reads a whole WAL without knowing where the metadata log stands, for `weir wal verify`: every commit of the data area in place order,
+ * joined into runs by LSN and predecessor. The run of the highest epoch that ends last is the log's end; what is missing before it, in the
+ * lap that the device can still hold and below what the log states to have been durable, is damage. Commits beyond the log's end are
+ * leftovers of writes that a crash cut off from the chain.
  */
 import { type ScanOptions, WalScanner } from "./scan.ts";
 import type { CommitHeader } from "./wal-format.ts";

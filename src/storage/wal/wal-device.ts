@@ -11,8 +11,8 @@ export interface WalDevice {
   /** Usable bytes, a multiple of WAL_BLOCK_BYTES. */
   readonly capacityBytes: number;
   /**
-   * Durable write. `bytes.length` and `deviceOffset` are multiples of WAL_BLOCK_BYTES. `bytes` must not change until it settles. Resolves only
-   * when durable; writes in flight may complete in any order. Rejects with a Trouble; what then lies in the range is unknown, and the
+   * Durable write. `bytes.length` and `deviceOffset` are multiples of WAL_BLOCK_BYTES. `bytes` must not change until it settles. Resolves
+   * only when durable; writes in flight may complete in any order. Rejects with a Trouble; what then lies in the range is unknown, and the
    * caller writes the same bytes again at the same place or fences itself.
    */
   write(bytes: Uint8Array, deviceOffset: number): Promise<void>;

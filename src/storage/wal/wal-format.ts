@@ -2,10 +2,11 @@
  * What lies on a WAL device, byte by byte. This file owns the format; nothing else knows an offset. All integers are little-endian; a
  * 64-bit field holds a number below 2^53 (asserted when written, checked when read). Reserved bytes are zero.
  *
- * Later versions: the header's version rises first, in both copies, before the first commit of a higher version or entry of a new kind is written, because earlier
- * releases check only the header. Reserved fields of the header stay unused under version 1: each release writes the whole header. A commit of a later version
- * keeps its first 48 bytes as below and has at byte 76 the CRC32C of the bytes before, without its checksum (bytes 12 to 15). So a reader knows it for what
- * it is, neither the end of the log nor damage. New kinds of commits need a later version too.
+ * Later versions: the header's version rises first, in both copies, before the first commit of a higher version or entry of a new kind is
+ * written, because earlier releases check only the header. Reserved fields of the header stay unused under version 1: each release writes
+ * the whole header. A commit of a later version keeps its first 48 bytes as below and has at byte 76 the CRC32C of the bytes before,
+ * without its checksum (bytes 12 to 15). So a reader knows it for what it is, neither the end of the log nor damage. New kinds of commits
+ * need a later version too.
  *
  * Device, in blocks of 4096 bytes:
  *
@@ -107,7 +108,10 @@ export interface WalHeader {
   readonly metadataSlot: { readonly slot: number; readonly hash: string } | undefined;
 }
 
-/** "blank": not one of ours (no magic). "damaged": ours, but the checksum fails or a field makes no sense. "newer": of a later format version. */
+/**
+ * "blank": not one of ours (no magic). "damaged": ours, but the checksum fails or a field makes no sense. "newer": of a later format
+ * version.
+ */
 export type DecodedHeader =
   | { readonly kind: "valid"; readonly header: WalHeader }
   | { readonly kind: "blank" | "damaged" }
@@ -216,8 +220,8 @@ export function decodeHeader(bytes: Uint8Array, crc32c: Crc32c): DecodedHeader {
 }
 
 /**
- * Writes the header of a commit at target[at, ..) and its checksum over the `writtenBytes` that go to the device, which must be in place and
- * padded already. Returns the checksum.
+ * Writes the header of a commit at target[at, ..) and its checksum over the `writtenBytes` that go to the device, which must be in place
+ * and padded already. Returns the checksum.
  */
 export function sealCommit(
   target: Buffer,
@@ -250,7 +254,10 @@ export function mayBeginCommit(bytes: Uint8Array, at: number): boolean {
   return bytes[at] === COMMIT_MAGIC.charCodeAt(0);
 }
 
-/** The header at the start of `block` as it stands, unverified; undefined when it cannot be one. Check its checksum with `commitChecksumMatches`. */
+/**
+ * The header at the start of `block` as it stands, unverified; undefined when it cannot be one. Check its checksum with
+ * `commitChecksumMatches`.
+ */
 export function decodeCommitHeader(bytes: Uint8Array): CommitHeader | undefined {
   const block = asBuffer(bytes);
   if (block.length < WAL_BLOCK_BYTES || block.toString("latin1", 0, 8) !== COMMIT_MAGIC) return undefined;

@@ -76,8 +76,8 @@ export interface DamageReport {
   /** Stretches [fromLsn, toLsn) that could not be read as commits. The scan went on behind each. */
   readonly gaps: readonly { readonly fromLsn: Lsn; readonly toLsn: Lsn; readonly reason: string }[];
   /**
-   * Streams whose offsets do not go on across a gap, hence known to have lost entries. A stream that is not named is unharmed only if an entry of it
-   * behind the gap goes on where it stopped: one whose last entries lay in the gap cannot be detected.
+   * Streams whose offsets do not go on across a gap, hence known to have lost entries. A stream that is not named is unharmed only if an
+   * entry of it behind the gap goes on where it stopped: one whose last entries lay in the gap cannot be detected.
    */
   readonly streams: readonly { readonly stream: StreamId; readonly expectedOffset: number; readonly foundOffset: number }[];
 }
@@ -90,7 +90,10 @@ export interface WalCut {
 }
 
 export interface WalState {
-  /** "full": reservations wait for `trimTo`. "device-failing": writes are being repeated, or nothing can be read. "failed": fenced, nothing is released any more. */
+  /**
+   * "full": reservations wait for `trimTo`. "device-failing": writes are being repeated, or nothing can be read. "failed": fenced, nothing
+   * is released any more.
+   */
   readonly kind: "serving" | "full" | "device-failing" | "failed";
   readonly reason?: string;
 }
@@ -111,9 +114,15 @@ export interface Wal {
   /** First block of the next commit (after everything appended so far). */
   readonly headLsn: Lsn;
 
-  /** Room for `entries` entries with `bytes` of payload together, in ring memory and on the device; undefined when there is none now or others wait. */
+  /**
+   * Room for `entries` entries with `bytes` of payload together, in ring memory and on the device; undefined when there is none now or
+   * others wait.
+   */
   tryReserve(bytes: number, entries: number): Reservation | undefined;
-  /** Waits, first come first served. Rejects with `signal.reason` when aborted, Trouble "wal-failed" when failed, Trouble "batch-too-large" when it could never fit. */
+  /**
+   * Waits, first come first served. Rejects with `signal.reason` when aborted, Trouble "wal-failed" when failed, Trouble "batch-too-large"
+   * when it could never fit.
+   */
   reserve(bytes: number, entries: number, signal?: AbortSignal): Promise<Reservation>;
 
   /** Copies the payload into the ring; synchronous. `reservation` has room left for it (asserted). */
@@ -122,7 +131,10 @@ export interface Wal {
   /** Seals the open commit: a position that covers everything appended so far and nothing later. */
   cut(): WalCut;
 
-  /** Resolves when everything appended so far is durable and released. One promise is shared by all callers of one commit. Rejects with Trouble "wal-failed". */
+  /**
+   * Resolves when everything appended so far is durable and released. One promise is shared by all callers of one commit. Rejects with
+   * Trouble "wal-failed".
+   */
   whenDurable(): Promise<void>;
 
   /** `releasedThrough` = end LSN (exclusive) of what is released. Called in LSN order, before any `whenDurable` of that commit resolves. */
@@ -135,9 +147,10 @@ export interface Wal {
   tryView(location: WalLocation): Uint8Array | undefined;
 
   /**
-   * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, term, base offset, payload CRC32C) against what the caller
-   * knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when nothing is under way any more, with Trouble
-   * "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and reused. Only for what is released: before that the ring has it.
+   * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, term, base offset, payload CRC32C)
+   * against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when
+   * nothing is under way any more, with Trouble "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and reused. Only for
+   * what is released: before that the ring has it.
    */
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
 
@@ -165,8 +178,8 @@ export interface OpenWalOptions {
   readonly clusterId: string;
   readonly nodeId: number;
   /**
-   * The committed position that the metadata log holds for this WAL id; undefined: the log does not know it (then the WAL must be unclaimed or hold no commit).
-   * Asked once, after the header was read and accepted.
+   * The committed position that the metadata log holds for this WAL id; undefined: the log does not know it (then the WAL must be unclaimed
+   * or hold no commit). Asked once, after the header was read and accepted.
    */
   readonly getCommittedPosition: (walId: string) => WalPosition | undefined;
   /** Newest slot of the image, with its hash. A header that has seen a higher one: Trouble "bucket-behind". */
@@ -178,7 +191,10 @@ export interface OpenWalOptions {
   readonly writeDepth?: number;
   /** Up to here batches gather in one commit. Default LARGE_BATCH_BYTES; bounded by a quarter of ring and device. */
   readonly maxCommitBytes?: number;
-  /** A larger batch has a commit of its own, up to this; bounded by a third of the ring and a quarter of the device. Default: there are none. */
+  /**
+   * A larger batch has a commit of its own, up to this; bounded by a third of the ring and a quarter of the device. Default: there are
+   * none.
+   */
   readonly largestCommitBytes?: number;
   /** Left out: nothing is paced. */
   readonly volume?: StatedVolumeLimits | undefined;

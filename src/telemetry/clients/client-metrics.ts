@@ -1,5 +1,6 @@
 /**
- * Receives metrics of clients (KIP-714). A client asks which metrics it should push and how often, and then pushes them. The rules are those of Kafka's ClientMetricsManager.
+ * Receives metrics of clients (KIP-714). A client asks which metrics it should push and how often, and then pushes them. The rules are
+ * those of Kafka's ClientMetricsManager.
  *
  * Any broker takes the pushes of any client: what it does not know of a client, it finds out from the subscriptions.
  */

@@ -1,6 +1,6 @@
 /**
- * What clients have pushed, as /metrics shows it: `weir_client_NAME`, one series for each metric and client. Clients choose the names, so all of them together are bounded, and
- * what a client adds as attributes is not shown.
+ * What clients have pushed, as /metrics shows it: `weir_client_NAME`, one series for each metric and client. Clients choose the names, so
+ * all of them together are bounded, and what a client adds as attributes is not shown.
  */
 import type { Counter, Metrics, ObservedFamily, Series } from "../telemetry.ts";
 import type { ClientMetric } from "./otlp.ts";

@@ -1,5 +1,6 @@
 /**
- * Reads the metrics that a client has pushed: OpenTelemetry's `MetricsData` (opentelemetry/proto/metrics/v1/metrics.proto), of which Kafka's clients use gauges and sums.
+ * Reads the metrics that a client has pushed: OpenTelemetry's `MetricsData` (opentelemetry/proto/metrics/v1/metrics.proto), of which
+ * Kafka's clients use gauges and sums.
  *
  *   MetricsData      1: ResourceMetrics ...
  *   ResourceMetrics  2: ScopeMetrics ...

@@ -1,6 +1,6 @@
 /**
- * Spreads device operations so that they keep a rate of operations and a rate of bytes. It stores the time at which everything charged so far
- * is paid for (the generic cell rate algorithm), so it needs no timer. After a quiet time a small burst passes without waiting.
+ * Spreads device operations so that they keep a rate of operations and a rate of bytes. It stores the time at which everything charged so
+ * far is paid for (the generic cell rate algorithm), so it needs no timer. After a quiet time a small burst passes without waiting.
  */
 
 /** EBS counts a larger request as several operations. */

@@ -2,9 +2,11 @@
  * Keeps a WAL below the limits of its volume. A cloud volume allows so many operations and bytes a second, for reads and writes together.
  * Beyond that it holds requests back for tens of milliseconds. The reasons for the rules are in docs/decisions/0016.
  *
- * - A small commit waits for its turn and gathers more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never wait.
+ * - A small commit waits for its turn and gathers more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never
+ *   wait.
  * - A commit that cannot save an operation by growing waits only for limits that a setting states.
- * - Reads get what the writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and rises as the load needs.
+ * - Reads get what the writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and rises as the load
+ *   needs.
  * - When the volume throttles all the same, what it delivered is its limit (`stall-watch.ts`, `throttle-detector.ts`, `volume-limit.ts`).
  *
  * The budget only delays. It has no part in order or durability.

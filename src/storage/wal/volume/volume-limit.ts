@@ -1,8 +1,8 @@
 /**
  * One limit of a volume: operations or bytes for each second. A setting states it, or it is measured when the volume throttles.
  *
- * A measured limit can be wrong, and a volume can be changed while it is in use. So while the load needs more, the allowed rate rises slowly.
- * Then either the volume throttles again, by little, and the next attempt comes later. Or the limit is passed and forgotten.
+ * A measured limit can be wrong, and a volume can be changed while it is in use. So while the load needs more, the allowed rate rises
+ * slowly. Then either the volume throttles again, by little, and the next attempt comes later. Or the limit is passed and forgotten.
  */
 
 /** The rest is left for header writes, and for what the volume counts differently. */
