@@ -1,5 +1,7 @@
-/** What sharing reads of a metadata image: the owner of each partition by topic, and the brokers that serve. */
+/** An image for the balancer: the owner of each partition by topic, and the brokers that serve. */
 import type { ClusterImage } from "../../../../src/metadata/image.ts";
+import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
+import { makeImage } from "../../support/make-image.ts";
 
 /** `assigned`: by topic, the replica list of each of its first partitions, as it is stored. */
 export function makeBalanceImage(
@@ -8,18 +10,13 @@ export function makeBalanceImage(
   epoch = 1,
   assigned: Readonly<Record<string, readonly string[]>> = {},
 ): ClusterImage {
-  const views = Object.entries(topics).map(([topicId, owners]) => ({
-    topicId,
-    name: topicId,
-    partitionCount: owners.length,
-    isInternal: topicId.startsWith("__"),
-  }));
-  const states = brokers.map((nodeId) => ({ nodeId, brokerEpoch: epoch, isFenced: false, listeners: [{}], lastSequence: 1 }));
-  return {
-    topics: () => views,
-    getTopicById: (id: string) => views.find(({ topicId }) => topicId === id),
-    getPartition: (topicId: string, partition: number) => ({ ownerNodeId: topics[topicId]?.[partition] }),
-    getConfigs: (_type: number, resource: string) => new Map(Object.entries(assigned[resource.replace(/:0$/, "")] ?? [])),
-    brokers: () => states,
-  } as unknown as ClusterImage;
+  const configs = Object.entries(assigned).flatMap(([topicId, lists]) =>
+    lists.map((value, partition) => ({
+      resourceType: OwnResourceType.REPLICA_ASSIGNMENT,
+      resourceName: `${topicId}:0`,
+      name: String(partition),
+      value,
+    })),
+  );
+  return makeImage({ brokers: brokers.map((nodeId) => ({ nodeId, brokerEpoch: epoch })), topics, configs });
 }

@@ -1,18 +1,15 @@
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { MoveTurns } from "../../../../src/cluster/moves/move-turns.ts";
-import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
+import { makeImage } from "../../support/make-image.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** Brokers 1 to 3. Their work ends when the test says so. */
 function makeStage(machines = ["a", "a", "a"]) {
   const clock = new ManualClock();
   const nodeIds = [1, 2, 3];
-  const image = {
-    brokers: () => nodeIds.map((nodeId) => ({ nodeId, listeners: [{}], isFenced: false, lastSequence: 1 })),
-    getMember: (nodeId: number) => ({ machineId: machines[nodeId - 1], peerPort: 1 }),
-  };
+  const image = makeImage({ brokers: machines.map((machineId, index) => ({ nodeId: index + 1, member: { machineId } })) });
   const handlers = new Map<number, PeerHandler>();
   const request = (to: number, _kind: string, _body: unknown, deadlineMs: number) =>
     Promise.race([
@@ -22,7 +19,7 @@ function makeStage(machines = ["a", "a", "a"]) {
   const turns = nodeIds.map(
     (nodeId) =>
       new MoveTurns({
-        ...{ nodeId, clock, metadata: { image: image as unknown as ClusterImage } },
+        ...{ nodeId, clock, metadata: { image } },
         peers: { handle: (_kind, handler) => handlers.set(nodeId, handler as PeerHandler), request },
         neighbours: { isNear: ({ machineId }) => machineId === machines[nodeId - 1] },
       }),

@@ -1,0 +1,88 @@
+/** A real metadata image from a short description, for tests that need no metadata log. */
+
+import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { CowMap } from "../../../src/metadata/cow-map.ts";
+import type { BrokerState, PartitionState, TopicState } from "../../../src/metadata/entities.ts";
+import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
+import { RangeRun } from "../../../src/metadata/range-run.ts";
+import type { MemberInfo } from "../../../src/metadata/record-parts.ts";
+import type { RecordBodies } from "../../../src/metadata/records.ts";
+import { changeResource } from "../../../src/metadata/resource-configs.ts";
+
+/** Without other fields, a broker that serves. */
+export type BrokerPlan = Partial<BrokerState> & { readonly nodeId: number; readonly member?: Partial<MemberInfo> };
+
+export interface ImagePlan {
+  readonly brokers: readonly BrokerPlan[];
+  /** The owner of each partition, by the topic's name, which is also its id. A name that begins with `__` makes the topic internal. */
+  readonly topics?: Readonly<Record<string, readonly number[]>>;
+  readonly configs?: readonly RecordBodies["config"][];
+}
+
+const MEMBER: MemberInfo = {
+  formatLevel: NEWEST_FORMAT,
+  machineId: "machine",
+  walPlace: "memory:",
+  processId: 1,
+  processStart: "",
+  peerHost: "127.0.0.1",
+  peerPort: 1,
+  fingerprint: "",
+};
+
+export function makeImage({ brokers, topics = {}, configs = [] }: ImagePlan): ClusterImage {
+  const empty = emptyParts("cluster");
+  const topicsById = CowMap.empty<TopicState>().edit();
+  const topicIdsByName = CowMap.empty<string>().edit();
+  const partitionCounts = new Map<string, number>();
+  for (const [name, owners] of Object.entries(topics)) {
+    topicsById.set(name, makeTopic(name, owners));
+    topicIdsByName.set(name, name);
+    for (const walId of owners.map(walOf)) partitionCounts.set(walId, (partitionCounts.get(walId) ?? 0) + 1);
+  }
+  return new ClusterImage({
+    ...empty,
+    brokersById: new Map(brokers.map((plan) => [plan.nodeId, makeBroker(plan)])),
+    members: new Map(
+      brokers.map(({ nodeId, brokerEpoch = 1, member }) => [nodeId, { nodeId, brokerEpoch, member: { ...MEMBER, ...member } }]),
+    ),
+    configs: configs.reduce((current, record) => changeResource(current, empty.configs, record).configs, empty.configs),
+    topicsById: topicsById.done(),
+    topicIdsByName: topicIdsByName.done(),
+    partitionCounts,
+  });
+}
+
+function walOf(nodeId: number): string {
+  return `wal-${nodeId}`;
+}
+
+function makeBroker({ member: _member, ...given }: BrokerPlan): BrokerState {
+  return {
+    brokerEpoch: 1,
+    incarnation: "incarnation",
+    walId: walOf(given.nodeId),
+    rack: undefined,
+    listeners: [{ name: "PLAINTEXT", host: "127.0.0.1", port: 9092, securityProtocol: "PLAINTEXT" }],
+    isFenced: false,
+    lastSequence: 1,
+    lastOutcomes: new Uint8Array(),
+    ...given,
+  };
+}
+
+function makeTopic(name: string, owners: readonly number[]): TopicState {
+  const partitions = owners.map(
+    (ownerNodeId): PartitionState => ({
+      ownerNodeId,
+      ownerWalId: walOf(ownerNodeId),
+      term: 0,
+      logStartOffset: 0,
+      committedEndOffset: 0,
+      ranges: RangeRun.EMPTY,
+      checkpoint: undefined,
+    }),
+  );
+  const isInternal = name.startsWith("__");
+  return { name, topicId: name, partitionCount: owners.length, replicationFactor: 1, configs: new Map(), isInternal, partitions };
+}
