@@ -3,11 +3,11 @@
  * Every scenario has this workload's two topics, and other workloads use them too.
  */
 import type { LogModel } from "../../checkers/history.ts";
-import { SimAdmin } from "../sim-admin.ts";
 import { ConnectionLost, type SimConnection } from "../sim-client.ts";
 import { type ClientPlace, createSimTopic, deleteSimTopic, insist, readEnd, SimConsumer, SimProducer } from "../sim-clients.ts";
-import { fetchCommitted, GroupModel, SimGroupMember } from "../sim-group.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
+import { SimAdmin } from "./sim-admin.ts";
+import { fetchCommitted, GroupModel, SimGroupMember } from "./sim-group.ts";
 
 export const TOPICS = ["alpha", "beta"];
 /** From one operation to the next of clients that come and go with a topic of their own; they are not counted. */

@@ -3,24 +3,24 @@
  * acknowledged as committed may never be answered lower again.
  */
 
-import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../src/protocol/messages/fetch.ts";
-import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
-import { heartbeatApi, newHeartbeatRequest } from "../../../src/protocol/messages/heartbeat.ts";
-import { joinGroupApi, newJoinGroupRequest, newJoinGroupRequestProtocol } from "../../../src/protocol/messages/join-group.ts";
-import { leaveGroupApi, newLeaveGroupRequest, newMemberIdentity } from "../../../src/protocol/messages/leave-group.ts";
+import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../../src/protocol/messages/fetch.ts";
+import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
+import { heartbeatApi, newHeartbeatRequest } from "../../../../src/protocol/messages/heartbeat.ts";
+import { joinGroupApi, newJoinGroupRequest, newJoinGroupRequestProtocol } from "../../../../src/protocol/messages/join-group.ts";
+import { leaveGroupApi, newLeaveGroupRequest, newMemberIdentity } from "../../../../src/protocol/messages/leave-group.ts";
 import {
   newOffsetCommitRequest,
   newOffsetCommitRequestPartition,
   newOffsetCommitRequestTopic,
   offsetCommitApi,
-} from "../../../src/protocol/messages/offset-commit.ts";
-import { newOffsetFetchRequest, newOffsetFetchRequestTopic, offsetFetchApi } from "../../../src/protocol/messages/offset-fetch.ts";
-import { newSyncGroupRequest, newSyncGroupRequestAssignment, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
-import type { LogModel } from "../checkers/history.ts";
-import { SimLines } from "../world/sim-lines.ts";
-import { decodeSimBatches } from "./sim-batch.ts";
-import { ConnectionLost, type SimConnection } from "./sim-client.ts";
-import { type ClientPlace, insist } from "./sim-clients.ts";
+} from "../../../../src/protocol/messages/offset-commit.ts";
+import { newOffsetFetchRequest, newOffsetFetchRequestTopic, offsetFetchApi } from "../../../../src/protocol/messages/offset-fetch.ts";
+import { newSyncGroupRequest, newSyncGroupRequestAssignment, syncGroupApi } from "../../../../src/protocol/messages/sync-group.ts";
+import type { LogModel } from "../../checkers/history.ts";
+import { SimLines } from "../../world/sim-lines.ts";
+import { decodeSimBatches } from "../sim-batch.ts";
+import { ConnectionLost, type SimConnection } from "../sim-client.ts";
+import { type ClientPlace, insist } from "../sim-clients.ts";
 
 const MEMBER_ID_REQUIRED = 79;
 const UNKNOWN_MEMBER_ID = 25;

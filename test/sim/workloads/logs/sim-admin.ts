@@ -2,11 +2,11 @@
  * Clients that change the cluster's metadata without pause: topics that only they know are created, listed and deleted. Every name is used once, so that "exists"
  * or "unknown" for a request that nobody has sent before is the trace of a change that was lost, or made twice.
  */
-import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../src/protocol/messages/create-topics.ts";
-import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../../src/protocol/messages/delete-topics.ts";
-import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../src/protocol/messages/metadata.ts";
-import { ConnectionLost, type SimConnection } from "./sim-client.ts";
-import { type ClientPlace, insist, RETRIABLE } from "./sim-clients.ts";
+import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../../../src/protocol/messages/create-topics.ts";
+import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../../../src/protocol/messages/delete-topics.ts";
+import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../../../src/protocol/messages/metadata.ts";
+import { ConnectionLost, type SimConnection } from "../sim-client.ts";
+import { type ClientPlace, insist, RETRIABLE } from "../sim-clients.ts";
 
 const UNKNOWN_TOPIC = 3;
 const TOPIC_EXISTS = 36;
