@@ -13,6 +13,7 @@ import { changeResource } from "../../../src/metadata/resource-configs.ts";
 export type BrokerPlan = Partial<BrokerState> & { readonly nodeId: number; readonly member?: Partial<MemberInfo> };
 
 export interface ImagePlan {
+  readonly slot?: number;
   readonly brokers: readonly BrokerPlan[];
   /** The owner of each partition, by the topic's name, which is also its id. A name that begins with `__` makes the topic internal. */
   readonly topics?: Readonly<Record<string, readonly number[]>>;
@@ -30,7 +31,7 @@ const MEMBER: MemberInfo = {
   fingerprint: "",
 };
 
-export function makeImage({ brokers, topics = {}, configs = [] }: ImagePlan): ClusterImage {
+export function makeImage({ slot = 1, brokers, topics = {}, configs = [] }: ImagePlan): ClusterImage {
   const empty = emptyParts("cluster");
   const topicsById = CowMap.empty<TopicState>().edit();
   const topicIdsByName = CowMap.empty<string>().edit();
@@ -42,6 +43,7 @@ export function makeImage({ brokers, topics = {}, configs = [] }: ImagePlan): Cl
   }
   return new ClusterImage({
     ...empty,
+    slot,
     brokersById: new Map(brokers.map((plan) => [plan.nodeId, makeBroker(plan)])),
     members: new Map(
       brokers.map(({ nodeId, brokerEpoch = 1, member }) => [nodeId, { nodeId, brokerEpoch, member: { ...MEMBER, ...member } }]),

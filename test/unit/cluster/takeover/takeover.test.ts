@@ -5,10 +5,10 @@ import type { Evacuators } from "../../../../src/machine/evacuator-process.ts";
 import type { Neighbours, ProcessCondition } from "../../../../src/machine/neighbours.ts";
 import { ProcessFencer } from "../../../../src/machine/process-fencer.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
-import type { ClusterImage } from "../../../../src/metadata/image.ts";
 import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
 import type { PeerNetwork, PeerState } from "../../../../src/peer/peer-network.ts";
 import { LISTENERS, MEMBER } from "../../controller/cluster-harness.ts";
+import { makeImage } from "../../support/make-image.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
 
@@ -40,13 +40,15 @@ class Watching {
       this.brokers.set(id, { ...facts, nodeId: id, brokerEpoch: id, isFenced: false, lastSequence: 1 });
       if (id !== nodeId) this.states.set(id, WELL);
     }
-    const image = {
-      slot: 9,
-      brokers: () => [...this.brokers.values()],
-      getBroker: (id: number) => this.brokers.get(id),
-      getMember: (id: number) => ({ ...MEMBER, processId: id, peerPort: 9 }),
-      hasPartitionsOf: () => true,
-    };
+    const getImage = () =>
+      makeImage({
+        slot: 9,
+        brokers: Array.from(this.brokers.values(), (broker) => ({
+          ...broker,
+          member: { ...MEMBER, processId: broker.nodeId, peerPort: 9 },
+        })),
+        topics: { orders: nodeIds },
+      });
     const neighbours: Neighbours = {
       isNear: () => true,
       readCondition: () => this.condition,
@@ -65,7 +67,14 @@ class Watching {
         return this.exitCode;
       },
     };
-    const metadata = { image: image as unknown as ClusterImage, newestSlot: undefined, onChange: () => {}, reach: async () => {} };
+    const metadata = {
+      get image() {
+        return getImage();
+      },
+      newestSlot: undefined,
+      onChange: () => {},
+      reach: async () => {},
+    };
     const peers: Pick<PeerNetwork, "getState" | "onLost" | "tell" | "handle"> = {
       getState: (id) => this.states.get(id),
       onLost: (listener) => {
