@@ -4,13 +4,14 @@
  * system calls against a trace of a broker.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { canOverlay, InstallTree } from "../../support/install-tree.ts";
 import { readInstallationSteps, stubSystemTools } from "../../support/installation-page.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
+import { listDeadLinks } from "../../support/page-links.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -154,28 +155,6 @@ describe("packages", () => {
     expect(await weir.stop()).toBe(0);
   }
 });
-
-/** Links of a Markdown page to files, or to headings, that are not there. */
-function listDeadLinks(page: string): readonly string[] {
-  const links = [...readFileSync(page, "utf8").matchAll(/\]\(([^)\s]+)\)/g)].map((match) => match[1] ?? "");
-  return links.filter((link) => {
-    if (/^[a-z]+:/.test(link)) return false;
-    const [file = "", anchor] = link.split("#");
-    const target = file === "" ? page : join(dirname(page), file);
-    return !existsSync(target) || (anchor !== undefined && !listAnchors(target).includes(anchor));
-  });
-}
-
-/** Of headings, as GitHub makes them. */
-function listAnchors(page: string): readonly string[] {
-  const headings = [...readFileSync(page, "utf8").matchAll(/^#+ (.+)$/gm)].map((match) => match[1] ?? "");
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N} _-]/gu, "")
-      .replaceAll(" ", "-"),
-  );
-}
 
 /** "name type" of exposed metrics that docs/metrics.md does not have. */
 function listUndocumented(exposition: string): readonly string[] {

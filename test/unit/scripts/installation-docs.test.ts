@@ -37,27 +37,3 @@ test("the policy has the actions of the commands that src/ sends, and no others"
   const allowed = policy.Statement.flatMap(({ Action }) => Action);
   expect(new Set(allowed)).toEqual(wanted);
 });
-
-test("documents link to files and sections that exist", async () => {
-  const anchors = async (path: string): Promise<ReadonlySet<string>> => {
-    const headings = (await Bun.file(path).text()).matchAll(/^#{1,4} (.+)$/gm);
-    return new Set(
-      [...headings].map(([, text = ""]) =>
-        text
-          .toLowerCase()
-          .replace(/[^\w\- ]/g, "")
-          .replaceAll(" ", "-"),
-      ),
-    );
-  };
-  for (const name of ["installation", "operations", "security", "metrics"]) {
-    const text = await Bun.file(join(root, `docs/${name}.md`)).text();
-    for (const [, target = ""] of text.matchAll(/\]\(([^)]+)\)/g)) {
-      if (target.startsWith("http")) continue;
-      const [file = "", anchor] = target.split("#");
-      const path = join(root, "docs", file === "" ? `${name}.md` : file);
-      expect([target, await Bun.file(path).exists()]).toEqual([target, true]);
-      if (anchor !== undefined) expect([target, (await anchors(path)).has(anchor)]).toEqual([target, true]);
-    }
-  }
-});
