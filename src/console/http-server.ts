@@ -1,7 +1,7 @@
 /**
  * The HTTP side of a broker for operators and orchestrators:
  *
- *   /healthz   200 while the process can act at all; 503 with the reason when it cannot and should be restarted
+ *   /healthz   200 whenever the event loop answers; a broker reports no health problems, so it never answers 503
  *   /readyz    200 when clients are served well, with what operators should know; 503 with one reason a line otherwise
  *   /metrics   Prometheus exposition text
  *

@@ -9,7 +9,7 @@ export const OwnResourceType = {
   ACL: 201,
   /** By user name: credentials (`security/credential-store.ts`). */
   USER: 202,
-  /** By user, client id or address: quotas (`security/quota-store.ts`). */
+  /** By user, client id or address: quotas (`security/quota-entity.ts`). */
   CLIENT_QUOTA: 203,
   /** By token id (`security/token-store.ts`). */
   DELEGATION_TOKEN: 204,

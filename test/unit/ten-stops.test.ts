@@ -1,7 +1,10 @@
-/** Keeps "One produce, ten stops" of src/README.md true: each file has the function named, that function calls what leads to the next stop, and files exist. */
-import { expect, test } from "bun:test";
+/**
+ * Keeps "One produce", "One move" and "One takeover" of src/README.md true. Each file has the function that its row names, and calls what
+ * leads to the next stop. The files that the READMEs of src/ name exist.
+ */
+import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 const SOURCE = join(import.meta.dir, "../../src");
 
@@ -12,8 +15,10 @@ interface Stop {
   readonly goesOnBy: string;
 }
 
-function readStops(): Stop[] {
-  const rows = readFileSync(join(SOURCE, "README.md"), "utf8").matchAll(/^\| (\d+) +\| `([^`]+)` +\| `([^`]+)` +\| `([^`]+)` +\|/gm);
+function readStops(heading: string): Stop[] {
+  const sections = readFileSync(join(SOURCE, "README.md"), "utf8").split(/^## /m);
+  const section = sections.find((text) => text.startsWith(heading)) ?? "";
+  const rows = section.matchAll(/^\| (\d+) +\| `([^`]+)` +\| `([^`]+)` +\| `([^`]+)` +\|/gm);
   return [...rows].map(([, number, file = "", read = "", goesOnBy = ""]) => ({ number: Number(number), file, read, goesOnBy }));
 }
 
@@ -22,25 +27,40 @@ const declares = (text: string, name: string): boolean =>
 /** `name`: with its receiver where this file has a method of the same name, which would be taken for the call. */
 const calls = (text: string, name: string): boolean => new RegExp(`\\b${name.replace(".", "\\.")}\\(`).test(text) && !declares(text, name);
 
-const stops = readStops();
+describe.each([
+  ["One produce", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]],
+  ["One move", [1, 2, 3, 4, 5, 6, 7, 8, 9]],
+  ["One takeover", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]],
+])("%s", (heading, numbers) => {
+  const stops = readStops(heading);
 
-test("there are ten stops, in order", () => {
-  expect(stops.map((stop) => stop.number)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-});
-
-for (const stop of stops) {
-  test(`stop ${stop.number}: ${stop.file} has ${stop.read} and goes on by ${stop.goesOnBy}`, () => {
-    const path = join(SOURCE, stop.file);
-    expect(existsSync(path)).toBe(true);
-    const text = readFileSync(path, "utf8");
-    expect(declares(text, stop.read)).toBe(true);
-    expect(calls(text, stop.goesOnBy)).toBe(true);
+  test("has all its stops, in order", () => {
+    expect(stops.map((stop) => stop.number)).toEqual(numbers);
   });
-}
+
+  for (const stop of stops) {
+    test(`stop ${stop.number}: ${stop.file} has ${stop.read} and goes on by ${stop.goesOnBy}`, () => {
+      const path = join(SOURCE, stop.file);
+      expect(existsSync(path)).toBe(true);
+      const text = readFileSync(path, "utf8");
+      expect(declares(text, stop.read)).toBe(true);
+      expect(calls(text, stop.goesOnBy)).toBe(true);
+    });
+  }
+});
 
 test("every file that the README names exists", () => {
   const text = readFileSync(join(SOURCE, "README.md"), "utf8");
   const named = [...text.matchAll(/`((?:[a-z]+\/)+[0-9a-z-]+\.ts)`/g)].map(([, path = ""]) => path);
   const missing = named.filter((path) => !existsSync(join(SOURCE, path)) && !existsSync(join(SOURCE, "..", path)));
+  expect(missing).toEqual([]);
+});
+
+test("every file in the table of a room's README exists in that room", () => {
+  const missing = [...new Bun.Glob("*/**/README.md").scanSync(SOURCE)].flatMap((readme) => {
+    const firstCells = readFileSync(join(SOURCE, readme), "utf8").match(/^\|[^|]*\|/gm) ?? [];
+    const named = [...firstCells.join("").matchAll(/`([\w/-]+(?:\.ts|\/))`/g)].map(([, path = ""]) => join(dirname(readme), path));
+    return named.filter((path) => !existsSync(join(SOURCE, path)));
+  });
   expect(missing).toEqual([]);
 });
