@@ -2,7 +2,7 @@
  * The common part of AlterConfigs and IncrementalAlterConfigs: what a client asks of one resource becomes a change of the metadata log, or Kafka's error. The checks
  * and their words are those of ConfigAdminManager (brokers), ConfigurationControlManager and ControllerConfigurationValidator.
  *
- * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned anew.
+ * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned again.
  */
 
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";

@@ -63,7 +63,7 @@ export interface SerialHandler<Request, Response> {
   readonly mayEndOwnLogin?: boolean;
   /** Begins when every earlier request of the connection has been answered. */
   handle(request: Request, context: RequestContext): Response | undefined | Promise<Response | undefined>;
-  /** The answer to a client that lacks the right to the whole API; see `rights.ts`. */
+  /** The answer to a client that lacks the permission to the whole API; see `rights.ts`. */
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 

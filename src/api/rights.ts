@@ -2,7 +2,7 @@
  * What a client must be allowed to do for each API: the one table of checks. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis);
  * `test/unit/api/rights.test.ts` compares the answers.
  *
- * - `all` is asked before a request is looked at. Any one of its rights is enough; without them the handler's `refuse` makes the answer.
+ * - `all` is asked before a request is looked at. Any one of its permissions is enough; without them the handler's `refuse` makes the answer.
  * - Handlers ask for the others with `isAllowed`, for everything that would be served: also for topics that a fetch session, an id or a pattern stands for. They ask
  *   before they look whether the resource exists.
  * - `upTo` is the newest version that the checks were made for. A handler of a newer one, or without an entry, stops the start.
@@ -116,7 +116,7 @@ export const RIGHTS = {
   31: { upTo: 3, all: [cluster(ALTER)] },
   /** DescribeConfigs. `cluster` for brokers, loggers and client metrics. */
   32: { upTo: 4, topic: topic(DESCRIBE_CONFIGS), group: group(DESCRIBE_CONFIGS), cluster: cluster(DESCRIBE_CONFIGS) },
-  /** AlterConfigs and, with the same rights, IncrementalAlterConfigs (44). */
+  /** AlterConfigs and, with the same permissions, IncrementalAlterConfigs (44). */
   33: { upTo: 2, topic: topic(ALTER_CONFIGS), group: group(ALTER_CONFIGS), cluster: cluster(ALTER_CONFIGS) },
   /** AlterReplicaLogDirs */
   34: { upTo: 2, all: [cluster(ALTER)] },
@@ -237,7 +237,7 @@ export function findConfigRefusal(
 
 export const refusalOf = ({ refusal }: Right): ApiError => ({ code: refusal, message: errorInfo(refusal)?.message ?? null });
 
-/** The handlers as they are served: each asks for the rights that its whole API needs. Without an authorizer they stay the same objects. */
+/** The handlers as they are served: each asks for the permissions that its whole API needs. Without an authorizer they stay the same objects. */
 export function guardHandlers(authorizer: Authorizer, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   const table: Readonly<Record<number, ApiRights>> = RIGHTS;
   return handlers.map((handler) => {

@@ -55,7 +55,7 @@ export interface BrokerMetadataDependencies {
   readonly snapshotEverySlots: number;
 }
 
-/** Taken from the log at a time; what is left of a block at a restart is never given out. */
+/** Taken from the log at a time; what is left of a block at a restart is never assigned. */
 const PRODUCER_IDS_PER_BLOCK = 1_000;
 const SIGN_OFF_WITHIN_MS = 2_000;
 

@@ -18,7 +18,7 @@
  * | 10   | config     | resourceType varint, resourceName string, configs                                                            |
  * | 11   | member     | nodeId, brokerEpoch varints, member as in records.ts                                                         |
  * | 12   | replaced   | object number varint, replacedAtMs i64: when a replacement took the object's last reference                  |
- * | 13   | cleaned    | topicId uuid, partition, endOffset varints: up to where log compaction has been                              |
+ * | 13   | compacted  | topicId uuid, partition, endOffset varints: up to where log compaction has been                              |
  * | 14   | fork       | topicId uuid, sources (topicId uuid, objectNumber varint, endOffsets varints, each): see ForkState           |
  * | 15   | forkLimit  | topicId uuid, partition, offset varints: no fork ends below it                                               |
  * | 16   | uncleaned  | topicId uuid, partition, slot varints, replacedAtMs i64, compactedEndOffset, forkLimitOffset varints, ranges:  |
@@ -310,7 +310,7 @@ export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: P
   return Math.max(compactedEndOffset, forkLimitOffset);
 }
 
-/** Of `cleaned` and of `forkLimit`. */
+/** Of `compacted` and of `forkLimit`. */
 export function compactedBody(topicId: string, partition: number, endOffset: number): EntityBody {
   return (w) => {
     w.uuid(topicId);

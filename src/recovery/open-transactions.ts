@@ -97,7 +97,7 @@ class TransactionFinder {
       const { id, topic, open, history } = each;
       const { firstOffset, producerId, producerEpoch, coordinatorEpoch } = open;
       const place = { ...id, topic, firstOffset, committedEndOffset: this.#ranges.getCommittedEnd(id) };
-      const outcome = await this.#judge(each, isAllFinal || final.has(history));
+      const outcome = await this.#findOutcome(each, isAllFinal || final.has(history));
       const transactionalId = history.transactionalId ?? null;
       listed.push({ ...place, producerId, producerEpoch, coordinatorEpoch, transactionalId, outcome });
     }
@@ -145,7 +145,7 @@ class TransactionFinder {
     return { final, isAllFinal };
   }
 
-  async #judge({ id, open, history }: Found, isFinal: boolean): Promise<TransactionAtGap["outcome"]> {
+  async #findOutcome({ id, open, history }: Found, isFinal: boolean): Promise<TransactionAtGap["outcome"]> {
     const wasCompacted = this.#image.getPartition(id.topicId, id.partition)?.compaction !== undefined;
     const candidates = await this.#read(
       id,

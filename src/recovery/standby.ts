@@ -1,5 +1,5 @@
 /**
- * Keeps the metadata log in view for an evacuation that nobody has asked for yet. It only reads, and only when it is told of a slot, so an idle cluster costs nothing more.
+ * Keeps the metadata log in view for an evacuation that nobody has asked for yet. It only reads, and only when it is notified of a slot, so an idle cluster costs nothing more.
  * What it has read saves time and decides nothing: the evacuation reads to the end first.
  */
 import { Trouble } from "../base/trouble.ts";

@@ -319,7 +319,7 @@ export class LocalStorage implements Storage, MovableStorage {
     const log = this.logs.get(key);
     assert(!this.recovered.isWaiting(id), `the recovered tail of ${key} was opened before it moved`);
     this.recovered.drop(id);
-    // The stream may have come back already, and have begun anew.
+    // The stream may have come back already, and have started over.
     if (log === undefined || log.term !== term) return;
     assert(log.isCommitted, `all of ${key} is committed when it has another owner`);
     this.closeStream(id);
@@ -377,7 +377,7 @@ export class LocalStorage implements Storage, MovableStorage {
     return this.objects.findBorder(id, offset);
   }
 
-  /** Those who write objects anew have the memory that uploads have as well. */
+  /** Those who rewrite objects have the memory that uploads have as well. */
   createMerger(replacements: ObjectReplacementPort, bytesPerSecond: number, trimBatch: TrimBatch): Merger {
     return new Merger({ ...this.rewriting, ranges: this.ranges, cache: this.cache, replacements, bytesPerSecond, trimBatch });
   }

@@ -69,7 +69,7 @@ export class ListOffsetsHandler implements SerialHandler<ListOffsetsRequest, Lis
         keepFirstOfEach(partitions).map((partition) => {
           const { partitionIndex } = partition;
           if (repeated.has(`${name}:${partitionIndex}`)) return describeError(partitionIndex, ErrorCodes.INVALID_REQUEST);
-          return this.#look(name, partition, request.isolationLevel === 1, context);
+          return this.#findOffset(name, partition, request.isolationLevel === 1, context);
         }),
       );
       if (context.apiVersion < LEADER_EPOCH_FROM) for (const answer of answers) answer.leaderEpoch = -1;
@@ -78,7 +78,7 @@ export class ListOffsetsHandler implements SerialHandler<ListOffsetsRequest, Lis
     return response;
   }
 
-  async #look(
+  async #findOffset(
     topicName: string,
     partition: ListOffsetsPartition,
     isReadCommitted: boolean,

@@ -77,7 +77,7 @@ export class CreateTopicsHandler implements SerialHandler<CreateTopicsRequest, C
     return newCreateTopicsResponse({ topics: [...results.values()], throttleTimeMs: quota.throttle() });
   }
 
-  /** As Kafka: names that are wrong in any request are told as such. */
+  /** As Kafka: names that are wrong in any request are reported as such. */
   #listRefused({ topics }: CreateTopicsRequest, repeated: ReadonlySet<string>, context: RequestContext): ReadonlySet<string> {
     const { topic, any } = RIGHTS[19];
     if (isAllowedOnCluster(this.#services, context, any, true)) return new Set();

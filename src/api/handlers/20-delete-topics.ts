@@ -1,7 +1,7 @@
 /**
  * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Answered when the metadata log holds it; records go away later.
  * Order of answers is the order asked for. A client above its quota for mutations is refused from version 5 on, and before that only throttled.
- * Rights come before existence: the name of an id is told only to those who may describe the topic.
+ * Permissions come before existence: the name of an id is returned only to those who may describe the topic.
  */
 
 import { messageOf } from "../../base/trouble.ts";

@@ -1,5 +1,5 @@
 /**
- * DeleteAcls (key 31), versions 1-3: all that match a filter. Answered when every broker that runs has applied it, so that whoever lost a right has lost it everywhere.
+ * DeleteAcls (key 31), versions 1-3: all that match a filter. Answered when every broker that runs has applied it, so that whoever lost a permission has lost it everywhere.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -33,7 +33,7 @@ export class DeleteAclsHandler implements SerialHandler<DeleteAclsRequest, Delet
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
     });
-    // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is told too.
+    // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is reported too.
     const failure = await changeAcls(this.#services, context, (present) => {
       for (const { filter, error, matching } of filters) {
         if (error !== undefined) continue;

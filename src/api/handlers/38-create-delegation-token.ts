@@ -1,7 +1,7 @@
 /**
  * CreateDelegationToken (key 38), versions 1-3 (KIP-48, KIP-373).
  *
- * Behaviour: a token with which clients can log in as its owner. Its HMAC is told here and by DescribeDelegationToken, and stored nowhere. Answered when the
+ * Behaviour: a token with which clients can log in as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored nowhere. Answered when the
  * other brokers know the token.
  *
  * Beyond Kafka: one user can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.

@@ -7,7 +7,7 @@
  *
  * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats, and is shown to no client.
  *
- * Where several features of one request are wrong, the first one named is told (Kafka: the first of a hash table).
+ * Where several features of one request are wrong, the first one named is reported (Kafka: the first of a hash table).
  */
 
 import type { BrokerReport } from "../../cluster/cluster-admin.ts";

@@ -13,10 +13,10 @@ const MAX_PAUSE_INTERVALS = 63;
 
 export class CompactionNotes {
   #compactedEnd = -1;
-  /** When the cleaned end was first seen. */
+  /** When the compacted end was first seen. */
   #seenMs = 0;
   #dirtySinceMs: number | undefined;
-  /** The earliest delete horizon below the cleaned end. Undefined: not known. */
+  /** The earliest delete horizon below the compacted end. Undefined: not known. */
   #horizonMs: number | undefined;
   #minLagMs = 0;
   #agedEnd = 0;
@@ -70,7 +70,7 @@ export class CompactionNotes {
     this.#keepsLastBatch = keepsLastBatch;
   }
 
-  /** What the tombstones below the cleaned end need now. */
+  /** What the tombstones below the compacted end need now. */
   findTombstoneWork({ deleteRetentionMs, maxLagMs, segmentMs }: CompactionRules, nowMs: number): "scan" | "expire" | undefined {
     const delayMs = Math.min(deleteRetentionMs, maxLagMs, segmentMs, EXPIRY_DELAY_MS);
     if (this.#horizonMs !== undefined) return nowMs > this.#horizonMs + delayMs ? "expire" : undefined;

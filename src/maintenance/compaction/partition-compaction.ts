@@ -41,7 +41,7 @@ export interface PartitionCompactionOptions {
   readonly clock: Clock;
 }
 
-/** What is to be cleaned, as planned. */
+/** What is to be compacted, as planned. */
 export interface CompactionPlan {
   readonly stream: StreamId;
   /** From the log's start. */

@@ -16,7 +16,7 @@ export class CompactionEdits {
   }
 
   noteCompacted(before: PartitionState, { topicId, partition: index, endOffset }: RecordBodies["partition-cleaned"]): PartitionState {
-    assert(endOffset <= before.committedEndOffset, `${topicId}-${index} is cleaned up to ${endOffset}, above its committed end`);
+    assert(endOffset <= before.committedEndOffset, `${topicId}-${index} is compacted up to ${endOffset}, above its committed end`);
     const after = { ...before, compactedEndOffset: endOffset };
     this.#rehash(topicId, index, before, after);
     return after;

@@ -16,7 +16,7 @@ export function forkPartition(source: PartitionState, created: PartitionState, e
     endOffset >= logStartOffset && endOffset <= committedEndOffset,
     `cut at ${endOffset} of [${logStartOffset}, ${committedEndOffset})`,
   );
-  assert(endOffset >= findForkLimit(source), `cut at ${endOffset}, cleaned up to ${findForkLimit(source)}`);
+  assert(endOffset >= findForkLimit(source), `cut at ${endOffset}, compacted up to ${findForkLimit(source)}`);
   const forked = {
     term: source.term + 1,
     logStartOffset,

@@ -109,7 +109,7 @@ export class BlockScanner {
         const start = entries[0]!.position;
         const end = entries.at(-1)!.position + entries.at(-1)!.storedBytes;
         const stored = this.#read(stream, range.objectKey, { start, end }, signal);
-        // Whoever gets there is told of a failure. Nobody does when the scan has ended before.
+        // A caller that gets there receives the failure. Nobody does when the scan has ended before.
         stored.catch(() => undefined);
         yield { range, index, entries, sizeBytes: end - start, isLast: blocks.length === 0, stored };
       }

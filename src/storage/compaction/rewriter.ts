@@ -1,5 +1,5 @@
 /**
- * Writes a stream's committed ranges anew, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch is the caller's rule.
+ * Rewrites a stream's committed ranges, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch is the caller's rule.
  *
  * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log refuses ends the run. Later ranges were
  * compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content, so that no range ends with a gap.
@@ -44,7 +44,7 @@ export interface RewriteRules {
   readonly limits: RangeLimits;
   /** False: nothing more is replaced. */
   readonly isWanted: () => boolean;
-  /** The metadata log is about to be told of a new object. */
+  /** The metadata log is about to receive a new object. */
   readonly onReplacing: () => void;
 }
 

@@ -27,7 +27,7 @@ export class StreamLog {
   get compactedEndOffset(): number {
     return Math.min(this.notedCompactedEnd, this.committedEndOffset);
   }
-  /** May be ahead of the committed end: the metadata log names an object before this log is told. */
+  /** May be ahead of the committed end: the metadata log names an object before this log is notified. */
   private notedCompactedEnd = 0;
 
   /** Uploader: cuts were taken up to here; the first batch above is `cutSequence`. */

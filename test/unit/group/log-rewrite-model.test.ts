@@ -1,6 +1,6 @@
 // Slow: `npm run check` leaves this file out.
 /**
- * Two shards live through the same random history: one writes its log anew all the time, the other never. Whatever was durable when they die, both logs say the same:
+ * Two shards live through the same random history: one rewrites its log all the time, the other never. Whatever was durable when they die, both logs say the same:
  * read from where they begin, and, what a tool that came too late would do, from their first record.
  */
 import { expect, test } from "bun:test";

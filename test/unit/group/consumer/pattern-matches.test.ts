@@ -1,5 +1,5 @@
 // Slow: `npm run check` leaves this file out.
-/** Patterns over many topics: what is matched is what matching anew would give, and nobody waits for a pattern of somebody else. */
+/** Patterns over many topics: what is matched is what matching again would give, and nobody waits for a pattern of somebody else. */
 import { expect, test } from "bun:test";
 import { compilePattern } from "../../../../src/base/linear-pattern.ts";
 import { PatternMatches } from "../../../../src/group/consumer/pattern-matches.ts";

@@ -178,7 +178,7 @@ for (const cut of [2, 6]) {
       expect(await broker.listStoredLabels()).toEqual(labelsOf("source", 0, cut));
       await expectRest(broker);
       await broker.restart(SHORT);
-      // The source's producer begins anew in the fork.
+      // The source's producer starts over in the fork.
       expect((await broker.produce("fork", { ...producer, baseSequence: 0, values: ["own;"] })).offset).toBe(cut);
       await broker.restart(SHORT);
       expect(await read(broker, "fork")).toEqual([...labelsOf("source", 0, cut), "own"]);
