@@ -1,9 +1,9 @@
 /**
- * Who may read over HTTP what names topics and groups: users of the cluster (HTTP Basic), holders of a token that a listener accepts (Bearer) or of a client
- * certificate, with DESCRIBE on the cluster.
+ * Who may read over HTTP what names topics and groups: users of the cluster (HTTP Basic), holders of a token that a listener accepts
+ * (Bearer) or of a client certificate, with DESCRIBE on the cluster.
  *
- * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a while, as a keyed hash. Passwords
- * are hashed off the event loop (`security/sasl/password-hasher.ts`).
+ * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a
+ * while, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
  */
 
 import { createHmac } from "node:crypto";

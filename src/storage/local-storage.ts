@@ -76,117 +76,117 @@ const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, wal
 const CHECKPOINT_ATTEMPTS = 4;
 
 export class LocalStorage implements Storage, MovableStorage {
-  private readonly lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
-  private readonly wal: Wal;
-  private readonly ranges: CommittedRangesPort;
-  private readonly releases = new ReleaseTracker();
-  private readonly damageHold: DamageHold;
-  private readonly recovered: RecoveredTails;
-  private readonly retained: RetainedTails;
-  private readonly cache: SegmentCache;
-  private readonly objects: ObjectReader;
-  private readonly reader: CatchUpReader;
-  private readonly retry: EndlessRetry;
-  private readonly walRetry: EndlessRetry;
-  private readonly writer: ObjectWriter;
-  private readonly uploader: Uploader;
+  readonly #lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
+  readonly #wal: Wal;
+  readonly #ranges: CommittedRangesPort;
+  readonly #releases = new ReleaseTracker();
+  readonly #damageHold: DamageHold;
+  readonly #recovered: RecoveredTails;
+  readonly #retained: RetainedTails;
+  readonly #cache: SegmentCache;
+  readonly #objects: ObjectReader;
+  readonly #reader: CatchUpReader;
+  readonly #retry: EndlessRetry;
+  readonly #walRetry: EndlessRetry;
+  readonly #writer: ObjectWriter;
+  readonly #uploader: Uploader;
   /** Private memory by purpose: each is 0 when nothing is under way. */
-  private readonly sliceBudget: MemoryBudget;
-  private readonly largeSliceBudget: MemoryBudget;
-  private readonly loadBudget: MemoryBudget;
-  private readonly largeLoadBudget: MemoryBudget;
-  private readonly fetchBudget: MemoryBudget;
-  private readonly uploadBudget: MemoryBudget;
-  private readonly open = new Map<StreamKey, LocalStream>();
+  readonly #sliceBudget: MemoryBudget;
+  readonly #largeSliceBudget: MemoryBudget;
+  readonly #loadBudget: MemoryBudget;
+  readonly #largeLoadBudget: MemoryBudget;
+  readonly #fetchBudget: MemoryBudget;
+  readonly #uploadBudget: MemoryBudget;
+  readonly #open = new Map<StreamKey, LocalStream>();
   /** Open streams, and closed ones whose tail is not in objects yet. */
-  private readonly logs = new Map<StreamKey, StreamLog>();
-  private readonly releaseListeners: ((streams: readonly Stream[]) => void)[] = [];
-  private uploadFailure: string | undefined;
+  readonly #logs = new Map<StreamKey, StreamLog>();
+  readonly #releaseListeners: ((streams: readonly Stream[]) => void)[] = [];
+  #uploadFailure: string | undefined;
 
   constructor(options: LocalStorageOptions) {
     const { wal, metrics } = options;
-    this.wal = wal;
-    this.ranges = options.ranges;
+    this.#wal = wal;
+    this.#ranges = options.ranges;
     // Whoever keeps all options would keep what recovery found, long after its streams have taken it.
     const { damage: _damage, recovered: _recovered, listStreams: _listStreams, ...lasting } = options;
-    this.lasting = lasting;
-    [this.damageHold, this.recovered] = holdRecovered(options);
-    this.retained = new RetainedTails(wal, options.maxRetainedBatches ?? 1_000_000);
-    this.sliceBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 2), 1));
-    this.largeSliceBudget = new MemoryBudget(this.sliceBudget.capacityBytes);
-    this.loadBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), 1));
-    this.largeLoadBudget = new MemoryBudget(this.loadBudget.capacityBytes);
-    this.fetchBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), SEGMENT_TAIL_BYTES));
+    this.#lasting = lasting;
+    [this.#damageHold, this.#recovered] = holdRecovered(options);
+    this.#retained = new RetainedTails(wal, options.maxRetainedBatches ?? 1_000_000);
+    this.#sliceBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 2), 1));
+    this.#largeSliceBudget = new MemoryBudget(this.#sliceBudget.capacityBytes);
+    this.#loadBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), 1));
+    this.#largeLoadBudget = new MemoryBudget(this.#loadBudget.capacityBytes);
+    this.#fetchBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), SEGMENT_TAIL_BYTES));
     const maxParallelUploads = options.maxParallelUploads ?? 4;
-    this.uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
-    this.cache = new SegmentCache({
+    this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
+    this.#cache = new SegmentCache({
       store: options.store,
       jobs: options.jobs,
       crc32c: options.crc32c,
       capacityBytes: options.blockCacheBytes,
-      fetchBudget: this.fetchBudget,
+      fetchBudget: this.#fetchBudget,
       clock: options.clock,
       poisonReleased: options.poisonReleased ?? false,
     });
-    this.objects = new ObjectReader(options.ranges, this.cache);
-    this.reader = new CatchUpReader({
+    this.#objects = new ObjectReader(options.ranges, this.#cache);
+    this.#reader = new CatchUpReader({
       wal,
-      objects: this.objects,
+      objects: this.#objects,
       clock: options.clock,
       logger: options.logger,
-      sliceBudget: this.sliceBudget,
-      largeSliceBudget: this.largeSliceBudget,
-      loadBudget: this.loadBudget,
-      largeLoadBudget: this.largeLoadBudget,
+      sliceBudget: this.#sliceBudget,
+      largeSliceBudget: this.#largeSliceBudget,
+      loadBudget: this.#loadBudget,
+      largeLoadBudget: this.#largeLoadBudget,
     });
     const { clock, random, logger } = options;
-    this.retry = new EndlessRetry(clock, random, logger, {
+    this.#retry = new EndlessRetry(clock, random, logger, {
       failing: "upload.waiting",
       working: "upload.resumed",
       // An attempt whose outcome is not known is everyday life, and so is a second one.
       fromAttempt: 3,
     });
-    this.walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
-    this.writer = new ObjectWriter({ ...lasting, retry: this.retry });
-    this.uploader = new Uploader({
+    this.#walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
+    this.#writer = new ObjectWriter({ ...lasting, retry: this.#retry });
+    this.#uploader = new Uploader({
       ...lasting,
-      writer: this.writer,
+      writer: this.#writer,
       builder: new PartBuilder({ ...lasting, zstdLevel: options.segmentZstdLevel }),
-      retry: this.retry,
-      walRetry: this.walRetry,
-      budget: this.uploadBudget,
+      retry: this.#retry,
+      walRetry: this.#walRetry,
+      budget: this.#uploadBudget,
       maxParallelUploads,
       committedPosition: options.committedPosition ?? BLANK_POSITION,
-      canAdvance: () => this.recovered.isEmpty,
-      onCommitted: this.onCommitted,
+      canAdvance: () => this.#recovered.isEmpty,
+      onCommitted: this.#onCommitted,
       onFailed: (error) => {
-        this.uploadFailure = messageOf(error);
+        this.#uploadFailure = messageOf(error);
       },
     });
-    wal.onReleased(this.onWalReleased);
-    wal.onStateChange(() => this.uploader.noteWalPressure());
-    metrics.observedGauge("weir_block_cache_bytes", "Private memory of cached blocks and indexes.", () => this.cache.usedBytes);
+    wal.onReleased(this.#onWalReleased);
+    wal.onStateChange(() => this.#uploader.noteWalPressure());
+    metrics.observedGauge("weir_block_cache_bytes", "Private memory of cached blocks and indexes.", () => this.#cache.usedBytes);
     metrics.observedGauge(
       "weir_catch_up_bytes",
       "Private memory of responses read from the WAL device or from objects.",
-      () => this.sliceBudget.usedBytes + this.largeSliceBudget.usedBytes,
+      () => this.#sliceBudget.usedBytes + this.#largeSliceBudget.usedBytes,
     );
-    metrics.observedGauge("weir_fetch_bytes", "Memory used by running reads of the object store.", () => this.fetchBudget.usedBytes);
+    metrics.observedGauge("weir_fetch_bytes", "Memory used by running reads of the object store.", () => this.#fetchBudget.usedBytes);
     metrics.observedGauge(
       "weir_held_partitions",
       "Partitions that are offline because the WAL is damaged where they may have records.",
-      () => this.damageHold.size,
+      () => this.#damageHold.size,
     );
     metrics.observedGauge("weir_wal_full", "1 while the WAL is full and produce requests wait for uploads.", () =>
       wal.state.kind === "full" ? 1 : 0,
     );
-    metrics.observedGauge("weir_upload_bytes", "Private memory used by running uploads.", () => this.uploadBudget.usedBytes);
+    metrics.observedGauge("weir_upload_bytes", "Private memory used by running uploads.", () => this.#uploadBudget.usedBytes);
   }
 
   get state(): StorageState {
-    const { kind, reason } = this.wal.state;
-    if (this.uploadFailure !== undefined && kind !== "failed")
-      return { kind: "failed", reason: `uploads have stopped: ${this.uploadFailure}` };
+    const { kind, reason } = this.#wal.state;
+    if (this.#uploadFailure !== undefined && kind !== "failed")
+      return { kind: "failed", reason: `uploads have stopped: ${this.#uploadFailure}` };
     if (kind !== "full") return reason === undefined ? { kind } : { kind, reason };
     const trouble = this.storeTrouble;
     if (this.heldStreamCount > 0)
@@ -202,58 +202,65 @@ export class LocalStorage implements Storage, MovableStorage {
 
   /** The trouble (of the store, the metadata log, or the device at reading) that uploads are waiting out at present. */
   get storeTrouble(): Trouble | undefined {
-    return this.retry.trouble ?? this.walRetry.trouble;
+    return this.#retry.trouble ?? this.#walRetry.trouble;
   }
 
   /** Streams that are not opened because the WAL is damaged where records of theirs may have lain. */
   get heldStreamCount(): number {
-    return this.damageHold.size;
+    return this.#damageHold.size;
   }
 
   /** M12: bytes of private memory held by reads and uploads; 0 when every slice was released and no upload is under way. */
   get heldBytes(): number {
-    const budgets = [this.sliceBudget, this.largeSliceBudget, this.loadBudget, this.largeLoadBudget, this.fetchBudget, this.uploadBudget];
+    const budgets = [
+      this.#sliceBudget,
+      this.#largeSliceBudget,
+      this.#loadBudget,
+      this.#largeLoadBudget,
+      this.#fetchBudget,
+      this.#uploadBudget,
+    ];
     return budgets.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
   }
 
   tryReserve(bytes: number, batches: number): Reservation | undefined {
-    return this.wal.tryReserve(bytes, batches);
+    return this.#wal.tryReserve(bytes, batches);
   }
 
   reserve(bytes: number, batches: number, signal?: AbortSignal): Promise<Reservation> {
-    return this.wal.reserve(bytes, batches, signal);
+    return this.#wal.reserve(bytes, batches, signal);
   }
 
   openStream(id: StreamId, options: OpenStreamOptions): Stream {
     const key = streamKey(id);
-    assert(!this.open.has(key), `stream ${key} is open once`);
-    const log = this.reopenLog(key, options) ?? this.recovered.open(id, options);
+    assert(!this.#open.has(key), `stream ${key} is open once`);
+    const log = this.#reopenLog(key, options) ?? this.#recovered.open(id, options);
     log.checkpointSource = options.checkpointSource;
     log.noteCompacted(options.compactedEndOffset ?? 0);
-    this.logs.set(key, log);
+    this.#logs.set(key, log);
     const stream = new LocalStream({
       log,
-      wal: this.wal,
-      releases: this.releases,
-      reader: this.reader,
-      noteAppend: (written, bytes) => this.uploader.noteAppend(written, bytes),
+      wal: this.#wal,
+      releases: this.#releases,
+      reader: this.#reader,
+      noteAppend: (written, bytes) => this.#uploader.noteAppend(written, bytes),
     });
-    this.open.set(key, stream);
+    this.#open.set(key, stream);
     if (log.dirtyBytes > 0 && !log.isDirty) {
       const bytes = log.dirtyBytes;
       log.dirtyBytes = 0;
-      this.uploader.noteAppend(log, bytes);
+      this.#uploader.noteAppend(log, bytes);
     }
     return stream;
   }
 
   /** A stream that was closed and still has a tail goes on with it, under the same term. */
-  private reopenLog(key: StreamKey, options: OpenStreamOptions): StreamLog | undefined {
-    const log = this.logs.get(key);
+  #reopenLog(key: StreamKey, options: OpenStreamOptions): StreamLog | undefined {
+    const log = this.#logs.get(key);
     if (log === undefined) return undefined;
     if (options.term > log.term) {
       assert(options.committedEndOffset >= log.writtenEndOffset, `stream ${key} has a new owner only when all of it is committed`);
-      this.forget(log);
+      this.#forget(log);
       return undefined;
     }
     if (options.committedEndOffset > log.durableEndOffset || options.term < log.term) {
@@ -270,55 +277,55 @@ export class LocalStorage implements Storage, MovableStorage {
 
   closeStream(id: StreamId): void {
     const key = streamKey(id);
-    const stream = this.open.get(key);
+    const stream = this.#open.get(key);
     if (stream === undefined) return;
     stream.close();
-    this.open.delete(key);
+    this.#open.delete(key);
     stream.log.checkpointSource = undefined;
-    if (stream.log.isCommitted) this.forget(stream.log);
+    if (stream.log.isCommitted) this.#forget(stream.log);
   }
 
   getRecoveredStreams(): readonly StreamId[] {
-    return this.recovered.getStreams();
+    return this.#recovered.getStreams();
   }
 
   /**
-   * The caller has found that the stream is not this broker's: what the WAL holds of it, or has lost, need not be kept. Unless the metadata log says that it
-   * still depends on this WAL: then it is kept for the next start.
+   * The caller has found that the stream is not this broker's: what the WAL holds of it, or has lost, need not be kept. Unless the metadata
+   * log says that it still depends on this WAL: then it is kept for the next start.
    */
   dropRecovered(id: StreamId): void {
-    if (this.ranges.getOwner(id)?.walId === this.wal.walId) return;
-    this.recovered.drop(id);
-    this.uploader.noteWalPressure();
+    if (this.#ranges.getOwner(id)?.walId === this.#wal.walId) return;
+    this.#recovered.drop(id);
+    this.#uploader.noteWalPressure();
   }
 
   isRecovering(id: StreamId): boolean {
-    return this.recovered.isWaiting(id);
+    return this.#recovered.isWaiting(id);
   }
 
   /** Nothing of these streams lies in the WAL alone. */
   isAllCommitted(ids: readonly StreamId[]): boolean {
-    return ids.every((id) => !this.isRecovering(id) && this.logs.get(streamKey(id))?.isCommitted !== false);
+    return ids.every((id) => !this.isRecovering(id) && this.#logs.get(streamKey(id))?.isCommitted !== false);
   }
 
   getWaitingBytes(ids: readonly StreamId[]): number {
-    return ids.reduce((sum, id) => sum + (this.logs.get(streamKey(id))?.waitingBytes ?? this.recovered.getWaitingBytes(id)), 0);
+    return ids.reduce((sum, id) => sum + (this.#logs.get(streamKey(id))?.waitingBytes ?? this.#recovered.getWaitingBytes(id)), 0);
   }
 
   getCutOffset(id: StreamId): number {
-    return this.logs.get(streamKey(id))?.cutOffset ?? this.ranges.getCommittedEnd(id);
+    return this.#logs.get(streamKey(id))?.cutOffset ?? this.#ranges.getCommittedEnd(id);
   }
 
   async flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void> {
-    const logs = new Set(ids.map((id) => this.logs.get(streamKey(id))).filter((log) => log !== undefined));
-    await this.uploader.flush(signal, { logs, onCommitting });
+    const logs = new Set(ids.map((id) => this.#logs.get(streamKey(id))).filter((log) => log !== undefined));
+    await this.#uploader.flush(signal, { logs, onCommitting });
   }
 
   endStream(id: StreamId, term: number): void {
     const key = streamKey(id);
-    const log = this.logs.get(key);
-    assert(!this.recovered.isWaiting(id), `the recovered tail of ${key} was opened before it moved`);
-    this.recovered.drop(id);
+    const log = this.#logs.get(key);
+    assert(!this.#recovered.isWaiting(id), `the recovered tail of ${key} was opened before it moved`);
+    this.#recovered.drop(id);
     // The stream may have come back already, and have started over.
     if (log === undefined || log.term !== term) return;
     assert(log.isCommitted, `all of ${key} is committed when it has another owner`);
@@ -326,88 +333,88 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   whenDurable(): Promise<void> {
-    return this.wal.whenDurable();
+    return this.#wal.whenDurable();
   }
 
   onReleased(listener: (streams: readonly Stream[]) => void): void {
-    this.releaseListeners.push(listener);
+    this.#releaseListeners.push(listener);
   }
 
-  private readonly onWalReleased = (releasedThrough: Lsn): void => {
+  readonly #onWalReleased = (releasedThrough: Lsn): void => {
     const streams: Stream[] = [];
-    for (const log of this.releases.release(releasedThrough)) {
-      const stream = this.open.get(log.key);
+    for (const log of this.#releases.release(releasedThrough)) {
+      const stream = this.#open.get(log.key);
       if (stream !== undefined) streams.push(stream);
     }
-    if (streams.length > 0) for (const listener of this.releaseListeners) listener(streams);
-    this.uploader.noteWalPressure();
+    if (streams.length > 0) for (const listener of this.#releaseListeners) listener(streams);
+    this.#uploader.noteWalPressure();
   };
 
-  private readonly onCommitted = (log: StreamLog, count: number): void => {
-    this.retained.noteCommitted(log, log.committedSequence, count);
-    if (log.isCommitted && !this.open.has(log.key) && this.logs.get(log.key) === log) this.forget(log);
+  readonly #onCommitted = (log: StreamLog, count: number): void => {
+    this.#retained.noteCommitted(log, log.committedSequence, count);
+    if (log.isCommitted && !this.#open.has(log.key) && this.#logs.get(log.key) === log) this.#forget(log);
   };
 
-  private forget(log: StreamLog): void {
-    this.logs.delete(log.key);
-    this.retained.forget(log);
+  #forget(log: StreamLog): void {
+    this.#logs.delete(log.key);
+    this.#retained.forget(log);
   }
 
   async readCheckpoint(id: StreamId): Promise<Uint8Array | undefined> {
     let missingKey: string | undefined;
     for (let attempt = 0; attempt < CHECKPOINT_ATTEMPTS; attempt += 1) {
-      const place = this.ranges.getCheckpoint(id);
+      const place = this.#ranges.getCheckpoint(id);
       if (place === undefined) return undefined;
       if (place.objectKey === missingKey) break;
       const storedAs = place.storedAs ?? id;
-      const index = await this.cache.getIndex(place.objectKey, storedAs);
+      const index = await this.#cache.getIndex(place.objectKey, storedAs);
       const entry = index?.findStream(storedAs);
       if (index !== undefined && entry?.checkpoint?.endOffset !== place.endOffset) {
         throw segmentDamaged(place.objectKey, "index", `it lacks the checkpoint of ${streamKey(id)} at ${place.endOffset}`);
       }
-      const bytes = index === undefined || entry === undefined ? undefined : await this.cache.readCheckpoint(index, entry);
+      const bytes = index === undefined || entry === undefined ? undefined : await this.#cache.readCheckpoint(index, entry);
       if (bytes !== undefined) return bytes;
-      this.cache.forget(place.objectKey);
+      this.#cache.forget(place.objectKey);
       missingKey = place.objectKey;
     }
     throw segmentMissing(missingKey ?? "", `the checkpoint of ${streamKey(id)}`);
   }
 
   findBorder(id: StreamId, offset: number): Promise<number> {
-    return this.objects.findBorder(id, offset);
+    return this.#objects.findBorder(id, offset);
   }
 
   /** Those who rewrite objects have the memory that uploads have as well. */
   createMerger(replacements: ObjectReplacementPort, bytesPerSecond: number, trimBatch: TrimBatch): Merger {
-    return new Merger({ ...this.rewriting, ranges: this.ranges, cache: this.cache, replacements, bytesPerSecond, trimBatch });
+    return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, bytesPerSecond, trimBatch });
   }
 
   createRewriter(replacements: ObjectReplacementPort, bytesPerSecond: number): Rewriter {
-    return new Rewriter({ ...this.rewriting, replacements, bytesPerSecond });
+    return new Rewriter({ ...this.#rewriting, replacements, bytesPerSecond });
   }
 
-  private get rewriting() {
-    const { segmentZstdLevel: zstdLevel, uploadSizeBytes: objectBytes } = this.lasting;
-    return { ...this.lasting, zstdLevel, objectBytes, writer: this.writer, budget: this.uploadBudget };
+  get #rewriting() {
+    const { segmentZstdLevel: zstdLevel, uploadSizeBytes: objectBytes } = this.#lasting;
+    return { ...this.#lasting, zstdLevel, objectBytes, writer: this.#writer, budget: this.#uploadBudget };
   }
 
   noteCompacted(id: StreamId, endOffset: number): void {
-    this.logs.get(streamKey(id))?.noteCompacted(endOffset);
+    this.#logs.get(streamKey(id))?.noteCompacted(endOffset);
   }
 
   async flushToObjects(signal?: AbortSignal): Promise<void> {
-    await this.uploader.flush(signal);
+    await this.#uploader.flush(signal);
   }
 
   /** Everything was uploaded, in part by `flushStreams`: the next start need not scan it again. */
   async commitPosition(): Promise<void> {
-    await this.uploader.commitPosition();
+    await this.#uploader.commitPosition();
   }
 
   async close(): Promise<void> {
-    await this.uploader.close();
-    for (const stream of this.open.values()) stream.close();
-    await this.wal.close();
+    await this.#uploader.close();
+    for (const stream of this.#open.values()) stream.close();
+    await this.#wal.close();
   }
 }
 

@@ -10,15 +10,18 @@ export interface CommittedRange {
   /** Bytes of its batches before our compression. */
   readonly sizeBytes: number;
   /**
-   * The stream under whose id the object holds the batches, when it is another one: this stream began as a copy of it. The range may then end within a block, at the
-   * border of a batch.
+   * The stream under whose id the object holds the batches, when it is another one: this stream began as a copy of it. The range may then
+   * end within a block, at the border of a batch.
    */
   readonly storedAs?: StreamId;
 }
 
 export interface CheckpointPlace {
   readonly objectKey: string;
-  /** Where it was taken. A restated checkpoint keeps this number, and its content names its real end (`maintenance/reclaiming/restating.ts`). */
+  /**
+   * Where it was taken. A restated checkpoint keeps this number, and its content names its real end
+   * (`maintenance/reclaiming/restating.ts`).
+   */
   readonly endOffset: number;
   /** As in `CommittedRange`. */
   readonly storedAs?: StreamId;
@@ -105,13 +108,16 @@ export interface StreamOwner {
 }
 
 /**
- * "accepted": topic id and term are current and the base equals the committed end. "gone": topic deleted, or owned under another term, which begins only when
- * everything of the earlier one is committed.
+ * "accepted": topic id and term are current and the base equals the committed end. "gone": topic deleted, or owned under another term,
+ * which begins only when everything of the earlier one is committed.
  */
 export type RangeOutcome = "accepted" | "gone";
 
 export interface ObjectCommitPort {
-  /** Answers per range, after the metadata log holds the commit for certain. Calls are made one at a time, in LSN order. Waits out transient store faults. */
+  /**
+   * Answers per range, after the metadata log holds the commit for certain. Calls are made one at a time, in LSN order. Waits out transient
+   * store faults.
+   */
   commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]>;
   /** The writer will never commit this object: it may be deleted. Best effort. */
   writeOffObject(objectKey: string): Promise<void>;
@@ -131,6 +137,9 @@ export interface CommittedRangesPort {
   getCheckpoint(stream: StreamId): CheckpointPlace | undefined;
   /** The stream began as a copy of another one up to this offset; undefined: it began empty. */
   getForkedEnd(stream: StreamId): number | undefined;
-  /** Up to where the newest checkpoint tells of the stream; 0: there is none. That of another stream, which a fork has at first, may lie above it. */
+  /**
+   * Up to where the newest checkpoint tells of the stream; 0: there is none. That of another stream, which a fork has at first, may lie
+   * above it.
+   */
   getStateEnd(stream: StreamId): number;
 }

@@ -14,7 +14,10 @@ export interface OpenStreamOptions {
 }
 
 export interface StorageState {
-  /** "serving" | "wal-full": appends wait for uploads | "device-failing": writes are being repeated, or nothing can be read | "failed": fenced, nothing is released any more. */
+  /**
+   * "serving" | "wal-full": appends wait for uploads | "device-failing": writes are being repeated, or nothing can be read | "failed":
+   * fenced, nothing is released any more.
+   */
   readonly kind: "serving" | "wal-full" | "device-failing" | "failed";
   readonly reason?: string;
 }
@@ -24,7 +27,10 @@ export interface Storage {
 
   /** Room for `bytes` of batches (`batches` of them) in ring and WAL, or undefined when there is none now. */
   tryReserve(bytes: number, batches: number): Reservation | undefined;
-  /** Waits, first come first served. Rejects when `signal` aborts or storage has failed. A request larger than could ever fit rejects with Trouble "batch-too-large". */
+  /**
+   * Waits, first come first served. Rejects when `signal` aborts or storage has failed. A request larger than could ever fit rejects with
+   * Trouble "batch-too-large".
+   */
   reserve(bytes: number, batches: number, signal?: AbortSignal): Promise<Reservation>;
 
   /** Opens a stream; what the WAL scan recovered of it above `committedEndOffset` is in it. One at a time per stream. */
@@ -32,12 +38,15 @@ export interface Storage {
   closeStream(id: StreamId): void;
 
   /**
-   * Streams that the recovery scan found data of (above their committed end), for opening them first; and those that a damaged WAL holds back, whose
-   * `openStream` throws Trouble "stream-damaged".
+   * Streams that the recovery scan found data of (above their committed end), for opening them first; and those that a damaged WAL holds
+   * back, whose `openStream` throws Trouble "stream-damaged".
    */
   getRecoveredStreams(): readonly StreamId[];
 
-  /** Resolves when everything appended so far is durable and released (strictly in LSN order). Rejects with a Trouble when storage has failed. */
+  /**
+   * Resolves when everything appended so far is durable and released (strictly in LSN order). Rejects with a Trouble when storage has
+   * failed.
+   */
   whenDurable(): Promise<void>;
 
   /** Called after each release, with the streams whose `durableEndOffset` rose, before any `whenDurable` of that commit resolves. */
@@ -47,8 +56,8 @@ export interface Storage {
   readCheckpoint(id: StreamId): Promise<Uint8Array | undefined>;
 
   /**
-   * The border of batches at `offset`, else the last one below it, in what is committed of any stream, whoever owns it. Rejects with a Trouble when the batch cannot
-   * be read.
+   * The border of batches at `offset`, else the last one below it, in what is committed of any stream, whoever owns it. Rejects with a
+   * Trouble when the batch cannot be read.
    */
   findBorder(id: StreamId, offset: number): Promise<number>;
 
@@ -67,8 +76,8 @@ export interface MovableStorage extends Pick<Storage, "flushToObjects"> {
   /** Bytes of these streams that are not committed: 0 when nothing of them lies in the WAL alone. */
   getWaitingBytes(ids: readonly StreamId[]): number;
   /**
-   * Uploads and commits everything of these streams, with their checkpoints, whose appends have ended. `onCommitting` runs in the turn in which the last of it
-   * is given to the metadata log; not at all when all of it was given before.
+   * Uploads and commits everything of these streams, with their checkpoints, whose appends have ended. `onCommitting` runs in the turn in
+   * which the last of it is given to the metadata log; not at all when all of it was given before.
    */
   flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void>;
   /** Offset up to which the stream is committed once all uploads that have begun are. */

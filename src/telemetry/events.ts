@@ -1,4 +1,7 @@
-/** Every log event with its meaning. The names are fixed, because scripts wait for them. A test compares the list with the events that are logged. */
+/**
+ * Every log event with its meaning. The names are fixed, because scripts wait for them. A test compares the list with the events that are
+ * logged.
+ */
 import type { OlderEventName } from "./older-names.ts";
 
 export const EVENTS = {

@@ -1,6 +1,7 @@
 /**
- * The body of Logger: one line per event to a sink, as text for people or JSON for programs. Lines that repeat are counted instead of written
- * (`line-pace.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded whatever clients do.
+ * The body of Logger: one line per event to a sink, as text for people or JSON for programs. Lines that repeat are counted instead of
+ * written (`line-pace.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded
+ * whatever clients do.
  *
  * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.1.0 serves nodeId=1 clusterId=...`
  */
@@ -38,82 +39,82 @@ interface Repetition {
 const OTHERS = "";
 
 export class StructuredLogger implements Logger {
-  private readonly options: LoggerOptions;
-  private readonly leastSevere: number;
+  readonly #options: LoggerOptions;
+  readonly #leastSevere: number;
   /** By event, then by what the lines have in common. */
-  private readonly repetitions = new Map<string, Map<string, Repetition>>();
+  readonly #repetitions = new Map<string, Map<string, Repetition>>();
 
   constructor(options: LoggerOptions) {
-    this.options = options;
-    this.leastSevere = LOG_LEVELS.indexOf(options.level);
+    this.#options = options;
+    this.#leastSevere = LOG_LEVELS.indexOf(options.level);
   }
 
   debug(event: EventName, message: string, fields?: LogFields): void {
-    this.log("debug", event, message, fields);
+    this.#log("debug", event, message, fields);
   }
 
   info(event: EventName, message: string, fields?: LogFields): void {
-    this.log("info", event, message, fields);
+    this.#log("info", event, message, fields);
   }
 
   warn(event: EventName, message: string, fields?: LogFields): void {
-    this.log("warn", event, message, fields);
+    this.#log("warn", event, message, fields);
   }
 
   error(event: EventName, message: string, fields?: LogFields): void {
-    this.log("error", event, message, fields);
+    this.#log("error", event, message, fields);
   }
 
   /** Writes the counts that are held back; called when the process ends. */
   flush(): void {
-    for (const [event, kinds] of this.repetitions) for (const kind of [...kinds.keys()]) this.endWindow(event, kind);
+    for (const [event, kinds] of this.#repetitions) for (const kind of [...kinds.keys()]) this.#endWindow(event, kind);
   }
 
-  private log(level: LogLevel, event: EventName, message: string, fields: LogFields | undefined): void {
-    this.writeOrCount(level, event, message, fields);
+  #log(level: LogLevel, event: EventName, message: string, fields: LogFields | undefined): void {
+    this.#writeOrCount(level, event, message, fields);
     const olderName = OLDER_EVENT_NAMES.get(event);
-    if (olderName !== undefined) this.writeOrCount(level, olderName, message, fields);
+    if (olderName !== undefined) this.#writeOrCount(level, olderName, message, fields);
   }
 
-  private writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
+  #writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
     // A file for the audit log has all of it, whatever the level of the ordinary log.
-    const isAudited = this.options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
-    if (LOG_LEVELS.indexOf(level) < this.leastSevere && !isAudited) return;
+    const isAudited = this.#options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
+    if (LOG_LEVELS.indexOf(level) < this.#leastSevere && !isAudited) return;
     const pace = paceOf(event, fields);
     const subject = pace.isBySubject ? subjectOf(fields ?? {}) : {};
-    const kinds = this.repetitions.get(event) ?? new Map<string, Repetition>();
-    this.repetitions.set(event, kinds);
+    const kinds = this.#repetitions.get(event) ?? new Map<string, Repetition>();
+    this.#repetitions.set(event, kinds);
     let kind = Object.keys(subject).length > 0 ? JSON.stringify(subject) : message;
     if (!kinds.has(kind) && kinds.size >= pace.maxKinds) kind = OTHERS;
     let repetition = kinds.get(kind);
     if (repetition === undefined) {
       repetition = { written: 0, suppressed: 0, level, message, subject: kind === OTHERS ? {} : subject };
       kinds.set(kind, repetition);
-      this.options.clock.schedule(pace.windowMs, () => this.endWindow(event, kind));
+      this.#options.clock.schedule(pace.windowMs, () => this.#endWindow(event, kind));
     }
     if (repetition.written >= pace.lines) {
       repetition.suppressed++;
       return;
     }
     repetition.written++;
-    this.emit(level, event, message, fields);
+    this.#emit(level, event, message, fields);
   }
 
-  private endWindow(event: string, kind: string): void {
-    const repetition = this.repetitions.get(event)?.get(kind);
-    this.repetitions.get(event)?.delete(kind);
+  #endWindow(event: string, kind: string): void {
+    const repetition = this.#repetitions.get(event)?.get(kind);
+    this.#repetitions.get(event)?.delete(kind);
     if (repetition === undefined || repetition.suppressed === 0) return;
     const { level, message, suppressed, subject } = repetition;
-    this.emit(level, "log.repeated", message, { event, times: suppressed, ...subject });
+    this.#emit(level, "log.repeated", message, { event, times: suppressed, ...subject });
   }
 
-  private emit(level: LogLevel, event: string, message: string, ownFields: LogFields | undefined): void {
-    const fields = { ...this.options.commonFields, ...ownFields };
-    const time = new Date(this.options.clock.wallMs()).toISOString();
-    const { write, writeAudit = write } = this.options;
+  #emit(level: LogLevel, event: string, message: string, ownFields: LogFields | undefined): void {
+    const fields = { ...this.#options.commonFields, ...ownFields };
+    const time = new Date(this.#options.clock.wallMs()).toISOString();
+    const { write, writeAudit = write } = this.#options;
     const isAudit = AUDIT_EVENTS.has(event === "log.repeated" ? String(ownFields?.event) : event);
     (isAudit ? writeAudit : write)(
-      this.options.format === "json" ? renderJson(time, level, event, message, fields) : renderText(time, level, event, message, fields),
+      this.#options.format === "json" ? renderJson(time, level, event, message, fields) : renderText(time, level, event, message, fields),
     );
   }
 }

@@ -1,4 +1,7 @@
-/** The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the same one. */
+/**
+ * The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
+ * same one.
+ */
 import * as client from "prom-client";
 import { assert } from "../base/assert.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
@@ -12,42 +15,42 @@ const SERIES_MAX = 2000;
 
 /** Counts in a plain number until it is read: the library looks its labels up at each step, and batches are counted one by one. */
 class GatheringCounter implements Counter {
-  private readonly series: client.Counter.Internal;
-  private gathered = 0;
+  readonly #series: client.Counter.Internal;
+  #gathered = 0;
 
   constructor(series: client.Counter.Internal) {
-    this.series = series;
+    this.#series = series;
   }
 
   add(value: number): void {
     assert(value >= 0, "a counter only rises");
-    this.gathered += value;
+    this.#gathered += value;
   }
 
   flush(): void {
-    this.series.inc(this.gathered);
-    this.gathered = 0;
+    this.#series.inc(this.#gathered);
+    this.#gathered = 0;
   }
 }
 
 export class PrometheusMetrics implements Metrics {
-  private readonly registry = new client.Registry();
-  private readonly families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
-  private readonly readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
-  private readonly counters = new Map<string, GatheringCounter>();
-  private readonly familyReaders: (() => Iterable<ObservedFamily>)[] = [];
+  readonly #registry = new client.Registry();
+  readonly #families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
+  readonly #readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
+  readonly #counters = new Map<string, GatheringCounter>();
+  readonly #familyReaders: (() => Iterable<ObservedFamily>)[] = [];
 
-  readonly contentType = this.registry.contentType;
+  readonly contentType = this.#registry.contentType;
 
   /** The exposition text (Prometheus 0.0.4). */
   async render(): Promise<string> {
-    for (const counter of this.counters.values()) counter.flush();
-    const declared = `${await this.registry.metrics()}${await this.renderOlderNames()}`;
-    if (this.familyReaders.length === 0) return declared;
+    for (const counter of this.#counters.values()) counter.flush();
+    const declared = `${await this.#registry.metrics()}${await this.#renderOlderNames()}`;
+    if (this.#familyReaders.length === 0) return declared;
     const registry = new client.Registry();
-    for (const { name, type, help, labelNames, series } of this.familyReaders.flatMap((read) => [...read()])) {
+    for (const { name, type, help, labelNames, series } of this.#familyReaders.flatMap((read) => [...read()])) {
       // Names may be the clients' own.
-      if (this.families.has(name)) continue;
+      if (this.#families.has(name)) continue;
       const options = { name, help, labelNames: [...labelNames], registers: [registry] };
       if (type === "gauge") {
         const gauge = new client.Gauge(options);
@@ -61,41 +64,41 @@ export class PrometheusMetrics implements Metrics {
   }
 
   /** Repeats the lines of each renamed metric under its older name. */
-  private async renderOlderNames(): Promise<string> {
+  async #renderOlderNames(): Promise<string> {
     let text = "";
     for (const [name, olderName] of OLDER_METRIC_NAMES) {
-      if (!this.families.has(name)) continue;
-      const lines = await this.registry.getSingleMetricAsString(name);
+      if (!this.#families.has(name)) continue;
+      const lines = await this.#registry.getSingleMetricAsString(name);
       text += `\n${lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`)}\n`;
     }
     return text;
   }
 
   observedFamilies(read: () => Iterable<ObservedFamily>): void {
-    this.familyReaders.push(read);
+    this.#familyReaders.push(read);
   }
 
   counter(name: string, help: string, labels: Labels = {}): Counter {
-    const family = this.family(name, labels, (labelNames) => new client.Counter({ name, help, labelNames, registers: [this.registry] }));
+    const family = this.#family(name, labels, (labelNames) => new client.Counter({ name, help, labelNames, registers: [this.#registry] }));
     const series = (family as client.Counter).labels(labels);
     series.inc(0);
     const key = `${name}${JSON.stringify(labels)}`;
-    const counter = this.counters.get(key) ?? new GatheringCounter(series);
-    this.counters.set(key, counter);
+    const counter = this.#counters.get(key) ?? new GatheringCounter(series);
+    this.#counters.set(key, counter);
     return counter;
   }
 
   gauge(name: string, help: string, labels: Labels = {}): Gauge {
-    const family = this.family(name, labels, (labelNames) => new client.Gauge({ name, help, labelNames, registers: [this.registry] }));
+    const family = this.#family(name, labels, (labelNames) => new client.Gauge({ name, help, labelNames, registers: [this.#registry] }));
     const series = (family as client.Gauge).labels(labels);
     return { set: (value) => series.set(value) };
   }
 
   observedGauge(name: string, help: string, read: () => number, labels: Labels = {}): void {
-    const readers = this.readers.get(name) ?? [];
-    this.readers.set(name, readers);
+    const readers = this.#readers.get(name) ?? [];
+    this.#readers.set(name, readers);
     readers.push({ labels, read });
-    this.family(
+    this.#family(
       name,
       labels,
       (labelNames) =>
@@ -103,7 +106,7 @@ export class PrometheusMetrics implements Metrics {
           name,
           help,
           labelNames,
-          registers: [this.registry],
+          registers: [this.#registry],
           collect() {
             for (const reader of readers) this.labels(reader.labels).set(reader.read());
           },
@@ -112,37 +115,37 @@ export class PrometheusMetrics implements Metrics {
   }
 
   observedSeries(name: string, help: string, labelNames: readonly string[], read: () => Iterable<Series>): void {
-    assert(!this.families.has(name), `metric ${name} is declared twice`);
+    assert(!this.#families.has(name), `metric ${name} is declared twice`);
     const family = new client.Gauge({
       name,
       help,
       labelNames: [...labelNames],
-      registers: [this.registry],
+      registers: [this.#registry],
       collect() {
         // What is gone must not stay with its last value.
         this.reset();
         for (const { labels, value } of read()) this.labels(labels).set(value);
       },
     });
-    this.families.set(name, { family, labelNames: [...labelNames].sort().join(), series: new Set() });
+    this.#families.set(name, { family, labelNames: [...labelNames].sort().join(), series: new Set() });
   }
 
   histogram(name: string, help: string, buckets: readonly number[], labels: Labels = {}): Histogram {
-    const family = this.family(
+    const family = this.#family(
       name,
       labels,
-      (labelNames) => new client.Histogram({ name, help, labelNames, buckets: [...buckets], registers: [this.registry] }),
+      (labelNames) => new client.Histogram({ name, help, labelNames, buckets: [...buckets], registers: [this.#registry] }),
     );
     const series = (family as client.Histogram).labels(labels);
     return { observe: (value) => series.observe(value) };
   }
 
-  private family(name: string, labels: Labels, make: (labelNames: string[]) => Family): Family {
+  #family(name: string, labels: Labels, make: (labelNames: string[]) => Family): Family {
     const labelNames = Object.keys(labels).sort();
-    let known = this.families.get(name);
+    let known = this.#families.get(name);
     if (known === undefined) {
       known = { family: make(labelNames), labelNames: labelNames.join(), series: new Set() };
-      this.families.set(name, known);
+      this.#families.set(name, known);
     }
     assert(known.labelNames === labelNames.join(), `metric ${name} is declared with labels ${known.labelNames} and ${labelNames.join()}`);
     known.series.add(JSON.stringify(labels));

@@ -1,8 +1,8 @@
 /**
  * Reads a stream's committed ranges from the objects alone, in order, past the readers' caches: for work on whole logs.
  *
- * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would take longer than its
- * records took to arrive.
+ * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would
+ * take longer than its records took to arrive.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
@@ -58,7 +58,8 @@ export class BlockScanner {
   }
 
   /**
-   * `isReused`: a block's memory is used again for the next one, because fresh memory costs more than what is read in it. Otherwise blocks are the caller's.
+   * `isReused`: a block's memory is used again for the next one, because fresh memory costs more than what is read in it. Otherwise blocks
+   * are the caller's.
    *
    * Rejects with a Trouble: the store's, "segment-missing" or "segment-damaged".
    */

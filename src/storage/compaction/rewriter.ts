@@ -1,8 +1,10 @@
 /**
- * Rewrites a stream's committed ranges, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch is the caller's rule.
+ * Rewrites a stream's committed ranges, with other batches in them: the part of log compaction that knows no Kafka. What becomes of a batch
+ * is the caller's rule.
  *
- * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log refuses ends the run. Later ranges were
- * compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content, so that no range ends with a gap.
+ * Ranges are replaced from the first to the last, each object when it is full. The first one that the metadata log refuses ends the run.
+ * Later ranges were compacted on the assumption that this one is replaced. The last batch of a new range stays, if need be without content,
+ * so that no range ends with a gap.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -78,7 +80,10 @@ export class Rewriter {
     this.#scanner = new BlockScanner(options);
   }
 
-  /** Shows every batch of the ranges, in order, until `visit` answers false. The bytes are valid during the visit. Answers how many ranges were shown whole. */
+  /**
+   * Shows every batch of the ranges, in order, until `visit` answers false. The bytes are valid during the visit. Answers how many ranges
+   * were shown whole.
+   */
   async scan(
     stream: StreamId,
     ranges: readonly CommittedRange[],

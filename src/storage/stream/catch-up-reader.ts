@@ -1,13 +1,13 @@
 /**
- * Reads that the ring cannot serve: WAL device, block cache, object store, in this order. Everything it hands out is private memory charged to
- * the catch-up budget, so that cold scans contend with each other and never with the tail.
+ * Reads that the ring cannot serve: WAL device, block cache, object store, in this order. Everything it hands out is private memory charged
+ * to the catch-up budget, so that cold scans contend with each other and never with the tail.
  *
- * An answer that is being put together may hold several slices, and wait for one more: waits for the slice budget end with Trouble "catch-up-busy", so that
- * such answers cannot hold each other up for ever. Slices of the tail that the ring has left behind are loaded when they head their connection's output; they have
- * a budget of their own, which is freed by sending alone.
+ * An answer that is being put together may hold several slices, and wait for one more: waits for the slice budget end with Trouble
+ * "catch-up-busy", so that such answers cannot hold each other up for ever. Slices of the tail that the ring has left behind are loaded
+ * when they head their connection's output; they have a budget of their own, which is freed by sending alone.
  *
- * Claims above LARGE_BATCH_BYTES, which only a larger batch or a long slice of the tail needs, have budgets of their own: one of them may need a whole budget,
- * and would wait until all slow readers of less are done.
+ * Claims above LARGE_BATCH_BYTES, which only a larger batch or a long slice of the tail needs, have budgets of their own: one of them may
+ * need a whole budget, and would wait until all slow readers of less are done.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import { CallTimeout } from "../../base/call-timeout.ts";
@@ -77,31 +77,31 @@ export interface CatchUpReaderOptions {
 export class CatchUpReader implements TailSource {
   readonly wal: Wal;
   readonly objects: ObjectReader;
-  private readonly clock: Clock;
-  private readonly logger: Logger;
-  private readonly sliceBudget: MemoryBudget;
-  private readonly largeSliceBudget: MemoryBudget;
-  private readonly loadBudget: MemoryBudget;
-  private readonly largeLoadBudget: MemoryBudget;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #sliceBudget: MemoryBudget;
+  readonly #largeSliceBudget: MemoryBudget;
+  readonly #loadBudget: MemoryBudget;
+  readonly #largeLoadBudget: MemoryBudget;
 
   constructor(options: CatchUpReaderOptions) {
     this.wal = options.wal;
     this.objects = options.objects;
-    this.clock = options.clock;
-    this.logger = options.logger;
-    this.sliceBudget = options.sliceBudget;
-    this.largeSliceBudget = options.largeSliceBudget;
-    this.loadBudget = options.loadBudget;
-    this.largeLoadBudget = options.largeLoadBudget;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#sliceBudget = options.sliceBudget;
+    this.#largeSliceBudget = options.largeSliceBudget;
+    this.#loadBudget = options.loadBudget;
+    this.#largeLoadBudget = options.largeLoadBudget;
   }
 
   /** Read-ahead never takes more than this of the cache for one consumer. */
   get maxWindowBytes(): number {
-    return Math.min(Math.max(Math.floor(this.sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_MAX_BYTES);
+    return Math.min(Math.max(Math.floor(this.#sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_MAX_BYTES);
   }
 
   claimLoadBytes(bytes: number): Promise<MemoryLease> {
-    return (bytes > LARGE_BATCH_BYTES ? this.largeLoadBudget : this.loadBudget).acquire(bytes);
+    return (bytes > LARGE_BATCH_BYTES ? this.#largeLoadBudget : this.#loadBudget).acquire(bytes);
   }
 
   async read(
@@ -120,20 +120,20 @@ export class CatchUpReader implements TailSource {
       const isInTail = fromOffset >= log.tailStartOffset && log.index.holds(sequence);
       const isCommitted = fromOffset < log.committedEndOffset;
       if (isInTail && !(isCommitted && (isDeviceGone || !this.wal.isOnDevice(log.index.lsn(sequence))))) {
-        const slice = await this.readTail(log, sequence, fromOffset, { ...limits, endOffset }, signal);
+        const slice = await this.#readTail(log, sequence, fromOffset, { ...limits, endOffset }, signal);
         if (slice !== undefined) return slice;
         isDeviceGone = true;
         continue;
       }
       if (!isCommitted) throw streamUnreadable(log.id, fromOffset, log.committedEndOffset);
       const clipped = { ...limits, endOffset: Math.min(endOffset, log.committedEndOffset) };
-      return await this.readObjects(log, fromOffset, clipped, readAhead, signal);
+      return await this.#readObjects(log, fromOffset, clipped, readAhead, signal);
     }
     throw streamUnreadable(log.id, fromOffset, log.committedEndOffset);
   }
 
   /** Undefined: the bytes were reused meanwhile, or are damaged, and the first of them are committed: resolve again. */
-  private async readTail(
+  async #readTail(
     log: StreamLog,
     sequence: number,
     fromOffset: number,
@@ -144,7 +144,7 @@ export class CatchUpReader implements TailSource {
     const selection = selectTail(log, sequence, fromOffset, bounded, DEVICE_READ_BATCHES);
     if (selection.sizeBytes === 0) return emptySlice(fromOffset);
     const firstOffset = log.index.baseOffset(sequence);
-    const lease = await this.acquire(selection.sizeBytes, signal);
+    const lease = await this.#acquire(selection.sizeBytes, signal);
     try {
       const bytes = allocateUnfilled(selection.sizeBytes);
       if (!(await this.copyTail(log, sequence, selection.endSequence, bytes))) {
@@ -158,7 +158,10 @@ export class CatchUpReader implements TailSource {
     }
   }
 
-  /** From ring or device; false when some of the batches are in neither any more, or are damaged, and the first are committed: the device is a copy then. */
+  /**
+   * From ring or device; false when some of the batches are in neither any more, or are damaged, and the first are committed: the device is
+   * a copy then.
+   */
   async copyTail(log: StreamLog, firstSequence: number, endSequence: number, target: Uint8Array): Promise<boolean> {
     const { index } = log;
     const places: PayloadPlace[] = [];
@@ -183,12 +186,12 @@ export class CatchUpReader implements TailSource {
       if (!(error instanceof Trouble)) throw error;
       if (error.code === "wal-range-gone") return false;
       if (error.code !== "wal-damaged" || index.baseOffset(firstSequence) >= log.committedEndOffset) throw error;
-      this.logger.warn("wal.copy-damaged", error.message);
+      this.#logger.warn("wal.copy-damaged", error.message);
       return false;
     }
   }
 
-  private async readObjects(
+  async #readObjects(
     log: StreamLog,
     fromOffset: number,
     limits: ReadLimits,
@@ -197,8 +200,8 @@ export class CatchUpReader implements TailSource {
   ): Promise<RecordsSlice> {
     const cursor = readAhead.take(fromOffset);
     const isSequential = cursor.windowBytes > 0;
-    const maxBytes = Math.min(limits.maxBytes, LARGE_BATCH_BYTES, this.sliceBudget.capacityBytes);
-    let lease: MemoryLease | undefined = await this.acquire(maxBytes, signal);
+    const maxBytes = Math.min(limits.maxBytes, LARGE_BATCH_BYTES, this.#sliceBudget.capacityBytes);
+    let lease: MemoryLease | undefined = await this.#acquire(maxBytes, signal);
     let selection: Selection | undefined;
     try {
       selection = await this.objects.select(log.id, fromOffset, { ...limits, maxBytes, windowBytes: cursor.windowBytes });
@@ -211,7 +214,7 @@ export class CatchUpReader implements TailSource {
       if (sizeBytes > lease.bytes) {
         lease.release();
         lease = undefined;
-        lease = await this.acquire(sizeBytes, signal);
+        lease = await this.#acquire(sizeBytes, signal);
       }
       lease.shrinkTo(sizeBytes);
       const fetchBytes = readAhead.advance(nextOffset, cursor, sizeBytes);
@@ -229,11 +232,11 @@ export class CatchUpReader implements TailSource {
     }
   }
 
-  private async acquire(bytes: number, signal: AbortSignal | undefined): Promise<MemoryLease> {
-    const budget = bytes > LARGE_BATCH_BYTES ? this.largeSliceBudget : this.sliceBudget;
+  async #acquire(bytes: number, signal: AbortSignal | undefined): Promise<MemoryLease> {
+    const budget = bytes > LARGE_BATCH_BYTES ? this.#largeSliceBudget : this.#sliceBudget;
     const lease = signal?.aborted ? undefined : budget.tryAcquire(bytes);
     if (lease !== undefined) return lease;
-    const timeout = new CallTimeout(this.clock, BUDGET_WAIT_MS, signal, catchUpBusy);
+    const timeout = new CallTimeout(this.#clock, BUDGET_WAIT_MS, signal, catchUpBusy);
     try {
       return await budget.acquire(bytes, timeout.signal);
     } finally {
@@ -242,8 +245,9 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * TailSource: exactly the batches [firstOffset, nextOffset), wherever they lie by now: the first ones may be in objects alone, the last ones in the tail alone. Where log
-   * compaction has been, objects may have others, which are no continuation of an answer that is half sent.
+   * TailSource: exactly the batches [firstOffset, nextOffset), wherever they lie by now: the first ones may be in objects alone, the last
+   * ones in the tail alone. Where log compaction has been, objects may have others, which are no continuation of an answer that is half
+   * sent.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {
     let offset = firstOffset;

@@ -1,6 +1,6 @@
 /**
- * The state of one stream that outlives its owner's handle: a closed stream whose tail is not yet in objects is still uploaded. `LocalStream` is the owner's
- * handle on it; the uploader and the release tracker work on it directly.
+ * The state of one stream that outlives its owner's handle: a closed stream whose tail is not yet in objects is still uploaded.
+ * `LocalStream` is the owner's handle on it; the uploader and the release tracker work on it directly.
  *
  * Invariant: committedEndOffset <= cutOffset <= nextOffset, durableEndOffset <= nextOffset; none of them ever falls.
  */
@@ -21,14 +21,14 @@ export class StreamLog {
   committedEndOffset: number;
   logStartOffset: number;
   /**
-   * Log compaction may have been below: objects may hold less than ring and WAL, and whoever reads gets what objects hold. Answers that were put together before still take
-   * their bytes from ring and WAL.
+   * Log compaction may have been below: objects may hold less than ring and WAL, and whoever reads gets what objects hold. Answers that
+   * were put together before still take their bytes from ring and WAL.
    */
   get compactedEndOffset(): number {
-    return Math.min(this.notedCompactedEnd, this.committedEndOffset);
+    return Math.min(this.#notedCompactedEnd, this.committedEndOffset);
   }
   /** May be ahead of the committed end: the metadata log names an object before this log is notified. */
-  private notedCompactedEnd = 0;
+  #notedCompactedEnd = 0;
 
   /** Uploader: cuts were taken up to here; the first batch above is `cutSequence`. */
   cutOffset: number;
@@ -86,7 +86,7 @@ export class StreamLog {
 
   /** Committed batches below `endOffset` are read from objects from now on. */
   noteCompacted(endOffset: number): void {
-    this.notedCompactedEnd = Math.max(this.notedCompactedEnd, endOffset);
+    this.#notedCompactedEnd = Math.max(this.#notedCompactedEnd, endOffset);
   }
 
   advanceDurable(endOffset: number): void {

@@ -23,7 +23,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: "src/recovery/evacuation.ts",
     find: "if (ownership.termOf(id.topicId, id.partition) === undefined) storage",
     replace: "if (id.partition >= 0) storage",
-    also: [{ file: STORAGE, find: "    if (this.ranges.getOwner(id)?.walId === this.wal.walId) return;\n", replace: "" }],
+    also: [{ file: STORAGE, find: "    if (this.#ranges.getOwner(id)?.walId === this.#wal.walId) return;\n", replace: "" }],
   },
   {
     name: "hand-over-while-written",
@@ -102,7 +102,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: "    if (options.term > log.term) {",
     replace: "    if (options.term < log.term) {",
     also: [
-      { find: "    if (stream.log.isCommitted) this.forget(stream.log);\n", replace: "" },
+      { find: "    if (stream.log.isCommitted) this.#forget(stream.log);\n", replace: "" },
       {
         find: "    if (options.committedEndOffset > log.durableEndOffset || options.term < log.term) {",
         replace: "    if (options.term < log.term) {",

@@ -148,8 +148,8 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     minutes: 2,
     harm: "the owner reads old records from its WAL long after log compaction has removed them, and their tombstones from objects, where they have gone too",
     file: "src/storage/stream/stream-log.ts",
-    find: "    this.notedCompactedEnd = Math.max(this.notedCompactedEnd, endOffset);",
-    replace: "    this.notedCompactedEnd = Math.min(endOffset, 0);",
+    find: "    this.#notedCompactedEnd = Math.max(this.#notedCompactedEnd, endOffset);",
+    replace: "    this.#notedCompactedEnd = Math.min(endOffset, 0);",
   },
   {
     name: "compaction-outlives-its-policy",
