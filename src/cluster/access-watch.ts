@@ -4,7 +4,9 @@
  *
  * A difference does not make a broker unready: it is normal during a rolling restart, which would stop for ever if it did.
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
+
+import type { Clock } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import type { Config } from "../config/config.ts";
 import { type AuthorizerSettings, readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
@@ -39,12 +41,12 @@ export interface AccessWatchOptions {
 
 export class AccessWatch {
   readonly #options: AccessWatchOptions;
-  #timer: TimerHandle | undefined;
-  #isClosed = false;
+  readonly #tasks: PeriodicTasks;
   #difference: string | undefined;
 
   constructor(options: AccessWatchOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     options.metrics.observedGauge(
       "weir_authorizer_differs",
       "1 while living brokers of the cluster differ in whether and how they check ACLs.",
@@ -58,20 +60,17 @@ export class AccessWatch {
   }
 
   start(): void {
-    this.#look().then(() => {
-      if (!this.#isClosed) this.#timer = this.#options.clock.schedule(LOOK_MS, () => this.start());
-    }, this.#options.onBug);
+    this.#tasks.nowAndEvery(LOOK_MS, () => this.#look());
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#tasks.close();
   }
 
   async #look(): Promise<void> {
     const { askAuthorizerModes, logger } = this.#options;
     const modes = await askAuthorizerModes(ASK_WITHIN_MS);
-    if (this.#isClosed) return;
+    if (this.#tasks.isClosed) return;
     const before = this.#difference;
     this.#difference = describeDifference(modes);
     if (this.#difference === before) return;

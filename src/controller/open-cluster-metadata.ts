@@ -40,6 +40,7 @@ export interface OpenClusterOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly onBug: (error: unknown) => void;
   readonly crc32c: Crc32c;
   /** Or the id of the WAL that gets one, or has one already (`node-id.ts`). */
   readonly nodeId: number | { readonly ofWal: string };
@@ -149,7 +150,7 @@ export class OpenedCluster {
     expectedEpoch,
     signal,
   }: RegisterOptions): Promise<BrokerMetadata> {
-    const { clock, random, logger, metrics, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
+    const { clock, random, logger, metrics, onBug, allowSeveralBrokers = false, firstFormat = NEWEST_FORMAT } = this.#options;
     const { nodeId } = this;
     const log = this.#log;
     const store = this.clusterStore;
@@ -178,7 +179,18 @@ export class OpenedCluster {
     const snapshotEverySlots = this.#options.snapshotEverySlots ?? DEFAULT_SNAPSHOT_EVERY_SLOTS;
     const isReigning = (): boolean => controller.isReigning;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
-    const collector = new GarbageCollector({ log, store, channel, clock, logger, metrics, isReigning, graceMs, replacedRetentionMs });
+    const collector = new GarbageCollector({
+      log,
+      store,
+      channel,
+      clock,
+      logger,
+      metrics,
+      onBug,
+      isReigning,
+      graceMs,
+      replacedRetentionMs,
+    });
     return new BrokerMetadata({ log, channel, controller, collector, clock, random, logger, nodeId, walId, snapshotEverySlots });
   }
 }

@@ -4,8 +4,10 @@
  *
  * Neighbours: `coordinator-shard.ts` (the groups), the api room (Kafka's requests), the metadata room (who owns a partition; the topic is created there).
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
+
+import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import type { Config } from "../config/config.ts";
 import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
@@ -73,6 +75,7 @@ export interface GroupCoordinatorOptions {
   /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
+  readonly onBug: (error: unknown) => void;
 }
 
 const MINUTE_MS = 60_000;
@@ -105,11 +108,12 @@ export class GroupCoordinator {
   readonly #shards: ShardSet<CoordinatorShard>;
   readonly #topicWatch: TopicWatch;
   readonly #patterns: PatternMatches;
-  #expiryTimer: TimerHandle | undefined;
+  readonly #tasks: PeriodicTasks;
 
   constructor(options: GroupCoordinatorOptions) {
     const { config, clock, logger, metadata, metrics } = options;
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.#timers = new TimerQueue(clock);
     this.#topicWatch = new TopicWatch(metadata.image);
     this.#patterns = new PatternMatches(options.clock, this.#topicWatch);
@@ -142,7 +146,10 @@ export class GroupCoordinator {
       readLags: () => readLags(this.#shards.all(), options.metadata, options.partitions),
     });
     metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
-    this.#scheduleExpiry();
+    this.#tasks.every(
+      () => config.getNumber("offsets.retention.check.interval.ms"),
+      () => this.#expireOffsets(),
+    );
   }
 
   // --- whose group ---
@@ -219,18 +226,15 @@ export class GroupCoordinator {
     });
   }
 
-  #scheduleExpiry(): void {
-    const { clock, config } = this.#options;
-    this.#expiryTimer = clock.schedule(config.getNumber("offsets.retention.check.interval.ms"), () => {
-      for (const shard of this.#shards.all()) if (shard.state === "active") void shard.expire();
-      this.#scheduleExpiry();
-    });
+  /** A shard that waits for its log does not delay the others, or the next check. */
+  #expireOffsets(): void {
+    for (const shard of this.#shards.all()) if (shard.state === "active") shard.expire().catch(this.#options.onBug);
   }
 
   /** Who waits is told to look for another coordinator; later requests are refused. */
   close(): void {
     if (this.#shards.isClosed) return;
-    this.#expiryTimer?.cancel();
+    this.#tasks.close();
     this.#shards.close();
     this.#timers.close();
   }

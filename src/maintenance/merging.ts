@@ -8,7 +8,7 @@
  * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds its
  * ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
  */
-import type { TimerHandle } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
 import { FORMAT_FEATURE, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
@@ -24,6 +24,7 @@ import { Reclaimer, type ReclaimerOptions } from "./reclaiming/reclaimer.ts";
 export interface MergingOptions extends ReclaimerOptions {
   readonly metadata: ReclaimerOptions["metadata"] & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
   readonly ownership: Ownership;
+  readonly onBug: (error: unknown) => void;
 }
 
 /** So many uploads come in an hour. */
@@ -49,25 +50,27 @@ function findTierLimits(rules: TopicRules): RangeLimits {
 
 export class Merging {
   readonly #options: MergingOptions;
-  readonly #closing = new AbortController();
+  readonly #tasks: PeriodicTasks;
   readonly #reclaimer: Reclaimer;
   /** Ranges of partitions that were looked at for merging them again. */
   readonly #tiered = new WeakSet<object>();
   /** The last pass has left work for the next check. */
   #isBehind = false;
-  #timer: TimerHandle | undefined;
   #checks = 0;
   #hasToldFormat = false;
 
   constructor(options: MergingOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.#reclaimer = new Reclaimer(options);
-    this.#schedule();
+    this.#tasks.every(
+      () => this.#getPauseMs(),
+      () => this.#check(),
+    );
   }
 
   close(): void {
-    this.#closing.abort();
-    this.#timer?.cancel();
+    this.#tasks.close();
   }
 
   /** The next passes take the object. */
@@ -76,15 +79,15 @@ export class Merging {
     return config.getNumber("merge.interval.ms") >= 0 && merger.isSmall(objectKey);
   }
 
-  #schedule(): void {
-    const { clock, config, metadata } = this.#options;
-    const intervalMs = config.getNumber("merge.interval.ms");
-    if (this.#closing.signal.aborted || intervalMs < 0) return;
-    this.#timer = clock.schedule(Math.max(intervalMs / CHECKS_PER_INTERVAL, 1), () => {
-      this.#checks = (this.#checks + 1) % CHECKS_PER_INTERVAL;
-      const work = metadata.canReplace ? this.#run(this.#checks === 0) : this.#tellFormat();
-      void work.finally(() => this.#schedule());
-    });
+  /** Undefined: merging is turned off. */
+  #getPauseMs(): number | undefined {
+    const intervalMs = this.#options.config.getNumber("merge.interval.ms");
+    return intervalMs < 0 ? undefined : Math.max(intervalMs / CHECKS_PER_INTERVAL, 1);
+  }
+
+  #check(): Promise<void> {
+    this.#checks = (this.#checks + 1) % CHECKS_PER_INTERVAL;
+    return this.#options.metadata.canReplace ? this.#run(this.#checks === 0) : this.#tellFormat();
   }
 
   async #tellFormat(): Promise<void> {
@@ -97,7 +100,7 @@ export class Merging {
 
   /** `isDue`: an interval has passed. The checks between do only what cannot wait. A step that fails is tried again later. */
   async #run(isDue: boolean): Promise<void> {
-    const { signal } = this.#closing;
+    const { signal } = this.#tasks;
     const isThorough = isDue || this.#isBehind;
     const stepBytes = (this.#options.config.getNumber("merge.bytes.per.second") * STEP_SECONDS) / 2;
     const listStreams = (): readonly MergeStream[] => this.#listStreams(findTierLimits);
@@ -108,7 +111,7 @@ export class Merging {
   }
 
   async #attempt<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
-    const { signal } = this.#closing;
+    const { signal } = this.#tasks;
     try {
       return signal.aborted ? undefined : await step();
     } catch (error) {
@@ -127,7 +130,7 @@ export class Merging {
       const streams = this.#listStreams(findRangeLimits);
       const inputs = await merger.findInputs(streams);
       if (inputs.size < minInputs) return;
-      const result = await merger.merge(streams, inputs, this.#closing.signal);
+      const result = await merger.merge(streams, inputs, this.#tasks.signal);
       logger.info("merge.done", "small segment objects were merged into larger ones", { ...result });
       if (result.inputCount === inputs.size || result.outputCount === 0) return;
     }
@@ -161,7 +164,7 @@ export class Merging {
       if (runs.length > 0) chosen.push({ ...each, runs });
     }
     if (chosen.length === 0) return false;
-    const result = await merger.merge(chosen, inputs, this.#closing.signal);
+    const result = await merger.merge(chosen, inputs, this.#tasks.signal);
     if (result.outputCount === 0) return false;
     logger.info("merge.tiered", "ranges of segment objects were merged again", { ...result, partitions: chosen.length });
     return bytes >= maxBytes || result.inputCount < inputs.size;

@@ -9,7 +9,9 @@
  *
  * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have expired anyway.
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
+
+import type { Clock } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
@@ -27,6 +29,7 @@ export interface RetentionOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly onBug: (error: unknown) => void;
 }
 
 /** In Java's longs: -1 is "no limit". */
@@ -107,25 +110,19 @@ function showTime(timeMs: number): string {
 
 export class Retention {
   readonly #options: RetentionOptions;
-  #timer: TimerHandle | undefined;
-  #isClosed = false;
+  readonly #tasks: PeriodicTasks;
 
   constructor(options: RetentionOptions) {
     this.#options = options;
-    this.#schedule();
+    this.#tasks = new PeriodicTasks(options);
+    this.#tasks.every(
+      () => options.config.getNumber("log.retention.check.interval.ms"),
+      () => this.run(),
+    );
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
-  #schedule(): void {
-    const { clock, config } = this.#options;
-    if (this.#isClosed) return;
-    this.#timer = clock.schedule(config.getNumber("log.retention.check.interval.ms"), () => {
-      void this.run().finally(() => this.#schedule());
-    });
+    this.#tasks.close();
   }
 
   /** One pass over the partitions that this broker owns. What fails is tried again by the next pass. */
@@ -137,7 +134,7 @@ export class Retention {
       if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, starts));
     }
     try {
-      for (let at = 0; at < starts.length && !this.#isClosed; at += STARTS_PER_CHANGE) {
+      for (let at = 0; at < starts.length && !this.#tasks.isClosed; at += STARTS_PER_CHANGE) {
         await metadata.advanceLogStarts(starts.slice(at, at + STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
       }
       this.#log(trims);

@@ -17,6 +17,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { CallTimeout } from "../base/call-timeout.ts";
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -186,12 +187,11 @@ export class HandOver {
   }
 
   async #withLimit(work: (signal: AbortSignal) => Promise<void>, limitMs: number): Promise<void> {
-    const abort = new AbortController();
-    const timer = this.#options.clock.schedule(limitMs, () => abort.abort(tooSlow(limitMs)));
+    const timeout = new CallTimeout(this.#options.clock, limitMs, undefined, () => tooSlow(limitMs));
     try {
-      await work(abort.signal);
+      await work(timeout.signal);
     } finally {
-      timer.cancel();
+      timeout.dispose();
     }
   }
 }

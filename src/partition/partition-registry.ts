@@ -6,9 +6,11 @@
  *
  * Invariant: at most one PartitionLog per stream; it serves only while the image says "this broker, this term".
  */
+
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
@@ -51,6 +53,7 @@ export interface PartitionRegistryOptions {
   readonly checkpointBatches?: number;
   /** Default true. False: nobody waits for partitions, and only those that are asked for are opened. */
   readonly hasClients?: boolean;
+  readonly onBug: (error: unknown) => void;
 }
 
 interface Hold {
@@ -78,12 +81,13 @@ export class PartitionRegistry {
   readonly #frozen = new Map<StreamKey, Hold>();
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
-  #expiryTimer: TimerHandle | undefined;
+  readonly #tasks: PeriodicTasks;
   #openCount = 0;
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.#arrivals = new Arrivals(options.ownership, options.clock);
     options.ownership.onChange(({ gained, lost, newTerm }) => {
       this.#closeAll([...lost, ...newTerm]);
@@ -95,7 +99,10 @@ export class PartitionRegistry {
     options.storage.onReleased((streams) => {
       for (const stream of streams) this.#byStream.get(stream)?.onReleased();
     });
-    this.#scheduleExpiry();
+    this.#tasks.every(
+      () => options.config.getNumber("producer.id.expiration.check.interval.ms"),
+      () => this.#expireProducers(),
+    );
   }
 
   get openCount(): number {
@@ -209,7 +216,7 @@ export class PartitionRegistry {
   /** Closes every log (after a drain: the state is in checkpoints). */
   close(): void {
     this.#isClosed = true;
-    this.#expiryTimer?.cancel();
+    this.#tasks.close();
     for (const logs of [...this.#logs.values()]) {
       for (const log of logs.values()) this.#closeLog(log);
     }
@@ -470,17 +477,13 @@ export class PartitionRegistry {
     log.forgetAborted(compaction.purgedEndOffset);
   }
 
-  #scheduleExpiry(): void {
+  #expireProducers(): void {
     const { clock, config } = this.#options;
-    const intervalMs = config.getNumber("producer.id.expiration.check.interval.ms");
-    this.#expiryTimer = clock.schedule(intervalMs, () => {
-      const expirationMs = config.getNumber("producer.id.expiration.ms");
-      const nowMs = clock.wallMs();
-      for (const logs of this.#logs.values()) {
-        for (const log of logs.values()) log.expireProducers(nowMs, expirationMs);
-      }
-      this.#scheduleExpiry();
-    });
+    const expirationMs = config.getNumber("producer.id.expiration.ms");
+    const nowMs = clock.wallMs();
+    for (const logs of this.#logs.values()) {
+      for (const log of logs.values()) log.expireProducers(nowMs, expirationMs);
+    }
   }
 }
 

@@ -5,8 +5,10 @@
  *
  * Neighbours: `partition-registry.ts` opens; the broker's readiness shows what is left.
  */
+
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
@@ -22,6 +24,7 @@ export interface RecoveredOpeningOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly onBug: (error: unknown) => void;
 }
 
 interface Item {
@@ -44,13 +47,14 @@ export class RecoveredOpening {
   private runningCount = 0;
   /** The newest trouble of each item that has failed and is not open. */
   private readonly troubles = new Map<Item, Trouble>();
-  private progressTimer: TimerHandle | undefined;
+  readonly #progress: PeriodicTasks;
   private startedMs = 0;
   private isSlow = false;
   private isClosed = false;
 
   constructor(options: RecoveredOpeningOptions) {
     this.options = options;
+    this.#progress = new PeriodicTasks(options);
   }
 
   /** Once. Resolves when none is left; never when closed before. Rejects on a bug. */
@@ -63,7 +67,7 @@ export class RecoveredOpening {
     this.leftCount = items.length;
     this.startedMs = clock.monotonicMs();
     if (this.leftCount === 0) this.ended.resolve();
-    else this.scheduleProgress();
+    else this.#progress.every(PROGRESS_EVERY_MS, () => this.#reportSlow());
     this.startNext();
     return this.ended.promise;
   }
@@ -76,7 +80,7 @@ export class RecoveredOpening {
   close(): void {
     this.isClosed = true;
     this.queue = [];
-    this.progressTimer?.cancel();
+    this.#progress.close();
     for (const timer of this.retries) timer.cancel();
     this.retries.clear();
   }
@@ -109,7 +113,7 @@ export class RecoveredOpening {
     this.troubles.delete(item);
     this.leftCount -= 1;
     if (this.leftCount > 0 || this.isClosed) return;
-    this.progressTimer?.cancel();
+    this.#progress.close();
     if (this.isSlow) this.logProgress("all recovered partitions are open");
     this.ended.resolve();
   }
@@ -130,12 +134,9 @@ export class RecoveredOpening {
     this.retries.add(timer);
   }
 
-  private scheduleProgress(): void {
-    this.progressTimer = this.options.clock.schedule(PROGRESS_EVERY_MS, () => {
-      this.isSlow = true;
-      this.logProgress("recovered partitions are still being opened; all others are available");
-      this.scheduleProgress();
-    });
+  #reportSlow(): void {
+    this.isSlow = true;
+    this.logProgress("recovered partitions are still being opened; all others are available");
   }
 
   private logProgress(message: string): void {

@@ -2,7 +2,9 @@
  * Tells an evacuation when to let go of the WAL. Without the object store it cannot finish, and a broker that is started again meanwhile
  * needs that WAL. Slow uploads do not tell an outage from a large tail, so a small probe is written while the evacuation lasts.
  */
+
 import type { TimerHandle } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -20,17 +22,17 @@ export class OutageWatch {
   readonly #world: Pick<World, "clock" | "random" | "onBug">;
   readonly #outage = new AbortController();
   readonly #stalled = Promise.withResolvers<never>();
-  #isClosed = false;
+  readonly #tasks: PeriodicTasks;
   #limit: TimerHandle | undefined;
-  #nextProbe: TimerHandle | undefined;
 
   /** `store`: the cluster's folder. */
   constructor(store: ObjectStore, world: Pick<World, "clock" | "random" | "onBug">) {
     this.#store = store;
     this.#world = world;
+    this.#tasks = new PeriodicTasks(world);
     this.#stalled.promise.catch(() => undefined);
     this.#extendLimit();
-    this.#scheduleProbe();
+    this.#tasks.every(PROBE_EVERY_MS, () => this.#probe());
   }
 
   /** Aborts with Trouble STORE_STALLED. */
@@ -44,9 +46,8 @@ export class OutageWatch {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#limit?.cancel();
-    this.#nextProbe?.cancel();
+    this.#tasks.close();
   }
 
   #extendLimit(): void {
@@ -60,17 +61,12 @@ export class OutageWatch {
     });
   }
 
-  #scheduleProbe(): void {
-    this.#nextProbe = this.#world.clock.schedule(PROBE_EVERY_MS, () => void this.#probe().catch(this.#world.onBug));
-  }
-
   async #probe(): Promise<void> {
     try {
       await probeConditionalWrites(this.#store, this.#world.random);
-      if (!this.#isClosed) this.#extendLimit();
+      if (!this.#tasks.isClosed) this.#extendLimit();
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
     }
-    if (!this.#isClosed) this.#scheduleProbe();
   }
 }

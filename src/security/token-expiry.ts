@@ -2,7 +2,9 @@
  * What becomes of delegation tokens that have expired. Their connections end at once. The tokens are removed from the metadata log every
  * `delegation.token.expiry.check.interval.ms`, by whichever broker looks first.
  */
+
 import type { Clock, TimerHandle } from "../base/clock.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { TokenStore } from "./token-store.ts";
@@ -16,17 +18,19 @@ export interface TokenExpiryOptions {
   readonly deadlineMs: number;
   /** Closes the connections of tokens that cannot be used any more. */
   readonly endLogins: () => void;
+  readonly onBug: (error: unknown) => void;
 }
 
 export class TokenExpiry {
   readonly #options: TokenExpiryOptions;
+  readonly #tasks: PeriodicTasks;
   #next: TimerHandle | undefined;
-  #check: TimerHandle | undefined;
 
   constructor(options: TokenExpiryOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     if (!options.tokens.isEnabled) return;
-    this.#scheduleCheck();
+    this.#tasks.every(options.checkEveryMs, () => this.#removeExpired());
     this.tokensChanged();
   }
 
@@ -48,14 +52,7 @@ export class TokenExpiry {
 
   close(): void {
     this.#next?.cancel();
-    this.#check?.cancel();
-  }
-
-  #scheduleCheck(): void {
-    this.#check = this.#options.clock.schedule(this.#options.checkEveryMs, () => {
-      void this.#removeExpired();
-      this.#scheduleCheck();
-    });
+    this.#tasks.close();
   }
 
   async #removeExpired(): Promise<void> {

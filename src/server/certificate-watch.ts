@@ -2,10 +2,12 @@
  * Certificates of the open listeners: their files are read every few seconds, and when the content has changed, new connections see the new certificate. Open ones go on.
  * Files that cannot be used leave the old certificate in force, with one error line for each content and a metric.
  */
+
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
+import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import type { TlsSettings, TransportListener } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/security/listener-security.ts";
@@ -51,10 +53,15 @@ export class CertificateWatch {
   private readonly watched: Watched[] = [];
   /** By settings, until the first look: a start needs the same files several times, and a PKCS12 file is slow to read. */
   private readonly loaded = new Map<string, LoadedTls>();
-  private timer: TimerHandle | undefined;
+  /** Idle while nothing is watched. */
+  readonly #checks: PeriodicTask;
 
   constructor(options: CertificateWatchOptions) {
     this.options = options;
+    this.#checks = new PeriodicTasks(options).every(
+      () => (this.watched.length > 0 ? LOOK_MS : undefined),
+      () => this.look(),
+    );
     const { clock, metrics } = options;
     const series = (read: (one: Watched) => number) => () =>
       this.watched.map((one) => ({ labels: { listener: one.listenerName }, value: read(one) }));
@@ -93,20 +100,18 @@ export class CertificateWatch {
     const one = { listenerName, config, listener, content, expiresMs: findExpiry(tls.cert), hasFailed: false };
     this.watched.push(one);
     this.warnOfExpiry(one);
-    this.timer ??= this.options.clock.schedule(LOOK_MS, () => this.look().catch(this.options.onBug));
+    this.#checks.wake();
   }
 
   close(): void {
-    this.timer?.cancel();
-    this.timer = undefined;
     this.watched.length = 0;
+    this.#checks.reschedule();
     this.loaded.clear();
   }
 
   private async look(): Promise<void> {
     this.loaded.clear();
     for (const one of [...this.watched]) await this.lookAt(one);
-    if (this.watched.length > 0) this.timer = this.options.clock.schedule(LOOK_MS, () => this.look().catch(this.options.onBug));
   }
 
   private async lookAt(one: Watched): Promise<void> {

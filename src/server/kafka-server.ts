@@ -1,11 +1,13 @@
 /**
  * The Kafka listeners of one broker: opens them, owns their connections, closes idle and stalled ones, drains. Construction opens nothing.
  */
+
 import type { ApiHandler } from "../api/handler.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import type { AcceptEvents, ConnectionEvents, Transport, TransportConnection, TransportListener } from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
@@ -88,7 +90,7 @@ export class KafkaServer {
   /** By address: how long before its quota a new connection has come, in ms. */
   private measureAddress: (host: string) => number = () => 0;
   private catchUp: (() => Promise<void>) | undefined;
-  private sweep: TimerHandle | undefined;
+  readonly #tasks: PeriodicTasks;
   private nextConnectionId = 1;
   private onEmpty: (() => void) | undefined;
   private isDraining = false;
@@ -96,6 +98,7 @@ export class KafkaServer {
   constructor(options: KafkaServerOptions) {
     const { clock, metrics, limits } = options;
     this.options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.standstill = new Standstill(clock);
     this.gate = new MemoryGate(options.requestMemoryBytes);
     this.dispatcher = new Dispatcher(clock, metrics);
@@ -187,7 +190,10 @@ export class KafkaServer {
   open(listeners: readonly ListenerConfig[]): readonly ListenerConfig[] {
     try {
       const opened = listeners.map((listener) => ({ ...listener, port: this.listen(listener).port }));
-      this.scheduleSweep();
+      this.#tasks.every(
+        () => this.#planSweep(),
+        () => this.#sweep(),
+      );
       return opened;
     } catch (error) {
       this.closeListeners();
@@ -249,7 +255,7 @@ export class KafkaServer {
     this.isDraining = true;
     this.closeListeners();
     for (const connection of [...this.connections]) connection.terminate();
-    this.sweep?.cancel();
+    this.#tasks.close();
   }
 
   get connectionCount(): number {
@@ -271,7 +277,7 @@ export class KafkaServer {
       await emptied;
       deadline.cancel();
     }
-    this.sweep?.cancel();
+    this.#tasks.close();
   }
 
   private serve(): void {
@@ -383,17 +389,19 @@ export class KafkaServer {
     this.listeners.clear();
   }
 
-  private scheduleSweep(): void {
-    const everyMs = Math.min(SWEEP_MS, this.options.limits.progressTimeoutMs);
-    this.standstill.expectTurn(everyMs);
-    this.sweep = this.options.clock.schedule(everyMs, () => {
-      const nowMs = this.options.clock.monotonicMs();
-      // What clients have sent while this process stood still is not read yet.
-      if (this.standstill.measure(nowMs) !== undefined) this.noteStandstill(nowMs);
-      else for (const connection of [...this.connections]) connection.checkDeadlines(nowMs);
-      this.failures.sweep();
-      this.scheduleSweep();
-    });
+  /** Returns the pause before the next sweep. A sweep that comes much later shows that the process stood still. */
+  #planSweep(): number {
+    const pauseMs = Math.min(SWEEP_MS, this.options.limits.progressTimeoutMs);
+    this.standstill.expectTurn(pauseMs);
+    return pauseMs;
+  }
+
+  #sweep(): void {
+    const nowMs = this.options.clock.monotonicMs();
+    // Requests that arrived while this process stood still have not been read yet.
+    if (this.standstill.measure(nowMs) !== undefined) this.noteStandstill(nowMs);
+    else for (const connection of [...this.connections]) connection.checkDeadlines(nowMs);
+    this.failures.sweep();
   }
 
   private forget(connection: Connection): void {

@@ -9,8 +9,10 @@
  * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` has the rules for the verdict. Nothing is stored but the
  * marker: after a restart or a move, the next owner finds the same open transactions.
  */
+
 import { longestPauseMs } from "../base/backoff.ts";
-import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
+import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
@@ -63,16 +65,21 @@ const QUIET_FAILURES = 10;
 
 export class Reconciliation {
   readonly #options: ReconciliationOptions;
-  readonly #closing = new AbortController();
+  readonly #tasks: PeriodicTasks;
+  readonly #resolving: PeriodicTask;
   /** By partition and first offset. */
   readonly #doubts = new Map<string, Doubt>();
   readonly #ended: Readonly<Record<"commit" | "abort", Counter>>;
   #image: ImageView;
-  #timer: TimerHandle | undefined;
 
   constructor(options: ReconciliationOptions) {
     const { metadata, metrics, ownership, partitions, peers, transactions, onBug } = options;
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    this.#resolving = this.#tasks.every(
+      () => this.#getPauseMs(),
+      () => this.#resolveAll(),
+    );
     this.#image = metadata.image;
     const help = "Transactions that a lost WAL had left open in a partition, and that this broker has ended there.";
     const count = (outcome: string): Counter => metrics.counter("weir_transactions_reconciled_total", help, { outcome });
@@ -93,8 +100,7 @@ export class Reconciliation {
   }
 
   close(): void {
-    this.#closing.abort(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
-    this.#timer?.cancel();
+    this.#tasks.close(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
   }
 
   /** These partitions do not wait for a client, because the coordinator's log loses its history when it is rewritten. */
@@ -102,7 +108,7 @@ export class Reconciliation {
     const { clock, metadata, partitions, ranges } = this.#options;
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     for (const id of ids) {
-      if (this.#closing.signal.aborted) return;
+      if (this.#tasks.isClosed) return;
       const committedEnd = ranges.getCommittedEnd(id);
       if (committedEnd <= SKIPPED_OFFSETS || ranges.getForkedEnd(id) === committedEnd) continue;
       const newest = ranges.findRange(id, committedEnd - 1);
@@ -144,24 +150,20 @@ export class Reconciliation {
     for (const { firstOffset, isAtGap } of open) {
       if (isAtGap || hasCoordinatorGap) this.#doubts.set(`${streamKey(log)}/${firstOffset}`, { log, firstOffset, failures: 0 });
     }
-    this.#schedule();
+    this.#resolving.wake();
   }
 
-  #schedule(): void {
-    if (this.#timer !== undefined || this.#doubts.size === 0 || this.#closing.signal.aborted) return;
+  /** Undefined: no transaction is in doubt. */
+  #getPauseMs(): number | undefined {
+    if (this.#doubts.size === 0) return undefined;
     const failures = [...this.#doubts.values()].reduce((least, doubt) => Math.min(least, doubt.failures), Number.POSITIVE_INFINITY);
-    this.#timer = this.#options.clock.schedule(failures === 0 ? 0 : longestPauseMs(RETRIES, failures), () => {
-      this.#resolveAll().then(() => {
-        this.#timer = undefined;
-        this.#schedule();
-      }, this.#options.onBug);
-    });
+    return failures === 0 ? 0 : longestPauseMs(RETRIES, failures);
   }
 
   /** A transaction that has to wait does not hold up the others. */
   async #resolveAll(): Promise<void> {
     for (const [key, doubt] of [...this.#doubts]) {
-      if (this.#closing.signal.aborted) return;
+      if (this.#tasks.isClosed) return;
       try {
         await this.#resolve(doubt);
         if (this.#doubts.get(key) === doubt) this.#doubts.delete(key);
@@ -202,7 +204,7 @@ export class Reconciliation {
     const { markers, logger } = this.#options;
     const { producerId, producerEpoch, coordinatorEpoch, firstOffset } = open;
     const marker = { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion: 0, onlyFirstOffset: firstOffset } as const;
-    const [result] = await markers.write(marker, [place], this.#closing.signal);
+    const [result] = await markers.write(marker, [place], this.#tasks.signal);
     if (result !== "written") throw notYet(`its marker was not written (${result})`);
     const outcome = isCommit ? "commit" : "abort";
     this.#ended[outcome].add(1);

@@ -6,9 +6,11 @@
  *
  * Neighbours: `transaction-shard.ts` (the transactions), `coordinator/marker-writer.ts`, the api room (Kafka's requests), the group room (offsets in transactions).
  */
-import type { Clock, TimerHandle } from "../base/clock.ts";
+
+import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { compilePattern } from "../base/linear-pattern.ts";
+import { PeriodicTasks } from "../base/periodic.ts";
 import type { Config } from "../config/config.ts";
 import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
@@ -64,6 +66,7 @@ export interface TransactionCoordinatorOptions {
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
   /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */
   readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
+  readonly onBug: (error: unknown) => void;
 }
 
 export class TransactionCoordinator implements TransactionGate {
@@ -73,12 +76,12 @@ export class TransactionCoordinator implements TransactionGate {
   readonly #timers: TimerQueue;
   readonly #rewrites: LogRewrites;
   readonly #shards: ShardSet<TransactionShard>;
-  #abortTimer: TimerHandle | undefined;
-  #expiryTimer: TimerHandle | undefined;
+  readonly #tasks: PeriodicTasks;
 
   constructor(options: TransactionCoordinatorOptions) {
     const { config, clock, metrics, logger } = options;
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.#timers = new TimerQueue(clock);
     this.#settings = {
       loadBufferBytes: config.getNumber("transaction.state.log.load.buffer.size"),
@@ -104,8 +107,14 @@ export class TransactionCoordinator implements TransactionGate {
       countTransactions: (state) => this.#countTransactions(state),
       countLoading: () => this.#countLoading(),
     });
-    this.#scheduleAborts();
-    this.#scheduleExpiry();
+    this.#tasks.every(
+      () => config.getNumber("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+      () => this.#abortTimedOut(),
+    );
+    this.#tasks.every(
+      () => config.getNumber("transaction.remove.expired.transaction.cleanup.interval.ms"),
+      () => this.#expireIds(),
+    );
   }
 
   /** As Kafka creates it; what Weir gives no meaning is answered all the same. */
@@ -159,27 +168,19 @@ export class TransactionCoordinator implements TransactionGate {
     this.#shards.loadOwned();
   }
 
-  #scheduleAborts(): void {
-    const { clock, config } = this.#options;
-    this.#abortTimer = clock.schedule(config.getNumber("transaction.abort.timed.out.transaction.cleanup.interval.ms"), () => {
-      for (const shard of this.#shards.all()) if (shard.state === "active") void shard.abortTimedOut();
-      this.#scheduleAborts();
-    });
+  /** A shard that waits for its log does not delay the others, or the next check. */
+  #abortTimedOut(): void {
+    for (const shard of this.#shards.all()) if (shard.state === "active") shard.abortTimedOut().catch(this.#options.onBug);
   }
 
-  #scheduleExpiry(): void {
-    const { clock, config } = this.#options;
-    this.#expiryTimer = clock.schedule(config.getNumber("transaction.remove.expired.transaction.cleanup.interval.ms"), () => {
-      for (const shard of this.#shards.all()) if (shard.state === "active") shard.expire();
-      this.#scheduleExpiry();
-    });
+  #expireIds(): void {
+    for (const shard of this.#shards.all()) if (shard.state === "active") shard.expire();
   }
 
   /** Who waits is told to look for another coordinator; later requests are refused. */
   close(): void {
     if (this.#shards.isClosed) return;
-    this.#abortTimer?.cancel();
-    this.#expiryTimer?.cancel();
+    this.#tasks.close();
     this.#shards.close();
     this.#timers.close();
   }

@@ -4,7 +4,9 @@
  * It waits until the same brokers have served for a while. So a rolling restart moves each partition about twice however many brokers there are, and a broker that
  * is about to leave gives its partitions away once. It happens once in the life of a process: what operators move after that stays where they want it.
  */
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+import type { Clock } from "../../base/clock.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
@@ -33,14 +35,14 @@ const ASK_WITHIN_MS = 5_000;
 export class Balancer {
   readonly #options: BalancerOptions;
   readonly #received: { add(value: number): void };
-  #timer: TimerHandle | undefined;
-  #isClosed = false;
+  readonly #tasks: PeriodicTasks;
   #serving = "";
   #steadySinceMs = 0;
   #asked = 0;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     this.#received = options.metrics.counter(
       "weir_balance_partitions_total",
       "Partitions that this broker has asked other brokers for, to have its share after it joined.",
@@ -48,18 +50,13 @@ export class Balancer {
   }
 
   start(): void {
-    if (this.#isClosed) return;
-    this.#timer = this.#options.clock.schedule(TICK_MS, () => {
-      this.#look().then((isDone) => {
-        if (isDone) this.close();
-        else this.start();
-      }, this.#options.onBug);
+    this.#tasks.every(TICK_MS, async () => {
+      if (await this.#look()) this.close();
     });
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#tasks.close();
     this.#options.admin.releaseMoves();
   }
 
@@ -75,8 +72,13 @@ export class Balancer {
     const silent = listServing(metadata.image)
       .map((broker) => broker.nodeId)
       .filter((other) => other !== nodeId && !isAnswering(peers.getState(other)));
-    const batch = this.#isClosed ? [] : planBalance(metadata.image, nodeId, this.#asked > 0, silent);
-    if (batch.length === 0 && silent.length > 0 && !this.#isClosed && planBalance(metadata.image, nodeId, this.#asked > 0).length > 0) {
+    const batch = this.#tasks.isClosed ? [] : planBalance(metadata.image, nodeId, this.#asked > 0, silent);
+    if (
+      batch.length === 0 &&
+      silent.length > 0 &&
+      !this.#tasks.isClosed &&
+      planBalance(metadata.image, nodeId, this.#asked > 0).length > 0
+    ) {
       // The rest of the share has to come from a broker that does not answer now.
       this.#steadySinceMs = clock.monotonicMs();
       return false;

@@ -8,7 +8,9 @@
  * The store deletes some objects of a request and refuses others: the log forgets the former at once, the next pass asks for the latter. One log line tells
  * of a pass.
  */
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+import type { Clock } from "../../base/clock.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
 import type { CowMap } from "../../metadata/cow-map.ts";
 import type { ObjectState } from "../../metadata/entities.ts";
 import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
@@ -31,17 +33,21 @@ export interface GarbageCollectorDependencies {
   readonly graceMs: number;
   /** How long objects stay whose data was copied into others. */
   readonly replacedRetentionMs: number;
+  readonly onBug: (error: unknown) => void;
 }
 
 export class GarbageCollector {
   readonly #deps: GarbageCollectorDependencies;
-  readonly #closing = new AbortController();
+  readonly #tasks: PeriodicTasks;
   readonly #orphans: OrphanSweep;
   readonly #uncleaned: UncleanedExpiry;
-  #timer: TimerHandle | undefined;
+  /** What was garbage when the pause before the next pass began. */
+  #seen: CowMap<ObjectState>;
 
   constructor(dependencies: GarbageCollectorDependencies) {
     this.#deps = dependencies;
+    this.#tasks = new PeriodicTasks(dependencies);
+    this.#seen = dependencies.log.image.parts.garbage;
     const { log, metrics } = dependencies;
     metrics.observedGauge(
       "weir_unreferenced_objects",
@@ -53,8 +59,11 @@ export class GarbageCollector {
       "Segment objects whose data was copied into others, and that are kept for replaced.object.retention.ms.",
       () => [...log.image.garbage.values()].filter((state) => this.#isKept(state)).length,
     );
-    log.onImage(() => this.#arm());
-    this.#arm();
+    const passes = this.#tasks.every(
+      () => this.#planPass(),
+      () => this.#collect(),
+    );
+    log.onImage(() => passes.wake());
     this.#orphans = new OrphanSweep(dependencies);
     this.#uncleaned = new UncleanedExpiry(dependencies);
   }
@@ -62,21 +71,14 @@ export class GarbageCollector {
   close(): void {
     this.#orphans.close();
     this.#uncleaned.close();
-    this.#closing.abort();
-    this.#timer?.cancel();
+    this.#tasks.close();
   }
 
-  /** One timer per pass: what is garbage when it starts is old enough when it rings. The image's map does not change, so nothing is copied. */
-  #arm(): void {
-    const { log, clock, graceMs } = this.#deps;
-    const { garbage } = log.image;
-    if (this.#closing.signal.aborted || this.#timer !== undefined || garbage.size === 0) return;
-    this.#timer = clock.schedule(graceMs, () => {
-      void this.#collect(garbage).finally(() => {
-        this.#timer = undefined;
-        this.#arm();
-      });
-    });
+  /** Returns the pause before a pass, after which the current garbage is old enough. The image's map is immutable, so it is not copied. */
+  #planPass(): number | undefined {
+    const { garbage } = this.#deps.log.image.parts;
+    this.#seen = garbage;
+    return garbage.size === 0 ? undefined : this.#deps.graceMs;
   }
 
   /** A way back from a wrong copy. */
@@ -85,15 +87,15 @@ export class GarbageCollector {
     return replacedAtMs !== undefined && clock.wallMs() - replacedAtMs < replacedRetentionMs;
   }
 
-  async #collect(seen: CowMap<ObjectState>): Promise<void> {
+  async #collect(): Promise<void> {
     const { log, store, channel, logger, clock, isReigning } = this.#deps;
-    const { signal } = this.#closing;
+    const { signal } = this.#tasks;
     // Most are kept, and those cost no lookup.
     const isGarbage = (state: ObjectState): boolean => !this.#isKept(state) && log.image.garbage.get(state.object.key) !== undefined;
     const onDeleted = async (objectKeys: readonly string[]): Promise<void> => {
       await channel.submit({ kind: "remove-objects", objectKeys });
     };
-    const result = await deletePaced(pagesOf(seen.values(), isGarbage), { store, clock, mayGoOn: isReigning, signal, onDeleted });
+    const result = await deletePaced(pagesOf(this.#seen.values(), isGarbage), { store, clock, mayGoOn: isReigning, signal, onDeleted });
     if (result.trouble !== undefined) {
       if (!signal.aborted) logDeletionTrouble(logger, result, "unreferenced objects");
     } else if (result.deletedCount > 0) {

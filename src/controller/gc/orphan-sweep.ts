@@ -7,7 +7,7 @@
  *
  * A controller that ends before that leaves the notes to the next one.
  */
-import type { TimerHandle } from "../../base/clock.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { type EndedEpoch, forgetEndedEpochs, getEndedEpochsToken, hasEnded, readEndedEpochs } from "../../metadata/ended-epochs.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -25,21 +25,24 @@ const SECOND_SWEEP_AFTER_MS = 3_600_000;
 
 export class OrphanSweep {
   readonly #deps: GarbageCollectorDependencies;
-  readonly #closing = new AbortController();
+  readonly #tasks: PeriodicTasks;
+  readonly #sweeps: PeriodicTask;
   readonly #planned = new Map<EndedEpoch, PlannedSweep>();
   #token: object | undefined;
-  #timer: TimerHandle | undefined;
-  #isSweeping = false;
 
   constructor(dependencies: GarbageCollectorDependencies) {
     this.#deps = dependencies;
+    this.#tasks = new PeriodicTasks(dependencies);
+    this.#sweeps = this.#tasks.every(
+      () => this.#getPauseMs(),
+      () => this.#sweep(),
+    );
     dependencies.log.onImage(() => this.#plan());
     this.#plan();
   }
 
   close(): void {
-    this.#closing.abort();
-    this.#timer?.cancel();
+    this.#tasks.close();
   }
 
   #plan(): void {
@@ -53,21 +56,14 @@ export class OrphanSweep {
       // Later ends have notes of their own, so that everything is listed once.
       if (!this.#planned.has(epoch)) this.#planned.set(epoch, { dueMs: clock.monotonicMs() + graceMs, isLast: epoch === undefined });
     }
-    this.#arm();
+    this.#sweeps.reschedule();
   }
 
-  #arm(): void {
-    this.#timer?.cancel();
-    if (this.#closing.signal.aborted || this.#isSweeping || this.#planned.size === 0) return;
-    const { clock } = this.#deps;
+  /** Undefined: no sweep is planned. */
+  #getPauseMs(): number | undefined {
+    if (this.#planned.size === 0) return undefined;
     const dueMs = Math.min(...[...this.#planned.values()].map((sweep) => sweep.dueMs));
-    this.#timer = clock.schedule(Math.max(0, dueMs - clock.monotonicMs()), () => {
-      this.#isSweeping = true;
-      void this.#sweep().finally(() => {
-        this.#isSweeping = false;
-        this.#arm();
-      });
-    });
+    return Math.max(0, dueMs - this.#deps.clock.monotonicMs());
   }
 
   async #sweep(): Promise<void> {
@@ -86,7 +82,7 @@ export class OrphanSweep {
   /** False when some may be left. */
   async #deleteOrphans(epochs: readonly EndedEpoch[]): Promise<boolean> {
     const { log, store, clock, logger, isReigning } = this.#deps;
-    const { signal } = this.#closing;
+    const { signal } = this.#tasks;
     const reign = log.image.controllerEpoch;
     const mayGoOn = (): boolean => isReigning() && log.image.controllerEpoch === reign && !signal.aborted;
     if (!mayGoOn()) return false;

@@ -2,7 +2,9 @@
  * Releases the ranges that log compaction has replaced (`metadata/uncleaned.ts`), the oldest first, after `replaced.object.retention.ms`. Their objects become
  * garbage then. The clock decides only how far back a topic can be restored.
  */
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+import type { Clock } from "../../base/clock.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { UncleanedStep } from "../../metadata/entities.ts";
@@ -20,6 +22,7 @@ export interface UncleanedExpiryDependencies {
   /** Between two passes. */
   readonly graceMs: number;
   readonly replacedRetentionMs: number;
+  readonly onBug: (error: unknown) => void;
 }
 
 /**
@@ -46,43 +49,39 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
-  #timer: TimerHandle | undefined;
-  #isClosed = false;
+  readonly #tasks: PeriodicTasks;
+  /** The image has changed since the last pass began. */
+  #hasChanged = true;
   #keptBytes = 0;
 
   constructor(dependencies: UncleanedExpiryDependencies) {
     this.#deps = dependencies;
+    this.#tasks = new PeriodicTasks(dependencies);
     dependencies.metrics.observedGauge(
       "weir_compaction_uncleaned_bytes",
       "Batches of the whole cluster that log compaction has replaced and that are kept for weir topic restore-uncleaned, before Weir's compression.",
       () => this.#keptBytes,
     );
-    dependencies.log.onImage(() => this.#arm());
-    this.#arm();
+    const passes = this.#tasks.every(
+      () => (this.#hasChanged || this.#keptBytes > 0 ? dependencies.graceMs : undefined),
+      () => this.#pass(),
+    );
+    dependencies.log.onImage(() => {
+      this.#hasChanged = true;
+      passes.wake();
+    });
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
-  #arm(): void {
-    const { log, clock, graceMs } = this.#deps;
-    if (this.#isClosed || this.#timer !== undefined) return;
-    this.#timer = clock.schedule(graceMs, () => {
-      const { image } = log;
-      void this.#pass().then(() => {
-        this.#timer = undefined;
-        if (this.#keptBytes > 0 || log.image !== image) this.#arm();
-      });
-    });
+    this.#tasks.close();
   }
 
   async #pass(): Promise<void> {
     const { channel, isReigning } = this.#deps;
+    this.#hasChanged = false;
     const releases = await this.#listExpired();
     try {
-      while (releases.length > 0 && isReigning() && !this.#isClosed) {
+      while (releases.length > 0 && isReigning() && !this.#tasks.isClosed) {
         await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
       }
     } catch (error) {

@@ -6,7 +6,9 @@
  *
  * The coordinators write their topics anew by themselves (decision 0008): these are left alone.
  */
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+import type { Clock } from "../../base/clock.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
@@ -37,6 +39,7 @@ export interface CompactionOptions extends PartitionCompactionOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly onBug: (error: unknown) => void;
 }
 
 interface Candidate {
@@ -138,16 +141,16 @@ export function getDirtyRatio(
 
 export class Compaction {
   readonly #options: CompactionOptions;
-  readonly #closing = new AbortController();
+  readonly #tasks: PeriodicTasks;
   readonly #runs: Counter;
   readonly #readBytes: Counter;
   readonly #writtenBytes: Counter;
-  #timer: TimerHandle | undefined;
   #notes = new Map<StreamKey, CompactionNotes>();
   #dirtyBytes = 0;
 
   constructor(options: CompactionOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
     const { metrics } = options;
     this.#runs = metrics.counter("weir_compaction_runs_total", "Runs of log compaction over a partition.");
     this.#readBytes = metrics.counter("weir_compaction_read_bytes_total", "Stored bytes that log compaction has read to write them anew.");
@@ -160,18 +163,14 @@ export class Compaction {
       "Stored batches of compacted partitions that no run of log compaction has seen yet. If it keeps growing, compaction does not keep up.",
       () => this.#dirtyBytes,
     );
-    this.#schedule();
+    this.#tasks.every(
+      () => (options.config.getBoolean("log.cleaner.enable") ? this.#intervalMs : undefined),
+      () => this.run(),
+    );
   }
 
   close(): void {
-    this.#closing.abort();
-    this.#timer?.cancel();
-  }
-
-  #schedule(): void {
-    const { clock, config } = this.#options;
-    if (this.#closing.signal.aborted || !config.getBoolean("log.cleaner.enable")) return;
-    this.#timer = clock.schedule(this.#intervalMs, () => void this.run().finally(() => this.#schedule()));
+    this.#tasks.close();
   }
 
   /**
@@ -189,7 +188,7 @@ export class Compaction {
     const sinceMs = clock.monotonicMs() - this.#intervalMs;
     const done = new Set([...finishedMs].flatMap(([key, atMs]) => (atMs > sinceMs ? [key] : [])));
     let hasMore = false;
-    while (metadata.canReplace && !this.#closing.signal.aborted) {
+    while (metadata.canReplace && !this.#tasks.isClosed) {
       const due = (await this.#listDue()).filter(({ stream }) => !done.has(streamKey(stream)));
       if (due.length === 0) return hasMore;
       const listedMs = clock.monotonicMs();
@@ -201,7 +200,7 @@ export class Compaction {
           if (await this.#takeTurn(next)) hasMore = true;
           else finishedMs.set(key, clock.monotonicMs());
           const isOld = clock.monotonicMs() - listedMs >= LIST_AGAIN_MS;
-          if (isOld || !metadata.canReplace || this.#closing.signal.aborted) return;
+          if (isOld || !metadata.canReplace || this.#tasks.isClosed) return;
         }
       };
       await Promise.all(Array.from({ length: this.#runsAtOnce }, work));
@@ -281,7 +280,7 @@ export class Compaction {
   async #takeTurn(candidate: Candidate): Promise<boolean> {
     const { logger, clock, metadata, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
-    const { signal } = this.#closing;
+    const { signal } = this.#tasks;
     try {
       const plan = await this.#plan(candidate);
       if (plan !== undefined) return await this.#compact(candidate, plan);
@@ -306,7 +305,7 @@ export class Compaction {
     const { logger, clock } = this.#options;
     const fields = { topic: topic.name, partition: stream.partition };
     const startMs = clock.monotonicMs();
-    const { horizonMs, ...result } = await compactPartition(plan, this.#options, this.#closing.signal);
+    const { horizonMs, ...result } = await compactPartition(plan, this.#options, this.#tasks.signal);
     this.#count(result);
     if (result.isComplete) notes.noteHorizon(result.endOffset, horizonMs);
     if (result.keylessCount > 0) {

@@ -24,6 +24,7 @@ export interface MechanismWorld {
   readonly askWeb: AskWeb;
   /** Ends the reading of keys. */
   readonly closed: AbortSignal;
+  readonly onBug: (error: unknown) => void;
 }
 
 /** Who can log in by a name and a password. */

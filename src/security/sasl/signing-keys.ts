@@ -3,8 +3,10 @@
  *
  * Invariants: keys that cannot be read stay as they were. At most one request is on its way. A token can cause a request only every `ASKED_FOR_MS`.
  */
+
 import { createLocalJWKSet, errors, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
-import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
@@ -24,19 +26,27 @@ export interface SigningKeysOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly askWeb: AskWeb;
+  readonly onBug: (error: unknown) => void;
 }
 
 export class SigningKeys {
   readonly #options: SigningKeysOptions;
+  readonly #tasks: PeriodicTasks;
+  readonly #refresh: PeriodicTask;
   #keys: LocalJWKSet | undefined;
   #loading: Promise<void> | undefined;
-  #timer: TimerHandle | undefined;
+  /** Until the next attempt. Undefined before the first has ended. */
+  #pauseMs: number | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
-  #isClosed = false;
 
   constructor(options: SigningKeysOptions) {
     this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    this.#refresh = this.#tasks.every(
+      () => this.#pauseMs,
+      () => this.load(),
+    );
   }
 
   get listener(): string {
@@ -57,8 +67,7 @@ export class SigningKeys {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#tasks.close();
   }
 
   /** The key that has signed a token. Rejects with Trouble "oauth-keys-unavailable", or with an error of jose when there is no such key. */
@@ -90,9 +99,8 @@ export class SigningKeys {
   }
 
   async #load(): Promise<void> {
-    const { listener, config, clock, logger, askWeb } = this.#options;
+    const { listener, config, logger, askWeb } = this.#options;
     const { refreshMs, retryMs, maxRetryMs } = config;
-    this.#timer?.cancel();
     try {
       this.#keys = await readKeySet(config, askWeb);
       if (this.#failures > 0) logger.info("oauth.keys-loaded", "the keys for OAUTHBEARER were read", { listener });
@@ -104,9 +112,9 @@ export class SigningKeys {
       const remedy = error instanceof Trouble ? { remedy: error.remedy } : {};
       if (this.#failures === 1) logger.error("oauth.keys-failed", message, { listener, error: messageOf(error), ...remedy });
     }
-    if (this.#isClosed) return;
     const pauseMs = this.#failures === 0 ? refreshMs : Math.min(retryMs * 2 ** Math.min(this.#failures - 1, MAX_DOUBLINGS), maxRetryMs);
-    this.#timer = clock.schedule(Math.max(pauseMs, LEAST_PAUSE_MS), () => void this.load());
+    this.#pauseMs = Math.max(pauseMs, LEAST_PAUSE_MS);
+    this.#refresh.reschedule();
   }
 }
 

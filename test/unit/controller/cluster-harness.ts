@@ -1,4 +1,5 @@
 /** Brokers' metadata over one store, for tests: real controller, real log; clock, randomness and store are given. */
+
 import type { Clock } from "../../../src/base/clock.ts";
 import type { IsAbsent } from "../../../src/controller/absence.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
@@ -7,6 +8,7 @@ import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import type { CommitRange, ObjectCommit } from "../../../src/storage/ports.ts";
 import type { Lsn } from "../../../src/storage/types.ts";
 import type { ManualClock } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
@@ -46,6 +48,7 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
   return openClusterMetadata({
     store,
     clock,
+    onBug,
     random: new SeededRandom(seed),
     logger: options.logger ?? new RecordingLogger(),
     metrics: NO_METRICS,

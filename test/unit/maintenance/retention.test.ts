@@ -1,4 +1,5 @@
 /** Which committed ranges outlive retention: oldest first, whole ranges, nothing that is not in an object. */
+
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { findRetainedStart, Retention } from "../../../src/maintenance/retention.ts";
@@ -8,6 +9,7 @@ import type { CommittedRange, CommittedRangesPort } from "../../../src/storage/p
 import { fakeConfig } from "../support/fake-config.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
 /** Ranges of ten offsets and 100 bytes each, with these newest times. */
@@ -81,7 +83,7 @@ function setUp(configs: Record<string, string>, ...times: readonly (readonly num
   ranges.byPartition.set(1, rangesOf(now - 200_000_000, now));
   for (const [partition, of] of times.entries()) ranges.byPartition.set(partition, rangesOf(...of));
   const ownership = new Ownership({ metadata, nodeId: 1 });
-  const retention = new Retention({ metadata, ownership, ranges, topicRules: new TopicRulesCache(config), config, clock, logger });
+  const retention = new Retention({ metadata, ownership, ranges, topicRules: new TopicRulesCache(config), config, clock, logger, onBug });
   const startOf = (partition: number) => metadata.image.getPartition(topic.topicId, partition)?.logStartOffset;
   return { clock, metadata, logger, retention, topic, startOf };
 }

@@ -2,6 +2,7 @@
  * Brokers without sockets that share a bucket in memory: real metadata, storage and partitions, a WAL each. A killed one does nothing more, in the middle of
  * whatever it was doing; a restarted one has its WAL.
  */
+
 import { expect } from "bun:test";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
@@ -25,6 +26,7 @@ import { syncJobs } from "../storage/storage-harness.ts";
 import { deviceBytes, openTestWal } from "../storage/wal/wal-harness.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { BASE_TIME, decompressForTest, makeBatch } from "../support/record-batches.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -81,7 +83,7 @@ export class MovingBroker {
     this.life = parts.life;
     const config = fakeConfig({ "node.id": String(parts.nodeId) });
     const topicRules = new TopicRulesCache(config);
-    const shared = { storage, metadata, ownership, config, topicRules, clock, logger, crc32c: tableCrc32c };
+    const shared = { storage, metadata, ownership, config, topicRules, clock, logger, onBug, crc32c: tableCrc32c };
     this.partitions = new PartitionRegistry({ ...shared, ranges: metadata.committedRanges });
     this.handOver = new HandOver({ ...shared, partitions: this.partitions });
     this.recovered = new RecoveredOpening({
@@ -91,6 +93,7 @@ export class MovingBroker {
       clock,
       random: cluster.random,
       logger,
+      onBug,
     });
     this.found = storage.getRecoveredStreams();
   }

@@ -1,4 +1,5 @@
 /** What recovery found is opened in the background: bounded, internal first, and never given up while its topic is there. */
+
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { Lookup } from "../../../src/partition/partition-registry.ts";
@@ -6,6 +7,7 @@ import { RecoveredOpening } from "../../../src/partition/recovered-opening.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { ManualClock, settle } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 
@@ -22,6 +24,7 @@ class Fixture {
   readonly dropped: StreamId[] = [];
   ended: unknown;
   readonly opening = new RecoveredOpening({
+    onBug,
     open: (topicId, partition) => {
       const key = `${topicId}-${partition}`;
       this.begun.push(key);

@@ -1,12 +1,13 @@
 import { expect, test } from "bun:test";
 import { TokenExpiry } from "../../../src/security/token-expiry.ts";
 import { settle } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { DEADLINE_MS, makeTokenParts } from "../support/token-parts.ts";
 
 test("connections of a token end when it expires, also after a renewal, and the next check removes it", async () => {
   const { clock, metadata, tokens, logger, makeToken } = makeTokenParts();
   let ended = 0;
-  const options = { tokens, clock, logger, checkEveryMs: 10_000, deadlineMs: DEADLINE_MS };
+  const options = { tokens, clock, logger, onBug, checkEveryMs: 10_000, deadlineMs: DEADLINE_MS };
   const expiry = new TokenExpiry({ ...options, endLogins: () => ended++ });
   metadata.onChange(() => expiry.tokensChanged());
   await tokens.change(["one"], makeToken(2000), DEADLINE_MS);

@@ -1,10 +1,12 @@
 /** A listener's keys and checks, an issuer, and nothing between them but a function. */
+
 import type { WebRequest } from "../../../src/base/web.ts";
 import type { OAuthConfig } from "../../../src/config/security/oauth-settings.ts";
 import { SigningKeys } from "../../../src/security/sasl/signing-keys.ts";
 import { TokenChecker } from "../../../src/security/sasl/token-checker.ts";
 import { TokenMint } from "../../support/token-issuer.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { onBug } from "../support/on-bug.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
 export async function makeTokenRig(settings: Partial<OAuthConfig> = {}) {
@@ -31,6 +33,6 @@ export async function makeTokenRig(settings: Partial<OAuthConfig> = {}) {
     if (!web.isUp) throw new Error("status 503");
     return mint.keySet;
   };
-  const keys = new SigningKeys({ listener: "SECURE", config, clock, logger, askWeb });
+  const keys = new SigningKeys({ listener: "SECURE", config, clock, logger, onBug, askWeb });
   return { clock, logger, mint, web, keys, checker: new TokenChecker({ config, keys, clock }) };
 }

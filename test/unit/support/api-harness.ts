@@ -1,4 +1,5 @@
 /** Handlers over fakes: a broker of one without sockets. */
+
 import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/api/handler.ts";
 import { createApiHandlers } from "../../../src/api/registry.ts";
 import type { ApiServices } from "../../../src/api/services.ts";
@@ -30,6 +31,7 @@ import { fakeConfig } from "./fake-config.ts";
 import { FakeMetadata } from "./fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "./fake-storage.ts";
 import { ManualClock } from "./manual-clock.ts";
+import { onBug } from "./on-bug.ts";
 import { decompressForTest } from "./record-batches.ts";
 import { NO_METRICS, RecordingLogger } from "./recording-telemetry.ts";
 import { SeededRandom } from "./seeded-random.ts";
@@ -95,6 +97,7 @@ export class ApiHarnessOver<Held extends Storage> {
       topicRules,
       clock,
       logger,
+      onBug,
       ranges,
       crc32c: tableCrc32c,
     });
@@ -104,6 +107,7 @@ export class ApiHarnessOver<Held extends Storage> {
       random: new SeededRandom(7),
       logger,
       metrics: NO_METRICS,
+      onBug,
       storeUsage: new StoreUsage(),
       metadata,
       admin: this.admin,

@@ -1,4 +1,5 @@
 /** A run of log compaction over the partitions of a broker. */
+
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
@@ -13,6 +14,7 @@ import type { StreamId } from "../../../../src/storage/types.ts";
 import { ApiHarnessOver } from "../../support/api-harness.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage } from "../../support/fake-storage.ts";
+import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
@@ -44,6 +46,7 @@ function openDue(
     ownership: new Ownership({ metadata, nodeId: api.services.config.nodeId }),
     logger: api.logger,
     metrics: NO_METRICS,
+    onBug,
     random: new SeededRandom(1),
     keyTables: loadAddon(),
     ranges,
