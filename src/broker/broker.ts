@@ -1,28 +1,20 @@
 /** One running broker: its start-up line, its readiness, what fences it, and its drain. Made by `wire-up.ts`. */
+
 import type { ApiHandler } from "../api/handler.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
-import type { AccessWatch } from "../cluster/access-watch.ts";
-import type { Balancer } from "../cluster/moves/balancer.ts";
-import { depart } from "../cluster/moves/departure.ts";
-import type { MoveQueue } from "../cluster/moves/move-queue.ts";
-import type { MoveTurns } from "../cluster/moves/move-turns.ts";
-import type { Takeover } from "../cluster/takeover/takeover.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import type { GroupCoordinator } from "../group/group-coordinator.ts";
-import type { Compaction } from "../maintenance/compaction/compaction.ts";
-import type { Merging } from "../maintenance/merging.ts";
-import type { Retention } from "../maintenance/retention.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import type { RecoveredOpening } from "../partition/recovered-opening.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
-import type { TokenExpiry } from "../security/token-expiry.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
-import type { Reconciliation } from "../transaction/reconciliation.ts";
-import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
+import type { Cluster } from "./wire-cluster.ts";
+import type { Coordinators } from "./wire-coordinators.ts";
+import type { Maintenance } from "./wire-maintenance.ts";
+import type { Security } from "./wire-security.ts";
 import type { World } from "./world.ts";
 
 export interface BrokerParts {
@@ -31,23 +23,14 @@ export interface BrokerParts {
   readonly store: ObjectStore;
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
-  readonly watch: Takeover | undefined;
   readonly owned: OwnedPartitions;
-  readonly moves: MoveQueue;
-  readonly turns: MoveTurns;
-  /** Undefined: partitions are moved by command only. */
-  readonly balancer: Balancer | undefined;
-  readonly access: AccessWatch | undefined;
   readonly recovered: RecoveredOpening;
-  readonly groups: GroupCoordinator;
-  readonly transactions: TransactionCoordinator;
-  readonly reconciliation: Reconciliation;
   readonly waiters: FetchWaiters;
-  readonly retention: Retention;
-  readonly merging: Merging;
-  readonly compaction: Compaction;
+  readonly cluster: Cluster;
+  readonly security: Security;
+  readonly coordinators: Coordinators;
+  readonly maintenance: Maintenance;
   readonly server: KafkaServer;
-  readonly tokenExpiry: TokenExpiry;
   readonly http: HttpServer | undefined;
   readonly handlers: readonly ApiHandler[];
 }
@@ -94,15 +77,14 @@ export class Broker {
 
   /** Serves, and says so in one line; what recovery found is opened in the background. */
   async start(facts: StartFacts): Promise<void> {
-    const { config, world, store, metadata, owned, recovered, groups, transactions, server, http, handlers } = this.parts;
+    const { config, world, store, metadata, owned, recovered, cluster, coordinators, server, http, handlers } = this.parts;
     const { storage } = owned;
     this.missingWalIds = facts.missingWalIds;
     for (const id of storage.getRecoveredStreams()) {
       if (metadata.image.getTopicById(id.topicId) === undefined) storage.dropRecovered(id);
     }
     server.startServing(handlers, () => metadata.catchUp());
-    groups.loadOwned();
-    transactions.loadOwned();
+    coordinators.loadOwned();
     world.logger.info("broker.started", `Weir ${facts.version} serves`, {
       version: facts.version,
       readyMs: Math.round(world.clock.monotonicMs() - facts.startedMs),
@@ -121,23 +103,18 @@ export class Broker {
       recovering: storage.getRecoveredStreams().length,
       ...facts.steps,
     });
-    this.parts.reconciliation.start();
-    this.parts.balancer?.start();
-    this.parts.access?.start();
-    // Groups and transactions of which nothing but a tail was there are found once that is open.
-    recovered.run(storage.getRecoveredStreams()).then(() => {
-      groups.loadOwned();
-      transactions.loadOwned();
-    }, world.onBug);
+    coordinators.start();
+    cluster.start();
+    // Groups and transactions whose records are all in the WAL are found once their partitions are open.
+    recovered.run(storage.getRecoveredStreams()).then(() => coordinators.loadOwned(), world.onBug);
   }
 
-  /** Why clients are not served well now; empty when they are. */
-  /** What /readyz says besides, without being unready. */
+  /** What /readyz reports without making the broker unready. */
   getWarnings(): readonly string[] {
-    const difference = this.parts.access?.difference;
-    return difference === undefined ? [] : [`the brokers of the cluster do not check their clients alike: ${difference}`];
+    return this.parts.cluster.getWarnings();
   }
 
+  /** Why clients are not served well now. Empty if they are. */
   getReadinessProblems(): readonly string[] {
     const problems: string[] = [];
     if (this.isDraining) problems.push("the broker is draining");
@@ -165,15 +142,12 @@ export class Broker {
    */
   async drain(reason: string, deadlineMs: number): Promise<boolean> {
     this.isDraining = true;
-    this.parts.watch?.close();
-    this.parts.balancer?.close();
-    this.parts.access?.close();
-    this.parts.moves.close();
-    this.parts.tokenExpiry.close();
-    this.parts.compaction.close();
-    this.parts.reconciliation.close();
-    const { config, world, server, owned, recovered, groups, transactions, waiters, retention, merging, metadata, peers, store, http } =
-      this.parts;
+    const { world, store, metadata, peers, owned, recovered, waiters, server, http } = this.parts;
+    const { cluster, security, coordinators, maintenance } = this.parts;
+    cluster.close();
+    security.close();
+    maintenance.beginDrain();
+    coordinators.beginDrain();
     const { storage, partitions } = owned;
     const startedMs = world.clock.monotonicMs();
     world.logger.info(
@@ -191,14 +165,12 @@ export class Broker {
       deadline.resolve("late");
     });
     const work = async (): Promise<"done"> => {
-      const hasLeft = await this.parts.turns.takeNow(depart({ metadata, peers, owned, nodeId: config.nodeId, logger: world.logger }));
+      const hasLeft = await cluster.depart();
       // The others are about to refuse us.
       if (hasLeft) await peers.close();
       // Members that wait for a rebalance would hold up the drain: they are told to look for another coordinator.
-      groups.close();
-      transactions.close();
-      retention.close();
-      merging.close();
+      coordinators.close();
+      maintenance.close();
       const answered = server.drain(deadlineMs * REQUESTS_SHARE);
       waiters.drain();
       await answered;
@@ -233,11 +205,8 @@ export class Broker {
 
   private fenceOff(reason: Trouble): void {
     this.parts.server.abort();
-    this.parts.watch?.close();
-    this.parts.balancer?.close();
-    this.parts.access?.close();
-    this.parts.moves.close();
-    this.parts.tokenExpiry.close();
+    this.parts.cluster.close();
+    this.parts.security.close();
     void this.parts.peers.close();
     this.fence.resolve(reason);
   }

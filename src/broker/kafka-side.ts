@@ -1,0 +1,52 @@
+/** The Kafka listeners of a broker: their server, the limits that it gets from the settings, and their advertised ports. */
+import { readAcceptLimits } from "../config/accept-limits.ts";
+import type { Config, ListenerConfig } from "../config/config.ts";
+import type { LiveConfig } from "../config/live-config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { ConfigResourceType } from "../protocol/config-resource.ts";
+import { KafkaServer } from "../server/kafka-server.ts";
+import type { World } from "./world.ts";
+
+export function makeServer(config: Config, world: World): KafkaServer {
+  const { clock, transport, logger, metrics, onBug } = world;
+  return new KafkaServer({
+    clock,
+    transport,
+    logger,
+    metrics,
+    onBug,
+    limits: {
+      maxFrameBytes: config.getNumber("socket.request.max.bytes"),
+      maxPendingRequests: config.getNumber("max.pending.requests.per.connection"),
+      idleMs: config.getNumber("connections.max.idle.ms"),
+      progressTimeoutMs: config.getNumber("request.progress.timeout.ms"),
+    },
+    logins: {
+      maxFrameBytes: config.getNumber("sasl.server.max.receive.size"),
+      failureDelayMs: config.getNumber("connection.failed.authentication.delay.ms"),
+    },
+    requestMemoryBytes: config.requestMemoryBytes,
+    backlog: config.getNumber("socket.listen.backlog.size"),
+    acceptLimits: readAcceptLimits(config),
+  });
+}
+
+/** A listener on port 0 is advertised with the port it got. */
+export function withRealPorts(config: Config, opened: readonly ListenerConfig[]): readonly ListenerConfig[] {
+  return config.advertisedListeners.map((listener) => {
+    const real = opened.find((candidate) => candidate.name === listener.name);
+    return listener.port === 0 && real !== undefined ? { ...listener, port: real.port } : listener;
+  });
+}
+
+/** What clients set at run time for brokers is in force from here on. */
+export function followConfigs(config: LiveConfig, metadata: BrokerMetadata, server: KafkaServer): void {
+  const { BROKER } = ConfigResourceType;
+  const follow = (): void => {
+    const before = config.revision;
+    config.follow(metadata.image.getConfigs(BROKER, ""), metadata.image.getConfigs(BROKER, String(config.nodeId)));
+    if (config.revision !== before) server.limitAccepting(readAcceptLimits(config));
+  };
+  follow();
+  metadata.onChange(follow);
+}

@@ -1,0 +1,147 @@
+/** The details of steps 1 to 5 of `wire-up.ts`: what a start checks in the WAL and the bucket, and why it refuses. */
+import { Trouble } from "../base/trouble.ts";
+import type { Config } from "../config/config.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
+import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
+import type { WalState } from "../metadata/entities.ts";
+import { type FoundClusterId, findClusterId } from "../metadata/log/cluster-id.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { findDirectoryBucketTrouble, probeConditionalWrites } from "../objectstore/probe-store.ts";
+import { ScopedStore } from "../objectstore/scoped-store.ts";
+import { readHeader } from "../storage/wal/header-store.ts";
+import { formatWal } from "../storage/wal/open-wal.ts";
+import type { WalDevice } from "../storage/wal/wal-device.ts";
+import type { WalHeader } from "../storage/wal/wal-format.ts";
+import { hashText } from "./owned-partitions.ts";
+import { refuseLivingPeer } from "./peer-check.ts";
+import type { StartRetry } from "./start-retry.ts";
+import type { World } from "./world.ts";
+
+const LOCKED_PAUSE_MS = 100;
+
+/** Another broker may be giving away what this one left: the WAL is free after that. */
+export async function awaitEvacuation(open: () => Promise<WalDevice>, config: Config, { clock, logger }: World): Promise<WalDevice> {
+  const endMs = clock.monotonicMs() + config.getNumber("drain.timeout.ms");
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await open();
+    } catch (error) {
+      if (!(error instanceof Trouble) || error.code !== "wal-device-busy" || clock.monotonicMs() >= endMs) throw error;
+      if (isFirst)
+        logger.info("broker.waiting", `the WAL is in use, perhaps because its partitions are being handed over: ${error.message}`);
+    }
+    await clock.sleep(LOCKED_PAUSE_MS);
+  }
+}
+
+export async function isClaimed(device: WalDevice, { crc32c }: World): Promise<boolean> {
+  const read = await readHeader(device, crc32c);
+  return read.kind === "valid" && read.header.claimedBy !== undefined;
+}
+
+/** Reads or chooses the cluster's id, and proves that the store supports conditional writes in the cluster's folder. */
+export async function probeStore(config: Config, world: World, store: ObjectStore, retry: StartRetry): Promise<FoundClusterId> {
+  const { random, crc32c } = world;
+  const found = await retry.run("reading the cluster's id", () => findClusterId({ store, random, crc32c }));
+  const unfit = found.exists ? undefined : findDirectoryBucketTrouble(config.objectStore);
+  if (unfit !== undefined) throw unfit;
+  await retry.run("probing conditional writes", () => probeConditionalWrites(new ScopedStore(store, found.clusterId), random));
+  return found;
+}
+
+export async function readOrFormatHeader(config: Config, world: World, device: WalDevice): Promise<WalHeader> {
+  const read = await readHeader(device, world.crc32c);
+  if (read.kind === "valid") return read.header;
+  const kind = getWalKind(config.wal);
+  if (kind.formatsItself) return formatWal(device, world.crc32c, world.random);
+  throw new Trouble({
+    code: "wal-not-formatted",
+    message: `wal=${kind.describe()} has no header of Weir`,
+    remedy: `run \`weir wal format ${kind.path}\` once for a new volume; if it should hold data, this is the wrong device`,
+    retryable: false,
+    exitCode: 2,
+  });
+}
+
+export interface ClusterStep {
+  readonly config: Config;
+  readonly world: World;
+  readonly store: ObjectStore;
+  readonly header: WalHeader;
+  readonly found: FoundClusterId;
+}
+
+export async function openCluster({ config, world, store, header, found }: ClusterStep): Promise<OpenedCluster> {
+  const { claimedBy } = header;
+  const isShared = config.get("cluster.brokers") === "many";
+  const isGiven = config.isSet("node.id") || config.isSet("broker.id");
+  const nodeIdWithoutSetting = claimedBy?.nodeId ?? (isShared ? { ofWal: header.walId } : config.nodeId);
+  const options: OpenClusterOptions = {
+    // A world may also set options of the log, such as `snapshotEverySlots`.
+    ...world,
+    store,
+    found,
+    nodeId: isGiven ? config.nodeId : nodeIdWithoutSetting,
+    allowSeveralBrokers: isShared,
+    replacedRetentionMs: config.getNumber("replaced.object.retention.ms"),
+    ...(claimedBy === undefined ? {} : { walClusterId: claimedBy.clusterId }),
+  };
+  const cluster = await openClusterMetadata(options);
+  refuseOtherNode(cluster.nodeId, config, header);
+  refuseBucketBehind(cluster, header, store);
+  const { clusterId } = cluster.image;
+  if (cluster.previous !== undefined) {
+    const { listeners, walId } = cluster.previous;
+    await refuseLivingPeer({ clusterId, nodeId: cluster.nodeId, listeners }, world, walId === header.walId);
+  }
+  return cluster;
+}
+
+/** WALs on which partitions of this node depended before and after the registration, other than its own. Answers the ids of those that are missed. */
+export function reportOtherWals(
+  before: readonly WalState[],
+  after: readonly WalState[],
+  { logger, restoreCommand }: World,
+): readonly string[] {
+  const missing = new Set(after.map(({ walId }) => walId));
+  for (const { walId, nodeId } of before) {
+    if (missing.has(walId))
+      logger.error(
+        "wal.missing",
+        `partitions are offline because the WAL with their newest records is not attached; if it is lost for good, stop this broker, run \`${restoreCommand}\` (while other brokers run: \`weir wal abandon ${walId}\`) and start it again`,
+        { walId, nodeId },
+      );
+    else
+      logger.info("wal.replaced", "everything of the old WAL is in the object store; its partitions continue with the new one", {
+        walId,
+        nodeId,
+      });
+  }
+  return [...missing];
+}
+
+/** Before the registration, which would fence nobody and help nobody. `openWal` checks again. */
+function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: WalHeader): void {
+  if (claimedBy === undefined || claimedBy.nodeId === nodeId) return;
+  const place = getWalKind(wal).describe();
+  throw new Trouble({
+    code: "wal-foreign",
+    message: `wal=${place} (${walId}) belongs to node.id=${claimedBy.nodeId} of cluster ${claimedBy.clusterId}, and this broker has node.id=${nodeId}`,
+    remedy: "give this broker a WAL of its own, or the node.id of this one",
+    retryable: false,
+    exitCode: 2,
+  });
+}
+
+/** Before anything is written: the WAL remembers a slot that this bucket has not, or has otherwise. `openWal` checks again. */
+function refuseBucketBehind({ image }: OpenedCluster, { walId, metadataSlot: seen }: WalHeader, store: ObjectStore): void {
+  if (seen === undefined || seen.slot < image.slot) return;
+  if (seen.slot === image.slot && seen.hash === hashText(image.hash)) return;
+  throw new Trouble({
+    code: "bucket-behind",
+    message: `${store.description} ends at metadata slot ${image.slot}, and the WAL ${walId} has seen ${seen.slot === image.slot ? "another" : "slot"} ${seen.slot}`,
+    remedy: "the bucket is an older copy or another one: point object.store at the one that this WAL was used with",
+    retryable: false,
+    exitCode: 2,
+  });
+}

@@ -1,0 +1,94 @@
+/**
+ * Constructs what a broker does together with other brokers. It watches them from step 5 of `wire-up.ts`, when it is registered.
+ * It moves partitions from step 7, when it can own them.
+ */
+import { AccessWatch, readAuthorizerMode } from "../cluster/access-watch.ts";
+import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
+import { followMembers } from "../cluster/membership.ts";
+import { Balancer } from "../cluster/moves/balancer.ts";
+import { depart } from "../cluster/moves/departure.ts";
+import { MoveQueue } from "../cluster/moves/move-queue.ts";
+import { MoveTurns } from "../cluster/moves/move-turns.ts";
+import { PeerClusterAdmin } from "../cluster/peer-cluster-admin.ts";
+import { FailureDetector } from "../cluster/takeover/failure-detector.ts";
+import { Takeover } from "../cluster/takeover/takeover.ts";
+import type { Config } from "../config/config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { ProcessFencer } from "../machine/process-fencer.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { OwnedPartitions } from "./owned-partitions.ts";
+import type { World } from "./world.ts";
+
+export interface MembershipInputs {
+  readonly config: Config;
+  readonly world: Pick<World, "clock" | "logger" | "metrics" | "neighbours" | "evacuators" | "findNetworkFileSystem" | "onBug">;
+  readonly metadata: BrokerMetadata;
+  readonly peers: PeerNetwork;
+  /** `cluster.brokers=many` */
+  readonly isShared: boolean;
+}
+
+export interface Membership {
+  /** This broker takes over no other after it. */
+  close(): void;
+}
+
+/** Connects to the other brokers, and takes over those that die. */
+export function wireMembership({ config, world, metadata, peers, isShared }: MembershipInputs): Membership {
+  const { clock, logger, metrics, neighbours, evacuators, findNetworkFileSystem, onBug } = world;
+  const { nodeId } = config;
+  followMembers({ metadata, peers, nodeId, logger });
+  if (!isShared) return { close: () => {} };
+  const detector = new FailureDetector({ metadata, peers, nodeId, clock });
+  const fencer = new ProcessFencer({ neighbours, findNetworkFileSystem, clock, logger });
+  const hasStandby = config.getBoolean("takeover.standby.enable");
+  return new Takeover({ metadata, peers, detector, fencer, evacuators, nodeId, hasStandby, clock, logger, metrics, onBug });
+}
+
+export interface ClusterInputs extends MembershipInputs {
+  readonly membership: Membership;
+  readonly owned: OwnedPartitions;
+}
+
+export interface Cluster {
+  readonly admin: ClusterAdmin;
+  /** Call it when the broker serves. */
+  start(): void;
+  /** Differences between the brokers that an operator should know of. */
+  getWarnings(): readonly string[];
+  /** Stops takeovers, balancing and moves. `depart` still works. */
+  close(): void;
+  /** Hands all partitions over to other brokers. True: this broker has left the cluster. */
+  depart(): Promise<boolean>;
+}
+
+export function wireCluster({ config, world, metadata, peers, isShared, membership, owned }: ClusterInputs): Cluster {
+  const { clock, logger, metrics, neighbours, onBug } = world;
+  const { nodeId } = config;
+  const { ownership, handOver } = owned;
+  const turns = new MoveTurns({ metadata, peers, neighbours, nodeId, clock });
+  const moves = new MoveQueue({ ownership, handOver, turns, metadata, nodeId, clock, logger, onBug });
+  const admin = new PeerClusterAdmin({ metadata, peers, moves, nodeId, clock, stance: readAuthorizerMode(config) });
+  const askAuthorizerModes = (deadlineMs: number) => admin.listStances(deadlineMs);
+  const access = isShared ? new AccessWatch({ askAuthorizerModes, clock, logger, metrics, onBug }) : undefined;
+  const isBalanced = isShared && config.getBoolean("auto.leader.rebalance.enable");
+  const balancer = isBalanced ? new Balancer({ metadata, admin, peers, moves, nodeId, clock, logger, metrics, onBug }) : undefined;
+  return {
+    admin,
+    start() {
+      balancer?.start();
+      access?.start();
+    },
+    getWarnings() {
+      const difference = access?.difference;
+      return difference === undefined ? [] : [`the brokers of the cluster do not check their clients alike: ${difference}`];
+    },
+    close() {
+      membership.close();
+      balancer?.close();
+      access?.close();
+      moves.close();
+    },
+    depart: () => turns.takeNow(depart({ metadata, peers, owned, nodeId, logger })),
+  };
+}

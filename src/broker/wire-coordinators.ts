@@ -1,0 +1,146 @@
+/** Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. */
+import { isWalMissing } from "../cluster/membership.ts";
+import type { Config } from "../config/config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { MarkerWriter } from "../coordinator/marker-writer.ts";
+import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
+import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+import { ClusterGate } from "../transaction/cluster-gate.ts";
+import { ClusterMarkerWriter } from "../transaction/cluster-marker-writer.ts";
+import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
+import { Reconciliation } from "../transaction/reconciliation.ts";
+import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
+import type { OwnedPartitions } from "./owned-partitions.ts";
+import type { World } from "./world.ts";
+
+export interface CoordinatorInputs {
+  readonly config: Config;
+  readonly world: Pick<World, "clock" | "random" | "logger" | "metrics" | "crc32c" | "onBug"> & {
+    /** A world may have the logs of coordinators rewritten at a smaller size than the default. */
+    readonly rewriteAboveBytes?: number | undefined;
+  };
+  readonly metadata: BrokerMetadata;
+  readonly peers: PeerNetwork;
+  /** `cluster.brokers=many` */
+  readonly isShared: boolean;
+  readonly owned: OwnedPartitions;
+  readonly decompress: Decompress;
+}
+
+export interface Coordinators {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  /** Asks the coordinator of a transaction, on whichever broker it is. */
+  readonly gate: TransactionGate;
+  /** For the partitions of this broker. */
+  readonly markers: MarkerWriter;
+  /** Loads the groups and transactions of the partitions that this broker owns. */
+  loadOwned(): void;
+  /** Begins to end the transactions that a lost WAL has left open. */
+  start(): void;
+  /** Stops what `start` began. The coordinators still answer while the partitions are handed over. */
+  beginDrain(): void;
+  /** Waiting clients are sent to another coordinator, and later requests are refused. */
+  close(): void;
+}
+
+export function wireCoordinators(inputs: CoordinatorInputs): Coordinators {
+  const { config, world, metadata, peers, owned } = inputs;
+  const { clock, logger, metrics, onBug } = world;
+  const { ownership, storage, partitions } = owned;
+  const { nodeId } = config;
+  // The coordinators need each other: groups verify the offsets of transactions, and transactions write their markers to groups.
+  const gate: TransactionGate = {
+    verify: (request) => clusterGate.verify(request),
+    tryAwaitChange: (transactionalId) => clusterGate.tryAwaitChange(transactionalId),
+  };
+  const groups = makeGroupCoordinator(inputs, gate);
+  const offsetMarkers = {
+    topicName: GROUPS_TOPIC,
+    writeMarker: (partition: number, marker: TransactionMarker) => groups.writeMarker(partition, marker),
+  };
+  const markers = new LocalMarkerWriter({ metadata, ownership, storage, partitions, groups: offsetMarkers, clock, logger });
+  const transactions = makeTransactionCoordinator(inputs, new ClusterMarkerWriter({ local: markers, peers, metadata, nodeId }));
+  const clusterGate = new ClusterGate({ local: transactions, metadata, peers, nodeId });
+  const reconciliation = new Reconciliation({
+    nodeId,
+    metadata,
+    ranges: metadata.committedRanges,
+    ownership,
+    partitions,
+    peers,
+    transactions,
+    markers,
+    clock,
+    logger,
+    metrics,
+    onBug,
+  });
+  return {
+    groups,
+    transactions,
+    gate,
+    markers,
+    loadOwned() {
+      groups.loadOwned();
+      transactions.loadOwned();
+    },
+    start: () => reconciliation.start(),
+    beginDrain: () => reconciliation.close(),
+    close() {
+      reconciliation.close();
+      groups.close();
+      transactions.close();
+    },
+  };
+}
+
+function makeGroupCoordinator(inputs: CoordinatorInputs, gate: TransactionGate): GroupCoordinator {
+  const { config, world, metadata, isShared, owned, decompress } = inputs;
+  const { clock, random, logger, metrics, crc32c, onBug, rewriteAboveBytes } = world;
+  const { ownership, storage, partitions, topicRules } = owned;
+  return new GroupCoordinator({
+    config,
+    metadata,
+    ownership,
+    storage,
+    partitions,
+    topicRules,
+    gate,
+    decompress,
+    crc32c,
+    clock,
+    random,
+    logger,
+    metrics,
+    onBug,
+    rewriteAboveBytes,
+    movingRanges: isShared ? metadata.committedRanges : undefined,
+  });
+}
+
+function makeTransactionCoordinator(inputs: CoordinatorInputs, markers: MarkerWriter): TransactionCoordinator {
+  const { config, world, metadata, peers, isShared, owned, decompress } = inputs;
+  const { clock, logger, metrics, crc32c, onBug, rewriteAboveBytes } = world;
+  const { ownership, storage, partitions, topicRules } = owned;
+  return new TransactionCoordinator({
+    config,
+    metadata,
+    ownership,
+    storage,
+    partitions,
+    topicRules,
+    markers,
+    decompress,
+    crc32c,
+    clock,
+    logger,
+    metrics,
+    onBug,
+    rewriteAboveBytes,
+    movingRanges: isShared ? metadata.committedRanges : undefined,
+    keepsHistory: () => isWalMissing(metadata.image, peers, config.nodeId),
+  });
+}

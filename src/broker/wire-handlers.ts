@@ -1,0 +1,78 @@
+/** Constructs the handlers of Kafka's requests from the parts that the other `wire-` files return. */
+import type { ApiHandler } from "../api/handler.ts";
+import { createApiHandlers } from "../api/registry.ts";
+import type { Config } from "../config/config.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { Decompress } from "../partition/batch/batch-validation.ts";
+import type { FetchWaiters } from "../partition/fetch-waiters.ts";
+import { decompress as decompressBytes } from "../protocol/compression.ts";
+import { ConfigResourceType } from "../protocol/config-resource.ts";
+import { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
+import type { OwnedPartitions } from "./owned-partitions.ts";
+import type { Cluster } from "./wire-cluster.ts";
+import type { Coordinators } from "./wire-coordinators.ts";
+import type { Security } from "./wire-security.ts";
+import type { World } from "./world.ts";
+
+export interface HandlerInputs {
+  readonly config: Config;
+  readonly world: Pick<World, "clock" | "random" | "logger" | "metrics" | "storeUsage" | "crc32c" | "blockCodecs">;
+  readonly metadata: BrokerMetadata;
+  readonly owned: OwnedPartitions;
+  readonly cluster: Cluster;
+  readonly security: Security;
+  readonly coordinators: Coordinators;
+  readonly waiters: FetchWaiters;
+  readonly decompress: Decompress;
+}
+
+export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
+  const { config, world, metadata, owned, cluster, security, coordinators, waiters, decompress } = inputs;
+  const { clock, random, logger, metrics, storeUsage, crc32c, blockCodecs } = world;
+  const { storage, partitions, topicRules } = owned;
+  const { authorizer, credentials, tokens, quotas } = security;
+  const { groups, transactions, gate, markers } = coordinators;
+  return createApiHandlers({
+    config,
+    metadata,
+    ranges: metadata.committedRanges,
+    admin: cluster.admin,
+    storage,
+    partitions,
+    topicRules,
+    waiters,
+    authorizer,
+    credentials,
+    tokens,
+    quotas,
+    groups,
+    transactions,
+    gate,
+    markers,
+    decompress,
+    blockCodecs,
+    crc32c,
+    clock,
+    random,
+    logger,
+    metrics,
+    storeUsage,
+    ...(config.getBoolean("client.metrics.enable") ? { clientMetrics: receiveClientMetrics(inputs) } : {}),
+  });
+}
+
+function receiveClientMetrics({ config, world, metadata }: HandlerInputs): ClientMetrics {
+  const { clock, metrics, crc32c, blockCodecs } = world;
+  const { CLIENT_METRICS } = ConfigResourceType;
+  return new ClientMetrics({
+    clock,
+    metrics,
+    crc32c,
+    maxBytes: config.getNumber("telemetry.max.bytes"),
+    decompress: (codec, bytes, maxBytes) => decompressBytes(codec, bytes, maxBytes, blockCodecs),
+    subscriptions: {
+      getToken: () => metadata.image.getConfigsToken(CLIENT_METRICS),
+      list: () => Array.from(metadata.image.configuredResources(CLIENT_METRICS), (name) => metadata.image.getConfigs(CLIENT_METRICS, name)),
+    },
+  });
+}

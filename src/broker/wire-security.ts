@@ -1,0 +1,91 @@
+/**
+ * Constructs what checks a broker's clients. Logins are known from step 5 of `wire-up.ts`, when the broker is registered.
+ * The authorizer and the quotas follow in step 7, before the first client is served.
+ */
+import type { Config } from "../config/config.ts";
+import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import type { HttpAuthenticator } from "../console/http-authenticator.ts";
+import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { OwnResourceType } from "../metadata/own-resources.ts";
+import { AclAuthorizer } from "../security/acl-authorizer.ts";
+import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
+import { CredentialStore } from "../security/credential-store.ts";
+import { Quotas } from "../security/quotas.ts";
+import { makeMechanisms } from "../security/sasl/mechanisms.ts";
+import { TokenExpiry } from "../security/token-expiry.ts";
+import { TokenStore } from "../security/token-store.ts";
+import type { KafkaServer } from "../server/kafka-server.ts";
+import { enableHttpLogins } from "./http-side.ts";
+import type { World } from "./world.ts";
+
+export interface LoginInputs {
+  readonly config: Config;
+  readonly world: Pick<World, "clock" | "random" | "logger" | "metrics" | "askWeb" | "onBug">;
+  readonly metadata: BrokerMetadata;
+  readonly server: KafkaServer;
+}
+
+export interface Logins {
+  readonly credentials: CredentialStore;
+  readonly tokens: TokenStore;
+  /** Stops the expiry of delegation tokens. */
+  close(): void;
+}
+
+/** Tells the server who may log in, and ends the connections of users and tokens that are no longer valid. */
+export function wireLogins({ config, world, metadata, server }: LoginInputs): Logins {
+  const { clock, random, logger, metrics, askWeb, onBug } = world;
+  const credentials = new CredentialStore({ metadata, random });
+  const tokens = new TokenStore({ metadata, clock, secretKey: config.get("delegation.token.secret.key") ?? "" });
+  const accounts = { store: credentials, tokens };
+  server.mechanisms = makeMechanisms(accounts, config, { clock, logger, metrics, askWeb, onBug, closed: server.closed });
+  const expiry = new TokenExpiry({
+    tokens,
+    clock,
+    logger,
+    onBug,
+    checkEveryMs: config.getNumber("delegation.token.expiry.check.interval.ms"),
+    deadlineMs: config.getNumber("request.timeout.ms"),
+    endLogins: () => server.endInvalidLogins(),
+  });
+  followResources(metadata, OwnResourceType.USER, () => server.endInvalidLogins());
+  followResources(metadata, OwnResourceType.DELEGATION_TOKEN, () => expiry.tokensChanged());
+  return { credentials, tokens, close: () => expiry.close() };
+}
+
+function followResources(metadata: BrokerMetadata, type: number, onChange: () => void): void {
+  let seen = metadata.image.getConfigsToken(type);
+  metadata.onChange(() => {
+    const current = metadata.image.getConfigsToken(type);
+    if (current === seen) return;
+    seen = current;
+    onChange();
+  });
+}
+
+export interface SecurityInputs {
+  readonly config: Config;
+  readonly world: Pick<World, "clock" | "logger" | "metrics">;
+  readonly metadata: BrokerMetadata;
+  readonly server: KafkaServer;
+  readonly logins: Logins;
+  /** Undefined: the HTTP listener asks for no login. */
+  readonly authenticator: HttpAuthenticator | undefined;
+}
+
+export interface Security extends Logins {
+  readonly authorizer: Authorizer;
+  readonly quotas: Quotas;
+}
+
+export function wireSecurity({ config, world, metadata, server, logins, authenticator }: SecurityInputs): Security {
+  const { clock, logger, metrics } = world;
+  const { credentials, tokens } = logins;
+  const settings = readAuthorizerSettings(config);
+  const authorizer = settings === undefined ? ALLOW_ALL : new AclAuthorizer({ settings, metadata, logger, metrics });
+  if (authenticator !== undefined)
+    enableHttpLogins(authenticator, { config, metadata, credentials, authorizer, mechanisms: server.mechanisms });
+  const quotas = new Quotas({ config, clock, metrics, metadata });
+  server.limitAddresses((host) => quotas.countConnection(host));
+  return { credentials, tokens, authorizer, quotas, close: () => logins.close() };
+}
