@@ -41,8 +41,9 @@ export function recordName(pair: RecordPair): string {
 /** Import lines for what `code` uses. `up` leads from the file's folder to src/protocol. */
 function imports(code: string, up: string): string {
   const groups: [file: string, types: string[], values: string[]][] = [
-    ["api-definition.ts", ["ApiDefinition", "CoordinatorRecordDefinition", "Records", "UnknownTaggedField"], []],
+    ["api-definition.ts", ["ApiDefinition", "CoordinatorRecordDefinition"], []],
     ["codec-error.ts", [], ["requireNonNull", "unsupportedField"]],
+    ["field-types.ts", ["Records", "UnknownTaggedField"], []],
     ["reader.ts", ["Reader"], ["ZERO_UUID"]],
     ["writer.ts", ["Writer"], ["NO_BYTES", "NO_TAG", "NO_TAGS"]],
   ];

@@ -2,10 +2,11 @@
  * Idempotent batches that came before this broker knew their topic or partition. It may hear of it before the next batch of the connection, which must not overtake the
  * refused one (`partition/refused-sequences.ts`). A topic is remembered as the request names it, by name or by id.
  */
+
 import { readBatchProducer } from "../partition/batch/batch-validation.ts";
 import { RefusedSequences, type SequencePlace } from "../partition/refused-sequences.ts";
-import type { Records } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import type { Records } from "../protocol/field-types.ts";
 import type { PartitionProduceResponse, TopicProduceData } from "../protocol/messages/produce.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import { findTopicNameError } from "./topics/topic-names.ts";

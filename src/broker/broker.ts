@@ -3,7 +3,7 @@
 import type { ApiHandler } from "../api/handler.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
-import type { HttpServer } from "../console/http-server.ts";
+import type { HttpServer } from "../console/http-listener.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";

@@ -3,7 +3,7 @@
 import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { HttpAuthenticator } from "../console/http-authenticator.ts";
-import type { HttpServer } from "../console/http-server.ts";
+import type { HttpServer } from "../console/http-listener.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { Authorizer } from "../security/authorizer.ts";

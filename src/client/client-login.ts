@@ -1,13 +1,19 @@
 /** Logs a connection in by SASL, before its first other request, and again before the session ends (KIP-368). */
+
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
+import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeRequest, saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
 import { ScramClient, type ScramIdentity } from "../security/sasl/scram-client.ts";
 import { randomText, SCRAM_MECHANISMS } from "../security/scram.ts";
-import type { ClientConnection } from "./client-connection.ts";
 import { expectNone } from "./client-troubles.ts";
+
+/** The part of a `ClientConnection` that a login uses. */
+export interface LoginConnection {
+  request<Request, Response>(api: ApiDefinition<Request, Response>, message: Request, bounds?: { readonly min: number }): Promise<Response>;
+}
 
 export interface PasswordLogin extends ScramIdentity {
   readonly mechanism: string;
@@ -28,7 +34,7 @@ const REFUSAL_SEEN = Buffer.from("\x01");
  * Answers for how many ms the login counts; 0: for as long as the connection lasts. Rejects with Trouble "sasl-authentication-failed", "unsupported-sasl-mechanism" or
  * "illegal-sasl-state". None is worth another try.
  */
-export async function logIn(connection: Pick<ClientConnection, "request">, login: ClientLogin, random: Random): Promise<number> {
+export async function logIn(connection: LoginConnection, login: ClientLogin, random: Random): Promise<number> {
   const { mechanism } = login;
   const { errorCode, mechanisms } = await connection.request(saslHandshakeApi, newSaslHandshakeRequest({ mechanism }), { min: 1 });
   if (errorCode === ErrorCodes.ILLEGAL_SASL_STATE) {

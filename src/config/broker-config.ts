@@ -1,4 +1,5 @@
 /** What a broker starts with: all settings with defaults, and the typed view of those that the rooms act on. Immutable; `live-config.ts` lies above it. */
+
 import { assert } from "../base/assert.ts";
 import { parseAddressOverrides } from "./accept-limits.ts";
 import type { Config, HostAndPort, HttpListenerConfig, ListenerConfig, ObjectStoreConfig, WalConfig, WalWriteMethod } from "./config.ts";
@@ -6,10 +7,10 @@ import { findGroupMistake } from "./group-checks.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { parseObjectStore, parseWal, splitWal } from "./places.ts";
-import { readListenerSecurity, readTls, type SettingReader } from "./security/listener-security.ts";
+import { readListenerSecurity, readTls } from "./security/listener-security.ts";
+import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
-import { parseBrokerCount } from "./several-brokers.ts";
-import { badValue, type SetValue, splitList } from "./values.ts";
+import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
 
 const HTTP_SCHEME = /^https?:\/\//i;
 const NOTHING_DYNAMIC = { own: undefined, forAll: undefined } as const;

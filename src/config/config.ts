@@ -1,13 +1,13 @@
 /** The frozen configuration as the rooms see it. Settings are declared once in `settings.ts`; this is their typed view. */
 
 import type { SizeLimits } from "./limits.ts";
-import type { ListenerSecurity, TlsConfig } from "./security/listener-security.ts";
+import type { ListenerSecurity, SecurityProtocol, TlsConfig } from "./security/listener-security.ts";
 import type { SettingName } from "./settings.ts";
 
 export interface ListenerConfig {
   /** "PLAINTEXT", "EXTERNAL", ... */
   readonly name: string;
-  readonly securityProtocol: "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
+  readonly securityProtocol: SecurityProtocol;
   /** As written; "" means all interfaces. */
   readonly host: string;
   readonly port: number;

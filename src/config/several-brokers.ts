@@ -7,7 +7,7 @@ import type { BrokerConfig } from "./broker-config.ts";
 import type { HttpListenerConfig, ListenerConfig } from "./config.ts";
 import { deriveMemoryDefaults } from "./limits.ts";
 import { splitWal } from "./places.ts";
-import { badValue } from "./values.ts";
+import { badValue, MOST_BROKERS, parseBrokerCount } from "./values.ts";
 import { getWalKind } from "./wal-kinds.ts";
 
 export interface Machine {
@@ -22,20 +22,11 @@ export interface BrokerShare {
   readonly overrides: readonly string[];
 }
 
-const MOST_BROKERS = 64;
 /** `auto`: one broker uses about four cores when it is busy: event loop, compression, WAL and TLS. */
 const CORES_PER_BROKER = 4;
 /** `auto`: with less, a broker takes only small batches (`limits.ts`). */
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
-
-/** Throws Trouble "config-bad-value". */
-export function parseBrokerCount(text: string, source: string): number | "auto" {
-  if (text === "auto") return text;
-  const count = Number(text);
-  if (/^\d+$/.test(text) && count >= 1 && count <= MOST_BROKERS) return count;
-  throw badValue("brokers", text, `an integer from 1 to ${MOST_BROKERS}, or auto`, source);
-}
 
 /**
  * One share for each broker; empty for a single broker, which takes the configuration as it is. `auto` has a share even for one: the cluster can have had more on

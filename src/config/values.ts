@@ -116,3 +116,13 @@ export function describeExpected(setting: Setting): string {
 export function isLoopbackHost(host: string): boolean {
   return /^(localhost|127\.\d+\.\d+\.\d+|\[?::1\]?)$/i.test(host);
 }
+
+export const MOST_BROKERS = 64;
+
+/** Throws Trouble "config-bad-value". */
+export function parseBrokerCount(text: string, source: string): number | "auto" {
+  if (text === "auto") return text;
+  const count = Number(text);
+  if (/^\d+$/.test(text) && count >= 1 && count <= MOST_BROKERS) return count;
+  throw badValue("brokers", text, `an integer from 1 to ${MOST_BROKERS}, or auto`, source);
+}

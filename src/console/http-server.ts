@@ -7,10 +7,12 @@
  *
  * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `http-authenticator.ts` says who may read them.
  */
+
 import { formatRemote } from "../base/ip-address.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";
+import type { HttpServer } from "./http-listener.ts";
 import { type HttpWorld, serveHttps } from "./https-server.ts";
 
 export interface HttpSources {
@@ -24,14 +26,6 @@ export interface HttpSources {
   readonly metricsContentType: string;
   /** Who may read what names topics and groups. Undefined: everybody. */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
-}
-
-export interface HttpServer {
-  readonly host: string;
-  readonly port: number;
-  /** New connections see the new certificate. */
-  renewTls(tls: TlsSettings): void;
-  close(): Promise<void>;
 }
 
 export interface HttpPlace {

@@ -2,12 +2,13 @@
  * HTTP over the same TLS listeners as Kafka's: they know the client's certificate, give up slow handshakes, and take a new certificate without closing the port. The
  * runtime's own HTTP server can do none of it. Its parser takes any stream as a connection.
  */
+
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { Duplex } from "node:stream";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } from "../base/transport.ts";
 import type { HttpCaller } from "./http-authenticator.ts";
-import type { HttpServer } from "./http-server.ts";
+import type { HttpServer } from "./http-listener.ts";
 
 const BACKLOG = 128;
 const MAX_CONNECTIONS = 1000;

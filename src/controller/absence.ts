@@ -6,6 +6,7 @@
  *
  * Neighbours: `controller.ts` asks before a batch that places partitions; `recovery/outside-presence.ts` checks for processes without peers.
  */
+
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { isServing } from "../metadata/broker-status.ts";
@@ -15,8 +16,7 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 import { PING } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { Change, Request } from "./changes.ts";
-
-export type IsAbsent = (broker: BrokerState) => boolean;
+import type { IsAbsent } from "./placement.ts";
 
 /** Whether the process of this registration lives. Resolves within PRESENCE_WITHIN_MS. */
 export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;

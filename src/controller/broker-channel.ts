@@ -6,12 +6,13 @@
  *
  * A change can be withdrawn. It may still be made if it is in a slot that is being written, or in line at the controller. Both come before whatever is asked later.
  */
+
 import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
+import type { Occupation } from "./changes.ts";
 import { type Answer, type BrokerRegistration, type Change, type ChangeOutcome, estimateBytes, type Request } from "./changes.ts";
 import { takenTrouble } from "./node-id.ts";
 import { changedTrouble, oldReleaseTrouble } from "./registration.ts";
-import type { Occupation } from "./sole-broker.ts";
 
 /** Resolves when the answer is certain, whoever is controller meanwhile. It passes over "stale": that is the answer to a copy which nobody waits for. */
 export type ControllerLink = (request: Request) => Promise<Answer>;

@@ -27,7 +27,13 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
-import type { Occupation } from "./sole-broker.ts";
+
+/** Why a node id may not register. */
+export interface Occupation {
+  readonly by: BrokerState;
+  /** Topics with partitions of a broker that has signed off; undefined when it has not. */
+  readonly topicNames: readonly string[] | undefined;
+}
 
 export interface BrokerRegistration {
   readonly nodeId: number;

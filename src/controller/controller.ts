@@ -6,6 +6,7 @@
  * down, reads to the end, waits a random time, and evaluates its own requests anew; those that were applied after all are known by sequence number. Requests that
  * other brokers have forwarded go back to them.
  */
+
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { type Random, randomUuid } from "../base/random.ts";
@@ -18,10 +19,11 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { ImageDraft } from "../metadata/image-draft.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import { type CheckPresence, findPresent, type IsAbsent } from "./absence.ts";
+import { type CheckPresence, findPresent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
+import type { IsAbsent } from "./placement.ts";
 import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
 

@@ -17,10 +17,11 @@ import { assignmentRecords, orphanRemovals } from "../metadata/replica-assignmen
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { readWalPlaceNote, walPlaceNote } from "../metadata/wal-places.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
-import type { IsAbsent } from "./absence.ts";
 import type { Change, ChangeOutcome, HandedPartition, LeaveReason, TopicOutcomeKind, UncleanedRelease } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
+import type { IsAbsent } from "./placement.ts";
 import { PartitionPlacer } from "./placement.ts";
+import type { DraftEditor } from "./registration.ts";
 import { tryRaiseFormat } from "./registration.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
@@ -30,7 +31,7 @@ export const MAX_RANGES_PER_OBJECT = 200_000;
 
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
-export class Evaluation {
+export class Evaluation implements DraftEditor {
   readonly draft: ImageDraft;
   readonly records: MetadataRecord[] = [];
   readonly #placer: PartitionPlacer;

@@ -9,7 +9,8 @@ import { isServing } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import type { Placement } from "../metadata/record-parts.ts";
-import type { IsAbsent } from "./absence.ts";
+
+export type IsAbsent = (broker: BrokerState) => boolean;
 
 /** A topic with more partitions is placed in longer runs, which bounds its record. */
 const RUNS_PER_BROKER = 64;

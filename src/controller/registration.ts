@@ -18,11 +18,20 @@ import {
 import { endedEpochNote } from "../metadata/ended-epochs.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
 import { walPlaceNote } from "../metadata/wal-places.ts";
 import type { Request, Verdict } from "./changes.ts";
-import type { Evaluation } from "./evaluate.ts";
 
-export function register(evaluation: Evaluation, { registration }: Extract<Request, { kind: "register" }>): Verdict {
+/** The part of an `Evaluation` that registrations use. */
+export interface DraftEditor {
+  readonly draft: ImageDraft;
+  /** Applies the record to the draft, and keeps it for the slot. */
+  add(record: MetadataRecord): void;
+  moveToWal(fromWalId: string, nodeId: number, walId: string): void;
+  forgetWalPlace(walId: string): void;
+}
+
+export function register(evaluation: DraftEditor, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
   const { member, isNodeIdChosen: _, expectedEpoch, ...registered } = registration;
   const { nodeId, incarnation, walId } = registration;
@@ -63,7 +72,7 @@ export function register(evaluation: Evaluation, { registration }: Extract<Reque
 }
 
 /** The next registration replaces the only record of where this WAL is. */
-function noteFormerWal(evaluation: Evaluation, { nodeId, walId }: BrokerState): void {
+function noteFormerWal(evaluation: DraftEditor, { nodeId, walId }: BrokerState): void {
   const { draft } = evaluation;
   const place = (draft.getMember(nodeId) ?? readMemberNote(draft, nodeId))?.member.walPlace;
   const isNeeded = [...draft.topics()].some(({ partitions }) => partitions.some(({ ownerWalId }) => ownerWalId === walId));
@@ -71,7 +80,7 @@ function noteFormerWal(evaluation: Evaluation, { nodeId, walId }: BrokerState): 
 }
 
 /** The broker that stopped last had nobody to give its partitions to. They are in the object store, for whoever starts next. */
-function adoptPartitions(evaluation: Evaluation, nodeId: number, walId: string): void {
+function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string): void {
   const { draft } = evaluation;
   const stopped = [...draft.brokers()].filter((other) => other.nodeId !== nodeId && isEmptyWalNoted(draft, other));
   for (const other of stopped) {
@@ -87,7 +96,7 @@ function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): Brok
 }
 
 /** Answers false, and changes nothing, when a registered broker does not read `level`. Under the first format no other broker can be running. */
-export function tryRaiseFormat(evaluation: Evaluation, level: number): boolean {
+export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
   if (draft.formatLevel >= level) return true;
   const canRead = (broker: BrokerState): boolean => {
@@ -100,7 +109,7 @@ export function tryRaiseFormat(evaluation: Evaluation, level: number): boolean {
 }
 
 /** What the notes of the first format say becomes records. */
-function raiseFormat(evaluation: Evaluation, level: number): void {
+function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
   evaluation.add({ type: "cluster-format", level });
   for (const { nodeId, brokerEpoch } of [...draft.brokers()]) {
@@ -134,7 +143,7 @@ export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nod
 }
 
 /** The last request of a broker that stops and leaves its partitions to its own next start. */
-export function signOff(evaluation: Evaluation, { nodeId, brokerEpoch, isWalEmpty }: Extract<Request, { kind: "sign-off" }>): Verdict {
+export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmpty }: Extract<Request, { kind: "sign-off" }>): Verdict {
   const current = evaluation.draft.getBroker(nodeId);
   // Otherwise the registration of a process that has replaced the asker would go.
   if (current?.brokerEpoch === brokerEpoch && !hasLeft(current)) {

@@ -5,19 +5,13 @@
  * register only after that, and only when no data becomes unreachable by it. The question is decided together with the slot that the registration takes, so of
  * two brokers that start at the same moment one is refused.
  */
+
 import { Trouble } from "../base/trouble.ts";
 import { isRunning } from "../metadata/broker-status.ts";
-import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { LOG_PREFIX, slotKey } from "../metadata/log/keys.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-
-/** Why a node id may not register. */
-export interface Occupation {
-  readonly by: BrokerState;
-  /** Topics with partitions of a broker that has signed off; undefined when it has not. */
-  readonly topicNames: readonly string[] | undefined;
-}
+import type { Occupation } from "./changes.ts";
 
 const TOPICS_NAMED = 3;
 

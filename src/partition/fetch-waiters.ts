@@ -4,21 +4,14 @@
  *
  * Waking says "look again", not "there is enough": the handler reads anew and may wait again.
  */
+
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
+import type { FetchWaiter } from "./fetch-waiter.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;
-
-export interface FetchWaiter {
-  /** It waits for what lies below the last stable offset. */
-  readonly isReadCommitted: boolean;
-  /** `sizeBytes` became readable in a partition it waits on. */
-  addBytes(sizeBytes: number): void;
-  /** Something else changed: look again. */
-  wake(): void;
-}
 
 class Waiter implements FetchWaiter {
   readonly logs: readonly PartitionLog[];

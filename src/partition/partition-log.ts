@@ -10,6 +10,7 @@
  *
  * Neighbours: `partition-registry.ts` opens and closes logs, `fetch-waiters.ts` waits on them, `storage/` stores the bytes.
  */
+
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
@@ -18,7 +19,7 @@ import { addToSequence, patchOffsetAndEpoch, readStoredBatch, type StoredBatch, 
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
-import type { FetchWaiter } from "./fetch-waiters.ts";
+import type { FetchWaiter } from "./fetch-waiter.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
 import { getLastOffset, NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerEntry, ProducerState } from "./producer-state.ts";

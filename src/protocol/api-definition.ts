@@ -4,17 +4,8 @@
  * view into the frame; records is `Records | null`; nullable fields are `T | null`; arrays are JS arrays; unknown tagged fields are kept in
  * `unknownTaggedFields` (absent when none).
  */
-import type { ByteSource } from "../base/byte-source.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
-
-/** Record batches: a view when decoded; when answered, also a reference that the connection resolves. */
-export type Records = Uint8Array | ByteSource;
-
-export interface UnknownTaggedField {
-  readonly tag: number;
-  readonly data: Uint8Array;
-}
 
 export interface ApiDefinition<Request, Response> {
   readonly key: number;

@@ -2,7 +2,7 @@
  * What `weir cluster brokers` shows and Kafka's DescribeCluster has no field for. The request carries an empty tagged field, and the answer one with JSON. Servers and
  * clients that do not know the tag pass over it.
  */
-import type { UnknownTaggedField } from "./api-definition.ts";
+import type { UnknownTaggedField } from "./field-types.ts";
 
 /** Far above those that Kafka gives out one by one. */
 const TAG = 10_100;

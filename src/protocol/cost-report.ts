@@ -1,5 +1,5 @@
 /** What `weir cluster cost` asks each broker: a tagged field of DescribeCluster, as in `broker-report.ts`. */
-import type { UnknownTaggedField } from "./api-definition.ts";
+import type { UnknownTaggedField } from "./field-types.ts";
 
 const TAG = 10_101;
 

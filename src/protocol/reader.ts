@@ -6,8 +6,9 @@
  *
  * Wire types: https://kafka.apache.org/protocol#protocol_types; flexible versions and tagged fields: KIP-482.
  */
-import type { UnknownTaggedField } from "./api-definition.ts";
+
 import { DecodeError } from "./codec-error.ts";
+import type { UnknownTaggedField } from "./field-types.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;

@@ -4,9 +4,10 @@
  *
  * Invariant: a Uint8Array kept as a piece must not change until the answer is sent.
  */
+
 import type { ByteSource } from "../base/byte-source.ts";
-import type { Records, UnknownTaggedField } from "./api-definition.ts";
 import { EncodeError } from "./codec-error.ts";
+import type { Records, UnknownTaggedField } from "./field-types.ts";
 import { MAX_STRING_BYTES, ZERO_UUID } from "./reader.ts";
 
 /** What a connection sends, in order. */

@@ -60,7 +60,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   clientSoftwareVersion = "unknown";
 
   private readonly transport: TransportConnection;
-  private readonly shared: ServerShared;
+  private readonly shared: ServerShared<Connection>;
   /** Of strangers until the login. */
   private gate: MemoryGate;
   /** Names clients by their certificates. Undefined where they log in otherwise. */
@@ -91,7 +91,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private progressMarkMs: number;
   private progressBytes = 0;
 
-  constructor(id: number, listenerName: string, transport: TransportConnection, shared: ServerShared, identity: ListenerIdentity = {}) {
+  constructor(
+    id: number,
+    listenerName: string,
+    transport: TransportConnection,
+    shared: ServerShared<Connection>,
+    identity: ListenerIdentity = {},
+  ) {
     const asked = identity.login;
     this.toName = identity.toName;
     this.id = id;

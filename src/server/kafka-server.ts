@@ -64,7 +64,7 @@ const STRANGERS_MEMORY_BYTES = 16 * 1024 * 1024;
 
 export class KafkaServer {
   private readonly options: KafkaServerOptions;
-  private readonly shared: Mutable<ServerShared>;
+  private readonly shared: Mutable<ServerShared<Connection>>;
   private readonly dispatcher: Dispatcher;
   private readonly gate: MemoryGate;
   private readonly connections = new Set<Connection>();

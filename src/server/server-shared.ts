@@ -2,7 +2,6 @@
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
-import type { Connection } from "./connection.ts";
 import type { Dispatcher, RoutedRequest } from "./dispatcher.ts";
 import type { LoginRules } from "./login.ts";
 import type { MemoryGate } from "./memory-gate.ts";
@@ -45,7 +44,8 @@ export interface CloseCause {
   readonly api?: string;
 }
 
-export interface ServerShared {
+/** `Connection` is a parameter, because `connection.ts` imports this file. */
+export interface ServerShared<Connection> {
   /** False while the broker starts, or catches up after a standstill: connections are accepted and wait. */
   readonly isServing: boolean;
   /** Something has arrived, and was not looked at yet. */

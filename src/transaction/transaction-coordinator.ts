@@ -27,6 +27,7 @@ import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { TransactionVersion } from "./transaction-entry.ts";
 import { partitionKey, TRANSACTION_STATES, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
 import { transactionErrorCode } from "./transaction-errors.ts";
 import { declareTransactionMetrics, type TransactionMetrics } from "./transaction-metrics.ts";
@@ -42,7 +43,6 @@ import type {
   TransactionDescription,
   TransactionError,
   TransactionListing,
-  TransactionVersion,
 } from "./transaction-types.ts";
 
 export const TRANSACTIONS_TOPIC = "__transaction_state";

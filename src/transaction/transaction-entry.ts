@@ -16,7 +16,9 @@
  */
 import { assert } from "../base/assert.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import type { TransactionVersion } from "./transaction-types.ts";
+
+/** 0: classic; 1: classic, records in the newer format; 2: the epoch rises with each transaction (KIP-890). Feature "transaction.version". */
+export type TransactionVersion = 0 | 1 | 2;
 
 export const NO_PRODUCER_ID = -1;
 export const NO_EPOCH = -1;

@@ -22,8 +22,8 @@ import {
 } from "../protocol/messages/records/transaction-log.ts";
 import { CONTROL_BIT } from "../protocol/record-batch.ts";
 import { buildBatch, type DecodedRecord } from "../protocol/records.ts";
+import type { TransactionVersion } from "./transaction-entry.ts";
 import { NO_EPOCH, NO_PRODUCER_ID, partitionKey, TRANSACTION_STATES, type TransactionFields } from "./transaction-entry.ts";
-import type { TransactionVersion } from "./transaction-types.ts";
 
 export interface TransactionRecord {
   readonly key: Uint8Array;

@@ -9,6 +9,7 @@
  *       CompleteCommit                          invalid   bump     done      invalid
  *     Versions 0 and 1 take only the same epoch: CompleteX of the same result is done, all else invalid.
  */
+import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   isEpochExhausted,
   MAX_EPOCH,
@@ -18,7 +19,7 @@ import {
   type TransactionEntry,
   type TransactionFields,
 } from "./transaction-entry.ts";
-import type { AddPartitionsRequest, EndRequest, ProducerIdentity, TransactionError, TransactionVersion } from "./transaction-types.ts";
+import type { AddPartitionsRequest, EndRequest, ProducerIdentity, TransactionError } from "./transaction-types.ts";
 
 export interface RuleContext {
   readonly nowMs: number;

@@ -15,6 +15,7 @@
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `transaction-rules.ts` (the decisions), `coordinator/marker-writer.ts`, `transaction-coordinator.ts`.
  */
+
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
@@ -29,6 +30,7 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   NO_EPOCH,
   NO_PRODUCER_ID,
@@ -58,7 +60,6 @@ import type {
   ProducerReview,
   ReviewRequest,
   TransactionError,
-  TransactionVersion,
 } from "./transaction-types.ts";
 
 export interface TransactionShardSettings {

@@ -5,13 +5,14 @@
  * older than that. Nothing is lost by it: what is not durable when a slice is made lies above where the log will begin. An id whose markers are being written is
  * pending too, but its last record may lie far below: it is written. One that was never stored (its first producer is on its way) is not.
  */
+
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { StateRecords } from "../coordinator/log-rewrite.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
+import type { TransactionVersion } from "./transaction-entry.ts";
 import { NO_EPOCH, NO_PRODUCER_ID, type TransactionEntry, type TransactionFields } from "./transaction-entry.ts";
 import { buildTransactionBatches, encodeTransaction, recordBytes, type TransactionRecord } from "./transaction-records.ts";
-import type { TransactionVersion } from "./transaction-types.ts";
 
 export interface TransactionShardState {
   readonly entries: ReadonlyMap<string, TransactionEntry>;

@@ -1,6 +1,7 @@
 /** Words of the transaction room: what the api room asks and is told. Refusals are values; `transaction-errors.ts` gives them their Kafka codes. */
+
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import type { TransactionState } from "./transaction-entry.ts";
+import type { TransactionState, TransactionVersion } from "./transaction-entry.ts";
 
 /** Why a request about a transaction is not done. */
 export type TransactionError =
@@ -29,9 +30,6 @@ export type TransactionError =
   | "epochs-exhausted"
   /** The transaction has more partitions than one batch of __transaction_state can name. */
   | "record-too-large";
-
-/** 0: classic; 1: classic, records in the newer format; 2: the epoch rises with each transaction (KIP-890). Feature "transaction.version". */
-export type TransactionVersion = 0 | 1 | 2;
 
 /** A producer as it names itself. */
 export interface ProducerIdentity {

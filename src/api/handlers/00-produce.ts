@@ -35,8 +35,8 @@ import {
 import { type AppendOutcome, PartitionLog } from "../../partition/partition-log.ts";
 import { RefusedSequences, type SequencePlace } from "../../partition/refused-sequences.ts";
 import { NO_GUARD } from "../../partition/verification.ts";
-import type { Records } from "../../protocol/api-definition.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { Records } from "../../protocol/field-types.ts";
 import {
   newPartitionProduceResponse,
   newProduceResponse,

@@ -18,7 +18,8 @@ import {
   newAddPartitionsToTxnResult,
   newAddPartitionsToTxnTopicResult,
 } from "../../protocol/messages/add-partitions-to-txn.ts";
-import type { AddPartitionsRequest, TransactionVersion } from "../../transaction/transaction-types.ts";
+import type { TransactionVersion } from "../../transaction/transaction-entry.ts";
+import type { AddPartitionsRequest } from "../../transaction/transaction-types.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";

@@ -3,6 +3,7 @@
  * Bitnami's images turn them into settings, and so does this file. A setting that is given by its own name wins, as in Bitnami's image.
  * Variables for TLS apply only where a listener has TLS, and those for users only where one has SASL.
  */
+
 import { basename, join } from "node:path";
 import { SETTINGS } from "../settings.ts";
 import { type ConfigFiles, codeOf, decodeSecret, exists } from "../sources/config-files.ts";
@@ -10,9 +11,9 @@ import { type Environment, readEnvironment, sourceOfVariable } from "../sources/
 import type { ConfigProviders, ProviderWorld } from "../sources/providers.ts";
 import { isFromFile } from "../sources/sources.ts";
 import type { SetValue } from "../values.ts";
-import { jaasKeyOf, PLAIN_MODULE, type SaslListener, USER_OPTION } from "./jaas-settings.ts";
+import { jaasKeyOf, PLAIN_MODULE, USER_OPTION } from "./jaas-settings.ts";
 import { renderJaasEntry } from "./jaas-syntax.ts";
-import type { ListenerPlan } from "./listener-plan.ts";
+import type { ListenerPlan, SaslListener } from "./listener-plan.ts";
 import { ignoredSecurity, isSecurityKey } from "./security-settings.ts";
 
 /** Of Confluent's and Apache's images. */

@@ -3,11 +3,13 @@
  * `NAME.KafkaServer` of the JAAS file, then `KafkaServer`. Weir takes the users of PLAIN and the trust store of OAUTHBEARER from them. An
  * entry that would lose users or a restriction stops the start.
  */
+
 import { Trouble } from "../../base/trouble.ts";
 import { SETTINGS } from "../settings.ts";
 import type { SetValue } from "../values.ts";
 import { type JaasEntry, parseJaasEntry, renderJaasEntry } from "./jaas-syntax.ts";
 import { badJaas, JAAS_PROPERTY, type JaasFile } from "./java-options.ts";
+import type { SaslListener } from "./listener-plan.ts";
 import { ignoredSecurity } from "./security-settings.ts";
 
 export const USER_OPTION = "user_";
@@ -18,14 +20,6 @@ const SERVER_SECTION = "KafkaServer";
 const KAFKA_MODULE = /^(org\.apache\.kafka\.[\w.]+\.)?(Plain|Scram|OAuthBearer)LoginModule$/;
 /** It serves GSSAPI, which no listener can have. */
 const KERBEROS_MODULE = /\.Krb5LoginModule$/;
-
-/** A listener with SASL. */
-export interface SaslListener {
-  /** In lower case, as in keys. */
-  readonly name: string;
-  /** In lower case, as in keys. */
-  readonly mechanisms: readonly string[];
-}
 
 export const jaasKeyOf = (listener: string, mechanism: string): string => `listener.name.${listener}.${mechanism}.${JAAS_KEY}`;
 

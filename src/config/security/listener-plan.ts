@@ -6,7 +6,14 @@
 import { parseListeners } from "../listeners.ts";
 import { SETTINGS } from "../settings.ts";
 import { type SetValue, splitList } from "../values.ts";
-import type { SaslListener } from "./jaas-settings.ts";
+
+/** A listener with SASL. */
+export interface SaslListener {
+  /** In lower case, as in keys. */
+  readonly name: string;
+  /** In lower case, as in keys. */
+  readonly mechanisms: readonly string[];
+}
 
 const PREFIX = "listener.name.";
 

@@ -1,11 +1,14 @@
 /** How a listener knows its clients: Kafka's `ssl.*` and `sasl.*` settings, those of one listener (`listener.name.NAME.`) before the general ones. */
+
 import type { TlsVersion } from "../../base/transport.ts";
-import type { ListenerConfig } from "../config.ts";
 import { SETTINGS } from "../settings.ts";
 import { badValue, splitList } from "../values.ts";
 import { parseCipherSuites } from "./cipher-suites.ts";
 import { readSasl, type SaslConfig } from "./sasl-settings.ts";
+import type { SettingReader } from "./setting-reader.ts";
 import { type FindStoreSetting, readKeystore, readTruststore, type StoresConfig } from "./store-settings.ts";
+
+export type SecurityProtocol = "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
 
 export interface ListenerSecurity {
   /** Undefined for SASL_PLAINTEXT. */
@@ -25,22 +28,8 @@ export interface TlsConfig extends StoresConfig {
   readonly ciphers: string | undefined;
 }
 
-/** Settings in force for one listener. */
-export interface SettingReader {
-  /** Its name, for errors. */
-  readonly listener: string;
-  /** Null: not set, and without a default. */
-  find(key: string): string | null;
-  isSet(key: string): boolean;
-  /** Set for this listener alone. */
-  isOwn(key: string): boolean;
-  /** Read from a provider, and so not to be shown. */
-  isIndirect(key: string): boolean;
-  sourceOf(key: string): string;
-}
-
 /** Undefined for PLAINTEXT. Throws Trouble "config-bad-value". */
-export function readListenerSecurity(protocol: ListenerConfig["securityProtocol"], settings: SettingReader): ListenerSecurity | undefined {
+export function readListenerSecurity(protocol: SecurityProtocol, settings: SettingReader): ListenerSecurity | undefined {
   if (protocol === "PLAINTEXT") return undefined;
   return {
     ...(protocol.endsWith("SSL") ? { tls: readTls(settings, protocol === "SSL") } : {}),

@@ -1,8 +1,9 @@
 /** `sasl.oauthbearer.*`: whose tokens a listener with OAUTHBEARER accepts, and where the keys come from that have signed them. */
+
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { badValue, isLoopbackHost, splitList } from "../values.ts";
-import type { SettingReader } from "./listener-security.ts";
+import type { SettingReader } from "./setting-reader.ts";
 
 export interface OAuthConfig {
   /** `https:`, `file:`, or `http:` on this machine. */

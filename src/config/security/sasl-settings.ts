@@ -4,8 +4,8 @@
  */
 
 import { badValue, splitList } from "../values.ts";
-import type { SettingReader } from "./listener-security.ts";
 import { type OAuthConfig, readOAuth } from "./oauth-settings.ts";
+import type { SettingReader } from "./setting-reader.ts";
 
 export const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
 

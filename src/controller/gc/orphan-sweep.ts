@@ -7,14 +7,30 @@
  *
  * A controller that ends before that leaves the notes to the next one.
  */
+
+import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { type EndedEpoch, forgetEndedEpochs, getEndedEpochsToken, hasEnded, readEndedEpochs } from "../../metadata/ended-epochs.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { DATA_PREFIX, writerEpochOf, writerPrefix } from "../../metadata/log/keys.ts";
+import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import type { GarbageCollectorDependencies } from "./garbage-collector.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { BrokerChannel } from "../broker-channel.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+
+export interface OrphanSweepDependencies {
+  readonly log: MetadataLog;
+  readonly store: ObjectStore;
+  readonly channel: BrokerChannel;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly isReigning: () => boolean;
+  /** From the end of an epoch to its first sweep, and from a failed sweep to the next. */
+  readonly graceMs: number;
+  readonly onBug: (error: unknown) => void;
+}
 
 interface PlannedSweep {
   readonly dueMs: number;
@@ -24,13 +40,13 @@ interface PlannedSweep {
 const SECOND_SWEEP_AFTER_MS = 3_600_000;
 
 export class OrphanSweep {
-  readonly #deps: GarbageCollectorDependencies;
+  readonly #deps: OrphanSweepDependencies;
   readonly #tasks: PeriodicTasks;
   readonly #sweeps: PeriodicTask;
   readonly #planned = new Map<EndedEpoch, PlannedSweep>();
   #token: object | undefined;
 
-  constructor(dependencies: GarbageCollectorDependencies) {
+  constructor(dependencies: OrphanSweepDependencies) {
     this.#deps = dependencies;
     this.#tasks = new PeriodicTasks(dependencies);
     this.#sweeps = this.#tasks.every(

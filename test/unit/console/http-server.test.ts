@@ -1,9 +1,11 @@
 // Slow: `npm run check` leaves this file out.
 /** The HTTP paths that orchestrators and Prometheus use. */
+
 import { afterEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { Access, HttpCaller } from "../../../src/console/http-authenticator.ts";
-import { type HttpServer, type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
+import type { HttpServer } from "../../../src/console/http-listener.ts";
+import { type HttpSources, startHttpServer } from "../../../src/console/http-server.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 

@@ -2,6 +2,7 @@
  * Random messages made from Kafka's definitions (fixtures/message-schemas.json), independently of the generated codecs: every field that
  * the version has gets a random value, every other one the definition's default.
  */
+
 import {
   contains,
   type ElementType,
@@ -11,7 +12,7 @@ import {
   type RawMessage,
   type StructDefinition,
 } from "../../../scripts/protocol/definitions.ts";
-import type { UnknownTaggedField } from "../../../src/protocol/api-definition.ts";
+import type { UnknownTaggedField } from "../../../src/protocol/field-types.ts";
 import type { SeededRandom } from "../support/seeded-random.ts";
 import schemas from "./fixtures/message-schemas.json" with { type: "json" };
 

@@ -1,9 +1,11 @@
 /** A virtual world for the server's tests: a clock that moves by hand, sockets without a network, two small APIs. */
+
 import type { ApiHandler, PipelinedHandler, SerialHandler } from "../../../src/api/handler.ts";
 import { BufferPool, POISON_BYTE } from "../../../src/base/buffer-pool.ts";
 import type { ByteSource } from "../../../src/base/byte-source.ts";
 import type { TransportConnection } from "../../../src/base/transport.ts";
-import type { ApiDefinition, Records } from "../../../src/protocol/api-definition.ts";
+import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
+import type { Records } from "../../../src/protocol/field-types.ts";
 import type { Mechanisms } from "../../../src/security/sasl/exchange.ts";
 import { Connection } from "../../../src/server/connection.ts";
 import { Dispatcher } from "../../../src/server/dispatcher.ts";
@@ -198,7 +200,7 @@ export function makeServer(
     failures: new LoginFailures({ clock, metrics, logger }),
     mechanisms,
   };
-  const shared: ServerShared = {
+  const shared: ServerShared<Connection> = {
     clock,
     gate,
     dispatcher,

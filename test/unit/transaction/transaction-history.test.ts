@@ -1,7 +1,8 @@
 import { describe, expect, test } from "bun:test";
+import type { TransactionVersion } from "../../../src/transaction/transaction-entry.ts";
 import { newTransactionFields, partitionKey, type TransactionState } from "../../../src/transaction/transaction-entry.ts";
 import { listCandidates, NOT_COUNTED, TransactionHistory } from "../../../src/transaction/transaction-history.ts";
-import type { Ending, TransactionVersion } from "../../../src/transaction/transaction-types.ts";
+import type { Ending } from "../../../src/transaction/transaction-types.ts";
 
 const PLACE = { producerId: 7, producerEpoch: 3, topic: "orders", partition: 0 };
 
