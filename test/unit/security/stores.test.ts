@@ -259,7 +259,7 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
       expectRefusal(`${store("broker.chain")}ssl.keystore.key=@broker.key`, "ssl.keystore.key holds a path", "ssl.keystore.key.location");
       expectRefusal("ssl.keystore.certificate.chain=broker.pem\nssl.keystore.key=broker.key", "chain holds a path");
       expectRefusal(`${store("broker.both")}ssl.truststore.certificates=@root.pem`, "holds a path", "ssl.truststore.location");
-      expectRefusal(`ssl.keystore.location=${inOneLine("broker.both")}`, "ssl.keystore.location holds PEM text");
+      expectRefusal(`ssl.keystore.location=${inOneLine("broker.both")}`, "ssl.keystore.location", "PEM text", " path ");
     });
 
     test("JCEKS", () => {
