@@ -5,9 +5,9 @@
  * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned again.
  */
 
+import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { findBatchSizeError } from "../config/limits.ts";
-import { findBrokerConfigError, findGroupConfigError } from "../config/setting-errors.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";

@@ -1,11 +1,11 @@
 /** Effective configurations as CreateTopics and DescribeConfigs answer them: value, where it comes from, and the values it hides (ConfigHelper of Kafka). */
 import { hasCredentials } from "../base/hide-secrets.ts";
 import { getListenerSetting } from "../config/accept-limits.ts";
+import { rewriteSetting } from "../config/checks/setting-checks.ts";
+import { getEffectiveGroupSetting, groupSettings, isFixedAtStart, isRunTimeOnly, valueType } from "../config/checks/setting-errors.ts";
 import { CLIENT_METRICS_SETTINGS, type ClientMetricsSetting } from "../config/client-metrics-settings.ts";
 import type { Config } from "../config/config.ts";
 import type { GroupSetting, Setting } from "../config/setting.ts";
-import { rewriteSetting } from "../config/setting-checks.ts";
-import { getEffectiveGroupSetting, groupSettings, isFixedAtStart, isRunTimeOnly, valueType } from "../config/setting-errors.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { getEffectiveTopicSetting, getSynonymName, TOPIC_SETTINGS, type TopicSetting } from "../config/topic-settings.ts";
 

@@ -2,8 +2,8 @@
 
 import { assert } from "../base/assert.ts";
 import { parseAddressOverrides } from "./accept-limits.ts";
+import { findGroupMistake } from "./checks/group-checks.ts";
 import type { Config, HostAndPort, HttpListenerConfig, ListenerConfig, ObjectStoreConfig, WalConfig, WalWriteMethod } from "./config.ts";
-import { findGroupMistake } from "./group-checks.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { parseObjectStore, parseWal, splitWal } from "./places.ts";

@@ -2,7 +2,7 @@
  * What a subscription to metrics of clients can be set to (KIP-714, `kafka-client-metrics.sh`), and how it is read. Checks and words are those of Kafka's ClientMetricsConfigs.
  */
 import { compilePattern, type LinearPattern } from "../base/linear-pattern.ts";
-import { findValueError, type SettingValueType } from "./setting-checks.ts";
+import { findValueError, type SettingValueType } from "./checks/setting-checks.ts";
 import { splitList } from "./values.ts";
 
 export interface ClientMetricsSetting {

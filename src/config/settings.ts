@@ -2,7 +2,7 @@
  * Every setting once: Kafka's (with the meaning that Weir gives them) and ours. A Kafka setting that is not named here is known and has no
  * meaning. docs/configuration.md is generated from this table.
  */
-import { GROUP_BOUNDS } from "./group-checks.ts";
+import { GROUP_BOUNDS } from "./checks/group-checks.ts";
 import { KAFKA_SETTINGS, type KafkaSettingName } from "./kafka-settings.ts";
 import type { KafkaSetting, Setting, SettingMeaning } from "./setting.ts";
 

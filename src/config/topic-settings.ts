@@ -5,7 +5,6 @@
  * The texts are those of Kafka's ConfigDef.
  */
 
-import type { Config } from "./config.ts";
 import {
   atLeast,
   between,
@@ -16,7 +15,8 @@ import {
   type SettingCheck,
   type TopicSettingType,
   throttledReplicas,
-} from "./setting-checks.ts";
+} from "./checks/setting-checks.ts";
+import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
 
 export type TopicSynonym = SettingName | { readonly name: SettingName; readonly unit: "hours" | "minutes" | "ms" };

@@ -5,7 +5,7 @@
  * it tells is durable. From v1 the client makes the member id, and may subscribe by a pattern in RE2's syntax.
  */
 
-import { readConsumerAssignors } from "../../config/group-checks.ts";
+import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
 import { type Assignment, isRefusal, type Refusal, type Viewer } from "../../group/consumer/consumer-group-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {

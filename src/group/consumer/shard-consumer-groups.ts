@@ -4,9 +4,10 @@
  *
  * Neighbours: `coordinator-shard.ts` (the map of groups and the log), `consumer-heartbeat.ts` (the plans), `consumer-group.ts` (the state).
  */
+
+import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
+import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import type { Config } from "../../config/config.ts";
-import { readConsumerAssignors } from "../../config/group-checks.ts";
-import { getEffectiveGroupSetting } from "../../config/setting-errors.ts";
 import type { TimerQueue } from "../../coordinator/timer-queue.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";

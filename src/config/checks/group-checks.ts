@@ -2,8 +2,8 @@
  * Settings of groups that are right one by one and wrong together: which settings of the broker bound them, and what Kafka's GroupCoordinatorConfig of 4.4 refuses
  * at the start. And the assignors of consumer groups by name. What is wrong with a group's own settings: `setting-errors.ts`.
  */
-import type { KafkaSettingName } from "./kafka-settings.ts";
-import { splitList } from "./values.ts";
+import type { KafkaSettingName } from "../kafka-settings.ts";
+import { splitList } from "../values.ts";
 
 /** Kafka takes its own classes' names as well. */
 const ASSIGNOR_NAMES: ReadonlyMap<string, string> = new Map([

@@ -3,16 +3,16 @@
  * GroupConfig.validate of 4.4. Topics have their own in `topic-settings.ts`.
  */
 
-import { LISTENER_LIMITS, listenerKeyOf } from "./accept-limits.ts";
-import type { Config } from "./config.ts";
+import { LISTENER_LIMITS, listenerKeyOf } from "../accept-limits.ts";
+import type { Config } from "../config.ts";
+import { KAFKA_GROUP_SETTINGS } from "../kafka-group-settings.ts";
+import type { KafkaSettingName } from "../kafka-settings.ts";
+import type { GroupSetting, Setting } from "../setting.ts";
+import { SETTINGS } from "../settings.ts";
+import { splitList } from "../values.ts";
 import { findProposalError, proposeConfig } from "./dynamic-checks.ts";
 import { GROUP_BOUNDS, GROUP_TYPES } from "./group-checks.ts";
-import { KAFKA_GROUP_SETTINGS } from "./kafka-group-settings.ts";
-import type { KafkaSettingName } from "./kafka-settings.ts";
-import type { GroupSetting, Setting } from "./setting.ts";
 import { atLeast, between, betweenOr, findValueError, listOf, oneOf, type SettingCheck, type SettingValueType } from "./setting-checks.ts";
-import { SETTINGS } from "./settings.ts";
-import { splitList } from "./values.ts";
 
 const GROUP_SETTINGS: ReadonlyMap<string, GroupSetting<KafkaSettingName>> = new Map(
   KAFKA_GROUP_SETTINGS.map((setting) => [setting.name, setting]),

@@ -1,9 +1,9 @@
 /** What is refused of settings that clients send for a broker or a group, and how values are written: as Apache Kafka 4.4 answered the same. */
 import { expect, test } from "bun:test";
-import { between, findValueError, rewriteSetting } from "../../../src/config/setting-checks.ts";
-import { findBrokerConfigError, findGroupConfigError } from "../../../src/config/setting-errors.ts";
-import { getEffectiveTopicSetting } from "../../../src/config/topic-settings.ts";
-import { fakeConfig } from "../support/fake-config.ts";
+import { between, findValueError, rewriteSetting } from "../../../../src/config/checks/setting-checks.ts";
+import { findBrokerConfigError, findGroupConfigError } from "../../../../src/config/checks/setting-errors.ts";
+import { getEffectiveTopicSetting } from "../../../../src/config/topic-settings.ts";
+import { fakeConfig } from "../../support/fake-config.ts";
 
 test.each([
   ["log.retention.ms=0", "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1"],

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { findGroupMistake, GROUP_BOUNDS } from "../../../src/config/group-checks.ts";
-import { KAFKA_GROUP_SETTINGS } from "../../../src/config/kafka-group-settings.ts";
-import { SETTINGS } from "../../../src/config/settings.ts";
+import { findGroupMistake, GROUP_BOUNDS } from "../../../../src/config/checks/group-checks.ts";
+import { KAFKA_GROUP_SETTINGS } from "../../../../src/config/kafka-group-settings.ts";
+import { SETTINGS } from "../../../../src/config/settings.ts";
 
 test("every bound is of a setting that groups have, by settings that brokers have", () => {
   const synonyms = new Map(KAFKA_GROUP_SETTINGS.map(({ name, synonym }) => [name, synonym]));

@@ -2,10 +2,10 @@
  * What is wrong with settings of a broker that are right one by one, as Kafka says it when it tries them on: KafkaConfig.validateValues, then ListenerConnectionQuota,
  * DynamicThreadPool, DynamicLogConfig and SocketServer of 4.4. Each is asked only when one of its settings changes.
  */
-import { LISTENER_LIMITS, listenerLimitOf, parseAddressOverrides } from "./accept-limits.ts";
-import type { Config } from "./config.ts";
-import { SETTINGS } from "./settings.ts";
-import { splitList } from "./values.ts";
+import { LISTENER_LIMITS, listenerLimitOf, parseAddressOverrides } from "../accept-limits.ts";
+import type { Config } from "../config.ts";
+import { SETTINGS } from "../settings.ts";
+import { splitList } from "../values.ts";
 
 const THREADS = [
   "num.io.threads",
