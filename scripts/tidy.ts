@@ -2,17 +2,21 @@
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each room
  * has a short README, and that no path of somebody's machine is written down.
  */
+import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
 import { type Finding, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
 /** A TypeScript or Rust file is split before it is longer. Generated codecs are not counted. */
 const fileLineLimit = 600;
 const readmeLineLimit = 60;
+/** A folder of src/ gets subfolders before it has more. Generated code and numbered handlers are not counted. */
+const folderFileLimit = 26;
 
 /** Longer on purpose -> why. */
 export const longFiles: Readonly<Record<string, string>> = {};
 
 const isGenerated = (path: string): boolean => path.startsWith("src/protocol/messages/") || path.includes("/fixtures/");
+const isNumberedHandler = (path: string): boolean => /^src\/api\/handlers\/\d+-[^/]+$/.test(path);
 const isCode = (path: string): boolean => /\.(?:ts|mjs|rs|go|java|py)$/.test(path);
 const isText = (path: string): boolean =>
   isCode(path) || /\.(?:md|json|toml|yaml|yml|sh|xml|properties)$/.test(path) || path === ".ci/run" || path === ".gitignore";
@@ -42,6 +46,13 @@ function checkCode(file: SourceFile, exceptions: Readonly<Record<string, string>
   return findings;
 }
 
+function checkFolders(files: readonly SourceFile[]): Finding[] {
+  const counted = files.filter(({ path }) => path.startsWith("src/") && !isGenerated(path) && !isNumberedHandler(path));
+  return [...Map.groupBy(counted, ({ path }) => dirname(path))]
+    .filter(([, inFolder]) => inFolder.length > folderFileLimit)
+    .map(([path, { length }]) => ({ path, message: `${length} files; a folder has at most ${folderFileLimit}, so make a subfolder` }));
+}
+
 export function checkTidy(files: readonly SourceFile[], exceptions = longFiles): Finding[] {
   const findings: Finding[] = [];
   const paths = new Set(files.map((file) => file.path));
@@ -59,7 +70,7 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
   for (const room of rooms) {
     if (!paths.has(`src/${room}/README.md`)) findings.push({ path: `src/${room}`, message: "the room has no README.md" });
   }
-  return findings;
+  return [...findings, ...checkFolders(files)];
 }
 
 if (import.meta.main) await runMain(() => report("tidy", checkTidy(readSourceFiles(isText))));
