@@ -59,7 +59,6 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
 interface Import {
   readonly target: string;
   readonly line: number;
-  readonly isTypeOnly: boolean;
 }
 
 const importPattern = /(?:\bfrom\s*|\bimport\s*\(\s*|\bimport\s+)"([^"]+)"/g;
@@ -70,12 +69,7 @@ function importsOf(file: SourceFile): Import[] {
   for (const match of text.matchAll(importPattern)) {
     const specifier = match[1] ?? "";
     if (!specifier.startsWith(".")) continue;
-    const statement = text.slice(Math.max(text.lastIndexOf(";", match.index), 0), match.index);
-    imports.push({
-      target: normalize(join(dirname(file.path), specifier)),
-      line: lineOf(text, match.index),
-      isTypeOnly: /\b(?:import|export)\s+type\b/.test(statement),
-    });
+    imports.push({ target: normalize(join(dirname(file.path), specifier)), line: lineOf(text, match.index) });
   }
   return imports;
 }
@@ -110,15 +104,13 @@ export function checkLayers(files: readonly SourceFile[]): Finding[] {
   return [...findings, ...findCycles(files)];
 }
 
-/** Circles of imports between files. Imports of types alone vanish when the program runs and are allowed to point both ways. */
+/** Circles of imports between files. Imports of types count too: move the shared type to the lower file. */
 export function findCycles(files: readonly SourceFile[]): Finding[] {
   const graph = new Map<string, readonly string[]>();
   for (const file of files) {
     graph.set(
       file.path,
-      importsOf(file)
-        .filter((entry) => !entry.isTypeOnly)
-        .map((entry) => entry.target),
+      importsOf(file).map((entry) => entry.target),
     );
   }
   const findings: Finding[] = [];

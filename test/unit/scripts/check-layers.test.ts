@@ -32,13 +32,15 @@ test("an unknown room, and an import that leaves src, are found", () => {
   expect(checkLayers([file("src/base/a.ts", 'import x from "../../test/x.ts";')])).toHaveLength(1);
 });
 
-test("a circle between files is found; one of types alone is not", () => {
+test("a circle between files is found, also one of types alone", () => {
   const a = file("src/base/a.ts", 'import { b } from "./b.ts";');
   const b = file("src/base/b.ts", 'import { c } from "./c.ts";');
   const c = file("src/base/c.ts", 'import { a } from "./a.ts";');
   expect(findCycles([a, b, c])).toHaveLength(1);
   expect(findCycles([a, b, c])[0]?.message).toContain("src/base/a.ts -> src/base/b.ts -> src/base/c.ts -> src/base/a.ts");
-  expect(findCycles([a, b, file("src/base/c.ts", 'import type { a } from "./a.ts";')])).toEqual([]);
+  expect(findCycles([a, b, file("src/base/c.ts", 'import type { a } from "./a.ts";')])).toHaveLength(1);
+  expect(findCycles([a, b, file("src/base/c.ts", 'export type { a } from "./a.ts";')])).toHaveLength(1);
+  expect(findCycles([a, b, file("src/base/c.ts", "")])).toEqual([]);
 });
 
 test("no room may import itself through another: what is allowed points one way", () => {
