@@ -75,7 +75,8 @@ export async function runCluster(
   let clients: LoadClients | undefined;
   try {
     const { partitions, seed, transactions } = options;
-    clients = await LoadClients.start({ bootstrap: cluster.bootstrap, partitions, seed, transactions, rate: options.rate * 1e6 });
+    const patient = scenario.forbidsClientErrors === true;
+    clients = await LoadClients.start({ bootstrap: cluster.bootstrap, partitions, seed, transactions, patient, rate: options.rate * 1e6 });
     const stage = new Stage({ cluster, clients, partitions, say, restMs: options.seconds * 1000, random: seededRandom(seed) });
     const rounds: RoundFigures[] = [];
     try {

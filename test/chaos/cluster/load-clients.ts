@@ -66,6 +66,8 @@ export interface LoadOptions {
   readonly seed: number;
   /** Also run a loop that consumes, transforms and produces in transactions. */
   readonly transactions: boolean;
+  /** Clients are set up as in an application, not to measure pauses (`load/patient.go`). */
+  readonly patient: boolean;
 }
 
 export class LoadClients {
@@ -73,7 +75,7 @@ export class LoadClients {
   private readonly waiting: PromiseWithResolvers<unknown>[] = [];
 
   private constructor(options: LoadOptions) {
-    const flags = ["bootstrap", "partitions", "rate", "seed", "transactions"] as const;
+    const flags = ["bootstrap", "partitions", "rate", "seed", "transactions", "patient"] as const;
     const command = [executable, `-record-bytes=${valueBytes}`, ...flags.map((flag) => `-${flag}=${options[flag]}`)];
     this.program = new LineProgram(command, (line) => this.take(JSON.parse(line)));
     this.program.exited.then((code) => {

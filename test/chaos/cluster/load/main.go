@@ -41,12 +41,16 @@ type options struct {
 	producers   int
 	members     int
 	seed        int64
+	patient     bool
 	// Nil: clients neither encrypt nor log in.
 	security *security
 }
 
 // clientOptions make a client notice soon: a stopped broker is given up after a second or two, and new leaders are looked up at once.
 func (o options) clientOptions() []kgo.Opt {
+	if o.patient {
+		return patientOptions(strings.Split(o.bootstrap, ","))
+	}
 	return append(o.security.clientOptions(),
 		kgo.SeedBrokers(strings.Split(o.bootstrap, ",")...),
 		kgo.RequestTimeoutOverhead(time.Second),
@@ -78,6 +82,7 @@ func main() {
 	flag.IntVar(&o.producers, "producers", 2, "")
 	flag.IntVar(&o.members, "members", 2, "of the consumer group")
 	flag.Int64Var(&o.seed, "seed", 1, "")
+	flag.BoolVar(&o.patient, "patient", false, "set clients up as an application would (patient.go)")
 	flag.BoolVar(&withCopies, "transactions", false, "also run an exactly-once loop")
 	flag.Parse()
 	l, err := start(o, withCopies)
