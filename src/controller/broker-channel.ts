@@ -43,7 +43,7 @@ export class BrokerChannel {
   readonly #reach: ReachSlot;
   readonly #registration: BrokerRegistration;
   #queue: QueuedChange[] = [];
-  /** The request in flight. The link reads `changes` anew for each attempt. */
+  /** The request in flight. The link reads `changes` again for each attempt. */
   #inFlight: { readonly sent: readonly QueuedChange[]; readonly changes: Change[] } | undefined;
   #isSending = false;
   #brokerEpoch: number | undefined;

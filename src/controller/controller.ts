@@ -3,7 +3,7 @@
  * the next one (group commit), and answers none before its slot is certain.
  *
  * Standing for election costs no PUT of its own: the record leads the batch that carries the requests. Whoever loses a slot has been replaced: it steps
- * down, reads to the end, waits a random time, and evaluates its own requests anew; those that were applied after all are known by sequence number. Requests that
+ * down, reads to the end, waits a random time, and evaluates its own requests again; those that were applied after all are known by sequence number. Requests that
  * other brokers have forwarded go back to them.
  */
 

@@ -72,7 +72,7 @@ export interface GroupCoordinatorOptions {
   readonly decompress: Decompress;
   /** Asked before offsets of a transaction are taken. */
   readonly gate: TransactionGate;
-  /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
+  /** Logs above it are rewritten when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
   readonly onBug: (error: unknown) => void;

@@ -2,7 +2,7 @@
  * Long polls. A waiting fetch is one promise, a place in the waiter sets of its partitions, and a place in a shared deadline heap: no
  * timer of its own, no polling. A release wakes only the waiters of the partitions that it touched, and those only when enough bytes came.
  *
- * Waking says "look again", not "there is enough": the handler reads anew and may wait again.
+ * Waking says "look again", not "there is enough": the handler repeats its read and may wait again.
  */
 
 import { assert } from "../base/assert.ts";

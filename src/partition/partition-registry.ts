@@ -227,7 +227,7 @@ export class PartitionRegistry {
     return topic !== undefined && this.#options.topicRules.get(topic).isLogAppendTime;
   }
 
-  /** The coordinators write their topics anew by themselves. */
+  /** The coordinators rewrite their topics by themselves. */
   #isCompacted(topicId: string): boolean {
     const topic = this.#options.metadata.image.getTopicById(topicId);
     return topic !== undefined && !topic.isInternal && this.#options.topicRules.get(topic).isCompacted;

@@ -61,7 +61,7 @@ export interface TransactionCoordinatorOptions {
   readonly markers: MarkerWriter;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** Logs above it are written anew when their state is much smaller; default REWRITE_ABOVE_BYTES. */
+  /** Logs above it are rewritten when their state is much smaller; default REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
   /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */

@@ -4,7 +4,7 @@
  *
  * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
  *
- * The coordinators write their topics anew by themselves (decision 0008): these are left alone.
+ * The coordinators rewrite their topics by themselves (decision 0008): these are left alone.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -153,7 +153,7 @@ export class Compaction {
     this.#tasks = new PeriodicTasks(options);
     const { metrics } = options;
     this.#runs = metrics.counter("weir_compaction_runs_total", "Runs of log compaction over a partition.");
-    this.#readBytes = metrics.counter("weir_compaction_read_bytes_total", "Stored bytes that log compaction has read to write them anew.");
+    this.#readBytes = metrics.counter("weir_compaction_read_bytes_total", "Stored bytes that log compaction has read to rewrite them.");
     this.#writtenBytes = metrics.counter(
       "weir_compaction_written_bytes_total",
       "Bytes of segment objects that log compaction has written.",
