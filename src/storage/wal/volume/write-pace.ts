@@ -14,6 +14,8 @@ const WINDOW_MS = 40;
 /** After such a pause, the next load may be of another kind. */
 const PAUSE_MS = 250;
 const COMPARED_WINDOWS = 3;
+/** A volume that takes more than the throughput of gp3 is not one of the small ones. */
+const FAST_BYTES_PER_MS = 125_000;
 const TRIAL_FACTOR = 1.5;
 /** A change of throughput by this factor is taken as the result of a trial. */
 const SIGNIFICANT = 1.15;
@@ -51,7 +53,8 @@ export class WritePace {
 
   /** Infinity while clients need every write at once. */
   get perSecond(): number {
-    return Math.min(this.#perSecond, this.ceiling);
+    const isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
+    return isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);
   }
 
   /** A commit with `bytes` of entries is written. It waited `idleMs` after its last append. Returns whether `perSecond` has changed. */
@@ -59,10 +62,10 @@ export class WritePace {
     this.#writes += 1;
     this.#bytes += bytes;
     // What is longer than the pace explains was a pause of the event loop.
-    this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
+    if (idleMs > 0) this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
     const elapsedMs = nowMs - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return false;
-    const before = this.#perSecond;
+    const before = this.perSecond;
     const isPause = elapsedMs >= PAUSE_MS;
     if (isPause) this.#returnToUsual(nowMs, 0);
     else if (this.#bytesPerMs.length > 0) this.#review(nowMs, elapsedMs);
@@ -73,7 +76,7 @@ export class WritePace {
     this.#writes = 0;
     this.#bytes = 0;
     this.#idleMs = 0;
-    return this.#perSecond !== before;
+    return this.perSecond !== before;
   }
 
   #review(nowMs: number, elapsedMs: number): void {

@@ -58,6 +58,11 @@ describe("without any setting", () => {
     expect((await rig.run(2, steady)).peakIops).toBeLessThan(950);
   });
 
+  test("a volume that takes more than gp3's throughput is not paced", async () => {
+    const { p50 } = await (await VolumeRig.open({})).run(1, { bytes: 16_000, perSecond: 10_000 });
+    expect(p50).toBeLessThan(0.3);
+  });
+
   test("slow writes that have another cause are not taken for a limit", async () => {
     const rig = await VolumeRig.open({ noise: 0.1 });
     await rig.run(5, { bytes: 1000, perSecond: 2000 });
