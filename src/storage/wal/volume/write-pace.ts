@@ -43,6 +43,8 @@ export class WritePace {
   #idleMs = 0;
   /** Of the last windows, oldest first. */
   #bytesPerMs: readonly number[] = [];
+  /** Follows `#bytesPerMs`. It is stored because every commit that waits asks for it. */
+  #isFastVolume = false;
   /** Sum over the last windows in a row in which commits waited in vain. */
   #idleShares = 0;
 
@@ -53,8 +55,7 @@ export class WritePace {
 
   /** Infinity while clients need every write at once. */
   get perSecond(): number {
-    const isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
-    return isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);
+    return this.#isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);
   }
 
   /** A commit with `bytes` of entries is written. It waited `idleMs` after its last append. Returns whether `perSecond` has changed. */
@@ -62,7 +63,7 @@ export class WritePace {
     this.#writes += 1;
     this.#bytes += bytes;
     // What is longer than the pace explains was a pause of the event loop.
-    if (idleMs > 0) this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
+    this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
     const elapsedMs = nowMs - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return false;
     const before = this.perSecond;
@@ -72,6 +73,7 @@ export class WritePace {
     // The first window of a load has a burst, so it is no measure for later ones.
     const bytesPerMs = this.#bytesPerMs.length === 0 ? 0 : this.#bytes / elapsedMs;
     this.#bytesPerMs = isPause ? [] : [...this.#bytesPerMs, bytesPerMs].slice(-COMPARED_WINDOWS);
+    this.#isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
     this.#windowStartMs = nowMs;
     this.#writes = 0;
     this.#bytes = 0;
