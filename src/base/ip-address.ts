@@ -54,7 +54,11 @@ export function toJavaAddress(text: string): string {
 
 /** The other end of a connection: `127.0.0.1:50000` or `[::1]:50000`. */
 export function formatRemote(address: string, port: number): string {
-  const host = canonicalAddress(address) ?? address;
+  return formatHostAndPort(canonicalAddress(address) ?? address, port);
+}
+
+/** An IPv6 address is put in brackets. */
+export function formatHostAndPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 

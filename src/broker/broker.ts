@@ -1,6 +1,7 @@
 /** One running broker: its start-up line, its readiness, what fences it, and its drain. Made by `wire-up.ts`. */
 
 import type { ApiHandler } from "../api/handler.ts";
+import { formatHostAndPort } from "../base/ip-address.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import type { HttpServer } from "../console/http-listener.ts";
@@ -53,7 +54,7 @@ export interface StartFacts {
 /** Of the drain's time, what requests in flight get to end by themselves. */
 const REQUESTS_SHARE = 0.4;
 
-const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${host.includes(":") ? `[${host}]` : host}:${port}`;
+const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${formatHostAndPort(host, port)}`;
 
 export class Broker {
   /** Resolves when this broker may release nothing more: it was replaced, or its WAL failed. */

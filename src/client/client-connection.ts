@@ -4,7 +4,9 @@
  * the connection: the answers behind it would be late too. Where a login lasts for a time only, it is renewed before the first request that
  * comes near its end. Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
  */
+
 import type { Clock } from "../base/clock.ts";
+import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
 import type { ClientTls, Transport, TransportConnection } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
@@ -63,7 +65,7 @@ const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 /** 4 is the first that names features whose lowest level is 0; 3 is the first with features at all; every broker answers 0. */
 const API_VERSIONS_TRIES = [4, 3, 0];
 
-export const formatPlace = ({ host, port }: Place): string => `${host.includes(":") ? `[${host}]` : host}:${port}`;
+export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
 
 export class ClientConnection {
   readonly place: Place;

@@ -3,6 +3,7 @@
  * of its own, and the memory is divided. Everything else is the same for all.
  */
 
+import { formatHostAndPort } from "../base/ip-address.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import type { HttpListenerConfig, ListenerConfig } from "./config.ts";
 import { deriveMemoryDefaults } from "./limits.ts";
@@ -117,5 +118,5 @@ const renderHttpListener = (http: HttpListenerConfig | undefined, index: number)
 
 /** Port 0 stays: any free port. */
 function renderPlace({ host, port }: { readonly host: string; readonly port: number }, index: number): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port === 0 ? 0 : port + index}`;
+  return formatHostAndPort(host, port === 0 ? 0 : port + index);
 }

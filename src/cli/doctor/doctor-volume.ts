@@ -1,5 +1,7 @@
 /** `weir doctor`: whether the WAL's volume limits the broker. A running broker is asked. Otherwise the volume's rate of small writes is measured. */
+
 import type { Clock } from "../../base/clock.ts";
+import { formatHostAndPort } from "../../base/ip-address.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { HttpListenerConfig } from "../../config/config.ts";
@@ -58,7 +60,7 @@ export async function askForVolume(listener: HttpListenerConfig | undefined, ask
     ok(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`);
   if (listener === undefined || listener.port === 0) return unchecked("the running broker has no http.listener with a fixed port");
   const host = ["", "0.0.0.0", "::"].includes(listener.host) ? "localhost" : listener.host;
-  const url = `${listener.tls === undefined ? "http" : "https"}://${host.includes(":") ? `[${host}]` : host}:${listener.port}/metrics`;
+  const url = `${listener.tls === undefined ? "http" : "https"}://${formatHostAndPort(host, listener.port)}/metrics`;
   let text: string;
   try {
     text = await askWeb({ url });
