@@ -48,17 +48,19 @@ function expectIdentity(text: string): void {
 }
 
 function expectRefusal(text: string, ...parts: readonly string[]): void {
-  for (const read of [ofBroker, ofCommand]) {
-    let said = "it was accepted";
-    try {
-      read(text);
-    } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      said = `${error.message} ${error.remedy}`;
-    }
-    for (const part of parts) expect(said).toContain(part);
-    expect(said).not.toContain(files.read("broker.key").split("\n")[2] ?? "");
+  for (const read of [ofBroker, ofCommand]) expectRefusalBy(read, text, ...parts);
+}
+
+function expectRefusalBy(read: (text: string) => unknown, text: string, ...parts: readonly string[]): void {
+  let said = "it was accepted";
+  try {
+    read(text);
+  } catch (error) {
+    if (!(error instanceof Trouble)) throw error;
+    said = `${error.message} ${error.remedy}`;
   }
+  for (const part of parts) expect(said).toContain(part);
+  expect(said).not.toContain(files.read("broker.key").split("\n")[2] ?? "");
 }
 
 const store = (name: string, password?: string): string =>
@@ -259,7 +261,9 @@ describe.skipIf(!hasStoreTools)(`stores (${noStoreTools})`, () => {
       expectRefusal(`${store("broker.chain")}ssl.keystore.key=@broker.key`, "ssl.keystore.key holds a path", "ssl.keystore.key.location");
       expectRefusal("ssl.keystore.certificate.chain=broker.pem\nssl.keystore.key=broker.key", "chain holds a path");
       expectRefusal(`${store("broker.both")}ssl.truststore.certificates=@root.pem`, "holds a path", "ssl.truststore.location");
-      expectRefusal(`ssl.keystore.location=${inOneLine("broker.both")}`, "ssl.keystore.location", "PEM text", " path ");
+      const pasted = `ssl.keystore.location=${inOneLine("broker.both")}`;
+      expectRefusalBy(ofBroker, pasted, "ssl.keystore.location must be a path or a name, not PEM text");
+      expectRefusalBy(ofCommand, pasted, "ssl.keystore.location holds PEM text");
     });
 
     test("JCEKS", () => {
