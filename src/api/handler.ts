@@ -104,3 +104,12 @@ export function factsOf<Request, Response>(handler: SerialHandler<Request, Respo
 
 // biome-ignore lint/suspicious/noExplicitAny: a registry holds handlers of every message type; each is checked where it is made.
 export type ApiHandler = SerialHandler<any, any> | PipelinedHandler<any, any>;
+
+/** For a pipelined request that can begin only after `wait`. The next request of its connection waits too. */
+export function beginAfter<Admitted, Answer>(
+  wait: Promise<unknown>,
+  begin: () => { readonly admitted: Promise<Admitted> | undefined; readonly answer: Promise<Answer> },
+): { readonly admitted: Promise<Admitted | undefined>; readonly answer: Promise<Answer> } {
+  const begun = wait.then(begin);
+  return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
+}

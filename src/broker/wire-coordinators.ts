@@ -1,39 +1,18 @@
 /** Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. */
-import type { Fencing } from "../api/services.ts";
 import { isWalMissing } from "../cluster/membership.ts";
-import type { Config } from "../config/config.ts";
-import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
-import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
-import type { PeerNetwork } from "../peer/peer-network.ts";
 import { ClusterGate } from "../transaction/cluster-gate.ts";
 import { ClusterMarkerWriter } from "../transaction/cluster-marker-writer.ts";
 import { confirmReplies } from "../transaction/confirmed-peers.ts";
 import { LocalMarkerWriter } from "../transaction/local-marker-writer.ts";
 import { Reconciliation } from "../transaction/reconciliation.ts";
 import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
-import type { OwnedPartitions } from "./owned-partitions.ts";
-import { type ShareParts, wireShares } from "./wire-shares.ts";
-import type { World } from "./world.ts";
+import { type CoordinatorInputs, toCoordinatorOptions } from "./coordinator-inputs.ts";
+import { type WiredShares, wireShares } from "./wire-shares.ts";
 
-export interface CoordinatorInputs {
-  readonly config: Config;
-  readonly world: Pick<World, "clock" | "random" | "logger" | "metrics" | "crc32c" | "blockCodecs" | "onBug"> & {
-    /** A world may have the logs of coordinators rewritten at a smaller size than the default. */
-    readonly rewriteAboveBytes?: number | undefined;
-  };
-  readonly metadata: BrokerMetadata;
-  readonly peers: PeerNetwork;
-  /** `cluster.brokers=many` */
-  readonly isShared: boolean;
-  readonly owned: OwnedPartitions;
-  readonly fencing: Fencing | undefined;
-  readonly decompress: Decompress;
-}
-
-export interface Coordinators extends ShareParts {
+export interface Coordinators extends WiredShares {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   /** Asks the coordinator of a transaction, on whichever broker it is. */
@@ -61,7 +40,7 @@ export function wireCoordinators(inputs: CoordinatorInputs): Coordinators {
     verify: (request) => clusterGate.verify(request),
     tryAwaitChange: (transactionalId) => clusterGate.tryAwaitChange(transactionalId),
   };
-  const shareParts = wireShares({ ...inputs, peers });
+  const shareParts = wireShares(inputs, peers);
   const groups = makeGroupCoordinator(inputs, gate, shareParts);
   const offsetMarkers = {
     topicName: GROUPS_TOPIC,
@@ -107,52 +86,17 @@ export function wireCoordinators(inputs: CoordinatorInputs): Coordinators {
   };
 }
 
-function makeGroupCoordinator(inputs: CoordinatorInputs, gate: TransactionGate, { shareState, shareOwners }: ShareParts): GroupCoordinator {
-  const { config, world, metadata, isShared, owned, decompress } = inputs;
-  const { clock, random, logger, metrics, crc32c, onBug, rewriteAboveBytes } = world;
-  const { ownership, storage, partitions, topicRules } = owned;
-  return new GroupCoordinator({
-    config,
-    metadata,
-    ownership,
-    storage,
-    partitions,
-    topicRules,
-    gate,
-    shareState,
-    shareOwners,
-    decompress,
-    crc32c,
-    clock,
-    random,
-    logger,
-    metrics,
-    onBug,
-    rewriteAboveBytes,
-    movingRanges: isShared ? metadata.committedRanges : undefined,
-  });
+function makeGroupCoordinator(
+  inputs: CoordinatorInputs,
+  gate: TransactionGate,
+  { shareState, shareOwners }: WiredShares,
+): GroupCoordinator {
+  const { random, onBug } = inputs.world;
+  return new GroupCoordinator({ ...toCoordinatorOptions(inputs), gate, shareState, shareOwners, random, onBug });
 }
 
 function makeTransactionCoordinator(inputs: CoordinatorInputs, markers: MarkerWriter): TransactionCoordinator {
-  const { config, world, metadata, peers, isShared, owned, decompress } = inputs;
-  const { clock, logger, metrics, crc32c, onBug, rewriteAboveBytes } = world;
-  const { ownership, storage, partitions, topicRules } = owned;
-  return new TransactionCoordinator({
-    config,
-    metadata,
-    ownership,
-    storage,
-    partitions,
-    topicRules,
-    markers,
-    decompress,
-    crc32c,
-    clock,
-    logger,
-    metrics,
-    onBug,
-    rewriteAboveBytes,
-    movingRanges: isShared ? metadata.committedRanges : undefined,
-    keepsHistory: () => isWalMissing(metadata.image, peers, config.nodeId),
-  });
+  const { config, world, metadata, peers } = inputs;
+  const keepsHistory = () => isWalMissing(metadata.image, peers, config.nodeId);
+  return new TransactionCoordinator({ ...toCoordinatorOptions(inputs), markers, keepsHistory, onBug: world.onBug });
 }

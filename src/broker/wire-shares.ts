@@ -1,34 +1,16 @@
 /** Constructs what share groups need besides their members: windows, the stored state and dead letters. */
 import { makeContentCodecs } from "../api/content-codecs.ts";
 import { planOwnTopic } from "../api/topics/topic-creation.ts";
-import type { Config } from "../config/config.ts";
-import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../coordinator/share-state-port.ts";
-import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { DeadLetters } from "../share/dead-letters/dead-letters.ts";
 import { ShareOwners } from "../share/share-owners.ts";
 import { Shares } from "../share/shares.ts";
 import { ClusterShareState } from "../share/state/cluster-share-state.ts";
 import { ShareStateCoordinator } from "../share/state/share-state-coordinator.ts";
 import type { PeerCalls } from "../transaction/confirmed-peers.ts";
-import type { OwnedPartitions } from "./owned-partitions.ts";
-import type { World } from "./world.ts";
+import { type CoordinatorInputs, toCoordinatorOptions } from "./coordinator-inputs.ts";
 
-export interface ShareInputs {
-  readonly config: Config;
-  readonly world: Pick<World, "clock" | "random" | "logger" | "metrics" | "crc32c" | "blockCodecs" | "onBug"> & {
-    readonly rewriteAboveBytes?: number | undefined;
-  };
-  readonly metadata: BrokerMetadata;
-  /** With confirmed replies. */
-  readonly peers: PeerCalls;
-  /** `cluster.brokers=many` */
-  readonly isShared: boolean;
-  readonly owned: OwnedPartitions;
-  readonly decompress: Decompress;
-}
-
-export interface ShareParts {
+export interface WiredShares {
   /** The shards of this broker. */
   readonly shareCoordinator: ShareStateCoordinator;
   /** The state on whichever broker it is. */
@@ -37,28 +19,15 @@ export interface ShareParts {
   readonly shareOwners: ShareOwnersPort;
 }
 
-export function wireShares(inputs: ShareInputs): ShareParts {
-  const { config, world, metadata, peers, isShared, owned, decompress } = inputs;
-  const { clock, random, logger, metrics, crc32c, onBug, rewriteAboveBytes } = world;
-  const { ownership, storage, partitions, topicRules } = owned;
+/** `peers`: with confirmed replies. */
+export function wireShares(inputs: CoordinatorInputs, peers: PeerCalls): WiredShares {
+  const { config, world, metadata, owned, decompress } = inputs;
+  const { clock, random, logger, metrics, onBug } = world;
+  const { partitions } = owned;
   const { nodeId } = config;
-  const shareCoordinator = new ShareStateCoordinator({
-    config,
-    metadata,
-    ownership,
-    storage,
-    partitions,
-    topicRules,
-    decompress,
-    crc32c,
-    clock,
-    logger,
-    metrics,
-    rewriteAboveBytes,
-    movingRanges: isShared ? metadata.committedRanges : undefined,
-  });
+  const shareCoordinator = new ShareStateCoordinator(toCoordinatorOptions(inputs));
   const shareState = new ClusterShareState({ local: shareCoordinator, peers, metadata, clock, nodeId, onBug });
-  const deadLetters = makeDeadLetters(inputs);
+  const deadLetters = makeDeadLetters(inputs, peers);
   const getBrokerEpoch = () => metadata.brokerEpoch;
   const shares = new Shares({
     config,
@@ -78,7 +47,7 @@ export function wireShares(inputs: ShareInputs): ShareParts {
   return { shares, shareOwners, shareCoordinator, shareState };
 }
 
-function makeDeadLetters({ config, world, metadata, peers, owned, decompress }: ShareInputs): DeadLetters {
+function makeDeadLetters({ config, world, metadata, owned, decompress }: CoordinatorInputs, peers: PeerCalls): DeadLetters {
   const { clock, random, logger, metrics, crc32c, blockCodecs, onBug } = world;
   const { storage, partitions, topicRules } = owned;
   return new DeadLetters({

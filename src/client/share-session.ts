@@ -4,6 +4,7 @@ import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type AcknowledgementBatch, newShareAcknowledgeRequest, shareAcknowledgeApi } from "../protocol/messages/share-acknowledge.ts";
 import { type AcquiredRecords, newShareFetchRequest, type PartitionData, shareFetchApi } from "../protocol/messages/share-fetch.ts";
+import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../protocol/session-epoch.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import { type ConsumedRecord, decodeRecords, MAX_FETCH_BYTES } from "./consumer.ts";
@@ -15,8 +16,6 @@ export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeT
 /** For an acquired offset that has no record: log compaction has removed it, or it is a marker. */
 const GAP = 0;
 
-const [OPEN_EPOCH, CLOSE_EPOCH] = [0, -1];
-const MAX_EPOCH = 0x7fffffff;
 const RECORD_LIMIT_MODE = 1;
 const MODES_FROM_VERSION = 2;
 
@@ -70,7 +69,7 @@ export class ShareSession {
   readonly topic: TopicInfo;
   readonly #member: { readonly groupId: string; readonly memberId: string };
   readonly #blocks: BlockCodecs;
-  #epoch = OPEN_EPOCH;
+  #epoch = OPENING_EPOCH;
   #partitions: readonly number[] = [];
   #held: Acquired[] = [];
 
@@ -93,7 +92,7 @@ export class ShareSession {
     maxRecords: number,
   ): Promise<{ records: DeliveredRecord[]; troubles: Trouble[] }> {
     const { topicId, name } = this.topic;
-    const forgotten = this.#epoch === OPEN_EPOCH ? [] : this.#partitions.filter((partition) => !partitions.includes(partition));
+    const forgotten = this.#epoch === OPENING_EPOCH ? [] : this.#partitions.filter((partition) => !partitions.includes(partition));
     const request = (version: number) =>
       newShareFetchRequest({
         ...this.#member,
@@ -140,13 +139,13 @@ export class ShareSession {
   }
 
   async close(): Promise<void> {
-    if (this.#epoch === OPEN_EPOCH) return;
-    await this.connection.request(shareAcknowledgeApi, newShareAcknowledgeRequest({ ...this.#member, shareSessionEpoch: CLOSE_EPOCH }));
+    if (this.#epoch === OPENING_EPOCH) return;
+    await this.connection.request(shareAcknowledgeApi, newShareAcknowledgeRequest({ ...this.#member, shareSessionEpoch: CLOSING_EPOCH }));
   }
 
   /** After an error the broker's epoch is not known, so the next fetch opens a new session. */
   #advance(errorCode: number, subject: string, said: string | null): void {
-    this.#epoch = errorCode === ErrorCodes.NONE ? (this.#epoch % MAX_EPOCH) + 1 : OPEN_EPOCH;
+    this.#epoch = errorCode === ErrorCodes.NONE ? nextSessionEpoch(this.#epoch) : OPENING_EPOCH;
     expectNone(errorCode, subject, said);
   }
 

@@ -6,6 +6,7 @@ import { buildBatch, type RecordInput } from "../protocol/records.ts";
 
 export type PlainRecord = Pick<RecordInput, "key" | "value" | "headers">;
 
+/** A batch's header, and what its records need besides key and value, at most. */
 export const BATCH_HEADROOM_BYTES = 128;
 const RECORD_HEADROOM_BYTES = 32;
 const HEADER_HEADROOM_BYTES = 10;

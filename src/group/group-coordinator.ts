@@ -5,12 +5,10 @@
  * Neighbours: `coordinator-shard.ts` (the groups), the api room (Kafka's requests), the metadata room (who owns a partition; the topic is created there).
  */
 
-import type { Clock } from "../base/clock.ts";
-import type { Crc32c } from "../base/crc32c.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
-import type { Config } from "../config/config.ts";
-import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
+import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
+import { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";
 import { readMaxBatchBytes } from "../coordinator/max-batch-bytes.ts";
 import type { ShardLog } from "../coordinator/shard-log.ts";
@@ -18,15 +16,9 @@ import { ShardSet } from "../coordinator/shard-set.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../coordinator/share-state-port.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import type { ClusterMetadata, NewTopic } from "../metadata/cluster-metadata.ts";
-import type { Decompress } from "../partition/batch/batch-validation.ts";
-import type { Ownership } from "../partition/ownership.ts";
-import type { PartitionRegistry } from "../partition/partition-registry.ts";
-import type { TopicRulesCache } from "../partition/topic-rules.ts";
+import type { NewTopic } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
-import type { Storage } from "../storage/storage.ts";
-import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
 import { PatternMatches } from "./consumer/pattern-matches.ts";
@@ -61,26 +53,12 @@ import { type ShareOffset, StateCalls } from "./share/state-calls.ts";
 
 export const GROUPS_TOPIC = "__consumer_offsets";
 
-export interface GroupCoordinatorOptions {
-  readonly config: Config;
-  readonly clock: Clock;
+export interface GroupCoordinatorOptions extends CoordinatorOptions {
   readonly random: Random;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly metadata: ClusterMetadata;
-  readonly ownership: Ownership;
-  readonly storage: Storage;
-  readonly partitions: PartitionRegistry;
-  readonly topicRules: TopicRulesCache;
-  readonly crc32c: Crc32c;
-  readonly decompress: Decompress;
   /** Asked before offsets of a transaction are taken. */
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
-  /** Logs above it are rewritten when their state is much smaller; default REWRITE_ABOVE_BYTES. */
-  readonly rewriteAboveBytes?: number | undefined;
-  readonly movingRanges?: LogRewritesOptions["movingRanges"];
   readonly onBug: (error: unknown) => void;
 }
 

@@ -10,6 +10,7 @@ import { readStoredBatch, type StoredBatch, viewOf } from "../partition/batch/ba
 import { copySlice, forEachBatch, type PartitionLog } from "../partition/partition-log.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { LoadedMemory, LoadedRun } from "./loaded-memory.ts";
+import { findRangeIndex } from "./sorted-ranges.ts";
 
 export interface Batch {
   readonly baseOffset: number;
@@ -55,10 +56,10 @@ export class BatchReader {
 
   /** The batch with this offset, which is below `endOffset`. Undefined: it must be loaded. */
   tryGet(offset: number): Batch | undefined {
-    const run = this.#runs[findIndex(this.#runs, offset)];
+    const run = this.#runs[findRangeIndex(this.#runs, offset)];
     if (run !== undefined && run.baseOffset <= offset) {
       this.#memory.touch(run);
-      return run.batches[findIndex(run.batches, offset)];
+      return run.batches[findRangeIndex(run.batches, offset)];
     }
     const slice = this.#log.tryRead(offset, { endOffset: this.endOffset, maxBytes: 0, atLeastOneBatch: true });
     if (slice === undefined) return undefined;
@@ -113,8 +114,15 @@ export class BatchReader {
     const runs = this.#runs;
     const { baseOffset } = batches[0]!;
     const { lastOffset } = batches.at(-1)!;
-    const run: Run = { batches, baseOffset, lastOffset, sizeBytes, isUsed: true, evict: () => runs.splice(findIndex(runs, baseOffset), 1) };
-    const index = findIndex(runs, baseOffset);
+    const run: Run = {
+      batches,
+      baseOffset,
+      lastOffset,
+      sizeBytes,
+      isUsed: true,
+      evict: () => runs.splice(findRangeIndex(runs, baseOffset), 1),
+    };
+    const index = findRangeIndex(runs, baseOffset);
     while (index < runs.length && runs[index]!.baseOffset <= lastOffset) this.#memory.remove(runs.splice(index, 1)[0]!);
     runs.splice(index, 0, run);
     this.#memory.add(run);
@@ -128,17 +136,6 @@ export class BatchReader {
     const hasRecords = recordCount > 0 && (attributes & CONTROL_BIT) === 0 && !isAborted;
     return { baseOffset, lastOffset, maxTimestampMs, bytes: hasRecords ? bytes : undefined };
   }
-}
-
-/** Of the first one that ends at or above the offset. */
-function findIndex(sorted: readonly { readonly lastOffset: number }[], offset: number): number {
-  let low = 0;
-  for (let high = sorted.length; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (sorted[middle]!.lastOffset < offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** The garbage collector frees them, so any number of answers can share them. */

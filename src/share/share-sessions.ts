@@ -2,16 +2,10 @@
  * Share sessions (KIP-932): the partitions that a member fetches at this broker, and the order of its requests. A session belongs to one
  * principal, and to the connection that used it last. When it ends, its member's records are released.
  */
+import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../protocol/session-epoch.ts";
+import { streamKey } from "../storage/types.ts";
 import type { SharePartition } from "./share-partition.ts";
 import type { WaitingFetch } from "./waiting-fetch.ts";
-
-export const OPENING_EPOCH = 0;
-export const CLOSING_EPOCH = -1;
-const MAX_EPOCH = 2 ** 31 - 1;
-
-export function nextShareEpoch(epoch: number): number {
-  return epoch === MAX_EPOCH ? 1 : epoch + 1;
-}
 
 export interface SessionClient {
   readonly principal: string;
@@ -54,12 +48,12 @@ export class ShareSession {
   }
 
   add(topicId: string, partition: number): void {
-    const key = `${topicId}:${partition}`;
+    const key = streamKey({ topicId, partition });
     if (!this.#partitions.has(key)) this.#partitions.set(key, { topicId, partition, shared: undefined, isOwed: true });
   }
 
   remove(topicId: string, partition: number): void {
-    const key = `${topicId}:${partition}`;
+    const key = streamKey({ topicId, partition });
     this.#partitions.get(key)?.shared?.release();
     this.#partitions.delete(key);
   }
@@ -119,7 +113,7 @@ export class ShareSessions {
       this.#sessions.set(key, session);
     } else if (epoch === OPENING_EPOCH) session.clear();
     else if (epoch !== CLOSING_EPOCH && epoch !== session.epoch) return "wrong-epoch";
-    if (epoch !== CLOSING_EPOCH) session.epoch = nextShareEpoch(epoch);
+    if (epoch !== CLOSING_EPOCH) session.epoch = nextSessionEpoch(epoch);
     this.#pass(session, closed);
     return session;
   }

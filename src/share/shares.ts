@@ -3,6 +3,7 @@ import type { SharePartitionKey } from "../coordinator/share-state-port.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
+import { streamKey } from "../storage/types.ts";
 import { LoadedMemory } from "./loaded-memory.ts";
 import { ShareMetrics } from "./share-metrics.ts";
 import { SharePartition } from "./share-partition.ts";
@@ -11,8 +12,6 @@ import { type ShareSession, ShareSessions } from "./share-sessions.ts";
 import { readShareSettings, type ShareSettings } from "./share-settings.ts";
 import { type Demand, type FetchResults, WaitingFetch } from "./waiting-fetch.ts";
 
-const placeOf = ({ topicId, partition }: Omit<SharePartitionKey, "groupId">): string => `${topicId}:${partition}`;
-
 export class Shares {
   readonly sessions: ShareSessions;
   readonly #parts: ShareParts;
@@ -20,7 +19,7 @@ export class Shares {
   readonly #memory: LoadedMemory;
   readonly #metrics: ShareMetrics;
   readonly #deferred = { count: 0 };
-  /** By group, then by `placeOf`. */
+  /** By group, then by `streamKey`. */
   readonly #groups = new Map<string, Map<string, SharePartition>>();
   /** Of windows that have ended. The next window reads the state after them. */
   readonly #lastWrites = new Map<string, Promise<void>>();
@@ -53,7 +52,7 @@ export class Shares {
   }
 
   find(key: SharePartitionKey): SharePartition | undefined {
-    return this.#groups.get(key.groupId)?.get(placeOf(key));
+    return this.#groups.get(key.groupId)?.get(streamKey(key));
   }
 
   /** The caller releases it. Undefined: the broker stops. */
@@ -92,7 +91,7 @@ export class Shares {
 
   #open(key: SharePartitionKey, log: PartitionLog): SharePartition {
     const { groupId } = key;
-    const place = placeOf(key);
+    const place = streamKey(key);
     const name = `${place}:${groupId}`;
     const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>();
     const partition: SharePartition = new SharePartition({

@@ -12,6 +12,7 @@ import { assert } from "../base/assert.ts";
 import { DeliveryState, type StateChange, type StateRange } from "../coordinator/share-state-port.ts";
 import type { DeadLetterCause } from "./dead-letter-port.ts";
 import type { DeferredRecords } from "./deferred-records.ts";
+import { findRangeIndex } from "./sorted-ranges.ts";
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState;
 
@@ -165,7 +166,7 @@ export class Window {
   findDeliverable(fromOffset: number, wallMs: number): Deliverable | undefined {
     const unread = this.#unread.at(-1)!;
     const mayRead = !this.#host.rules.isDelayed && unread.firstOffset >= fromOffset;
-    for (let index = this.#indexOf(fromOffset); index < this.#open.length; index++) {
+    for (let index = findRangeIndex(this.#open, fromOffset); index < this.#open.length; index++) {
       const range = this.#open[index]!;
       if (mayRead && range.firstOffset > unread.firstOffset && unread.firstOffset < this.spanEnd) break;
       if (isAvailable(range) && range.dueMs <= wallMs) return { ...range, firstOffset: Math.max(range.firstOffset, fromOffset) };
@@ -244,7 +245,7 @@ export class Window {
   }
 
   #admit(offset: number, dueMs: number): void {
-    const before = this.#open[this.#indexOf(offset) - 1];
+    const before = this.#open[findRangeIndex(this.#open, offset) - 1];
     if (before?.lastOffset === offset - 1 && isAvailable(before) && before.deliveryCount === 0) {
       before.lastOffset = offset;
       before.dueMs = Math.max(before.dueMs, dueMs);
@@ -282,7 +283,7 @@ export class Window {
   }
 
   #checkHolder(memberId: string, firstOffset: number, lastOffset: number): AcknowledgeRefusal | undefined {
-    for (let index = this.#indexOf(firstOffset), next = firstOffset; next <= lastOffset; index++) {
+    for (let index = findRangeIndex(this.#open, firstOffset), next = firstOffset; next <= lastOffset; index++) {
       const range = this.#open[index];
       if (range === undefined || range.firstOffset > next || range.state !== ACQUIRED) return "not-acquired";
       if (range.lock!.memberId !== memberId) return "other-member";
@@ -345,7 +346,7 @@ export class Window {
 
   finishDeadLetter({ firstOffset, lastOffset }: Offsets): void {
     // Retention may have taken the range, or its beginning.
-    const range = this.#open[this.#indexOf(firstOffset)];
+    const range = this.#open[findRangeIndex(this.#open, firstOffset)];
     if (range?.lastOffset === lastOffset) this.#change(range, ARCHIVED);
   }
 
@@ -401,19 +402,8 @@ export class Window {
 
   // --- the list of open ranges ---
 
-  /** Of the first range that ends at or above the offset. */
-  #indexOf(offset: number): number {
-    let low = 0;
-    for (let high = this.#open.length; low < high; ) {
-      const middle = (low + high) >> 1;
-      if (this.#open[middle]!.lastOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
   #insert(range: OpenRange): number {
-    const index = this.#indexOf(range.firstOffset);
+    const index = findRangeIndex(this.#open, range.firstOffset);
     this.#open.splice(index, 0, range);
     this.#openCount += sizeOf(range);
     return index;
@@ -421,7 +411,7 @@ export class Window {
 
   /** Afterwards no range has offsets on both sides of `offset - 0.5`. Returns the index of the first range above. */
   #split(offset: number): number {
-    const index = this.#indexOf(offset);
+    const index = findRangeIndex(this.#open, offset);
     const range = this.#open[index];
     if (range === undefined || range.firstOffset >= offset) return index;
     this.#open.splice(index + 1, 0, { ...range, firstOffset: offset });

@@ -7,11 +7,9 @@
  * Neighbours: `transaction-shard.ts` (the transactions), `coordinator/marker-writer.ts`, the api room (Kafka's requests), the group room (offsets in transactions).
  */
 
-import type { Clock } from "../base/clock.ts";
-import type { Crc32c } from "../base/crc32c.ts";
 import { compilePattern } from "../base/linear-pattern.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
-import type { Config } from "../config/config.ts";
+import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import { readMaxBatchBytes } from "../coordinator/max-batch-bytes.ts";
@@ -19,14 +17,7 @@ import type { ShardLog } from "../coordinator/shard-log.ts";
 import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
-import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import type { Decompress } from "../partition/batch/batch-validation.ts";
-import type { Ownership } from "../partition/ownership.ts";
-import type { PartitionRegistry } from "../partition/partition-registry.ts";
-import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
-import type { Storage } from "../storage/storage.ts";
-import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import { partitionKey, TRANSACTION_STATES, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
 import { transactionErrorCode } from "./transaction-errors.ts";
@@ -48,22 +39,8 @@ import type {
 export const TRANSACTIONS_TOPIC = "__transaction_state";
 const VERSION_FEATURE = "transaction.version";
 
-export interface TransactionCoordinatorOptions {
-  readonly config: Config;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly metadata: ClusterMetadata;
-  readonly ownership: Ownership;
-  readonly storage: Storage;
-  readonly partitions: PartitionRegistry;
-  readonly topicRules: TopicRulesCache;
+export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   readonly markers: MarkerWriter;
-  readonly crc32c: Crc32c;
-  readonly decompress: Decompress;
-  /** Logs above it are rewritten when their state is much smaller; default REWRITE_ABOVE_BYTES. */
-  readonly rewriteAboveBytes?: number | undefined;
-  readonly movingRanges?: LogRewritesOptions["movingRanges"];
   /** While a WAL may be lost, the log's history may be needed to end transactions (`reconciliation.ts`). */
   readonly keepsHistory?: LogRewritesOptions["keepsHistory"];
   readonly onBug: (error: unknown) => void;

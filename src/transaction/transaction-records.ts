@@ -77,7 +77,6 @@ function byTopic(partitions: Iterable<TopicPartition>): PartitionsSchema[] {
   return [...topics.values()];
 }
 
-/** A batch's header, and what its records need besides key and value, at most. */
 /** Batches of at most `maxBatchBytes` with these records in order; undefined when one record alone is larger. */
 export function buildTransactionBatches(
   records: readonly TransactionRecord[],

@@ -80,12 +80,13 @@ import { newSyncGroupResponse } from "../../protocol/messages/sync-group.ts";
 import type { TxnOffsetCommitRequest } from "../../protocol/messages/txn-offset-commit.ts";
 import { newPartitionResult as newWriteStateResult } from "../../protocol/messages/write-share-group-state.ts";
 import type { WriteTxnMarkersRequest } from "../../protocol/messages/write-txn-markers.ts";
+import type { ErrorFields } from "../group-answers.ts";
 import { refuseCommit } from "../handlers/08-offset-commit.ts";
 import { refuseOffsetFetch } from "../handlers/09-offset-fetch.ts";
 import { refuseAdditions } from "../handlers/24-add-partitions-to-txn.ts";
 import { refuseMarkers } from "../handlers/27-write-txn-markers.ts";
 import { refuseTxnCommit } from "../handlers/28-txn-offset-commit.ts";
-import { type ErrorFields, refusePartitions, type StateRequest } from "../share/state-requests.ts";
+import { refusePartitions, type StateRequest } from "../share/state-requests.ts";
 
 const NOT_LEADER = { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER };
 const NOT_COORDINATOR = { errorCode: ErrorCodes.NOT_COORDINATOR };

@@ -7,6 +7,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
+import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 
 /** A partition as one fetch asks for it. */
 export interface FetchTarget {
@@ -68,17 +69,11 @@ export interface FetchSessionRequest {
 }
 
 export const NO_SESSION = 0;
-const FULL_EPOCH = 0;
-const FINAL_EPOCH = -1;
 /** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
 export const MIN_EVICTION_AGE_MS = 120_000;
 
 function keyOf(usesTopicIds: boolean, target: { topicName: string; topicId: string; partition: number }): string {
   return `${usesTopicIds ? target.topicId : target.topicName}:${target.partition}`;
-}
-
-export function nextSessionEpoch(epoch: number): number {
-  return epoch === 0x7fffffff ? 1 : epoch + 1;
 }
 
 export class FetchSessions {
@@ -107,9 +102,9 @@ export class FetchSessions {
   open(request: FetchSessionRequest): FetchContext {
     const known = this.#sessions.get(request.sessionId);
     const session = known?.principal === request.principal ? known : undefined;
-    if (request.sessionEpoch === FULL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
+    if (request.sessionEpoch === OPENING_EPOCH || request.sessionEpoch === CLOSING_EPOCH) {
       if (session !== undefined) this.#sessions.delete(session.id);
-      return { kind: request.sessionEpoch === FINAL_EPOCH ? "sessionless" : "full", targets: dropRepeated(request) };
+      return { kind: request.sessionEpoch === CLOSING_EPOCH ? "sessionless" : "full", targets: dropRepeated(request) };
     }
     if (session === undefined) return { kind: "unknown-session" };
     if (session.epoch !== request.sessionEpoch) return { kind: "wrong-epoch" };
@@ -159,7 +154,7 @@ export class FetchSessions {
       partitions.set(key, { key, target, highWatermark: result.highWatermark, logStartOffset: result.logStartOffset });
     });
     const id = this.#newId();
-    const epoch = nextSessionEpoch(FULL_EPOCH);
+    const epoch = nextSessionEpoch(OPENING_EPOCH);
     this.#sessions.set(id, { id, principal, usesTopicIds, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions });
     return id;
   }

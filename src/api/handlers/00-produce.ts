@@ -54,7 +54,7 @@ import type { Counter } from "../../telemetry/telemetry.ts";
 import { clampDeadline, listNodeEndpoints, troubleCode } from "../answers.ts";
 import { makeContentCodecs } from "../content-codecs.ts";
 import { EarlyBatches } from "../early-batches.ts";
-import type { PipelinedHandler, RequestContext } from "../handler.ts";
+import { beginAfter, type PipelinedHandler, type RequestContext } from "../handler.ts";
 import { hasSeveralProducers, lateAppendCode, needsVerification, type VerifiedAppend, verifyAppends } from "../produce-verification.ts";
 import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeOfUnavailable, findProducedTopic, findServedLog } from "../served-log.ts";
@@ -135,8 +135,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       ? undefined
       : metadata.readOn();
     if (reading === undefined) return this.#begin(request, context);
-    const begun = reading.then(() => this.#begin(request, context));
-    return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
+    return beginAfter(reading, () => this.#begin(request, context));
   }
 
   #begin(request: ProduceRequest, context: RequestContext): Begun {

@@ -17,9 +17,10 @@ import {
   type ShareFetchResponse,
   shareFetchApi,
 } from "../../protocol/messages/share-fetch.ts";
+import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { Delivery } from "../../share/delivery.ts";
 import type { ShareFailure } from "../../share/share-partition.ts";
-import { CLOSING_EPOCH, OPENING_EPOCH, type SessionPartition, type ShareSession } from "../../share/share-sessions.ts";
+import type { SessionPartition, ShareSession } from "../../share/share-sessions.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";

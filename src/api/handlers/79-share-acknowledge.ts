@@ -14,7 +14,7 @@ import {
   type ShareAcknowledgeResponse,
   shareAcknowledgeApi,
 } from "../../protocol/messages/share-acknowledge.ts";
-import { CLOSING_EPOCH, OPENING_EPOCH } from "../../share/share-sessions.ts";
+import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";

@@ -17,9 +17,10 @@ import {
 import { toStartOffset, toStateRange } from "../../share/state/state-records.ts";
 import { NO_BROKER_EPOCH } from "../../share/state/stored-state.ts";
 import type { ApiError } from "../answers.ts";
+import type { ErrorFields } from "../group-answers.ts";
 import type { SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import { answerPartitions, type ErrorFields, findNegative, invalid, refusePartitions, toErrorFields } from "../share/state-requests.ts";
+import { answerPartitions, findNegative, invalid, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
 export class WriteShareGroupStateHandler implements SerialHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse> {
   readonly kind = "serial";

@@ -10,7 +10,14 @@ import { Writer } from "../../protocol/writer.ts";
 import type { LaneClient, LaneRequest } from "../../zones/lanes/lane-messages.ts";
 import type { LaneHandler } from "../../zones/lanes/owner-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
-import type { ApiHandler, ConnectionView, PipelinedHandler, RequestContext, SerialHandler } from "../handler.ts";
+import {
+  type ApiHandler,
+  beginAfter,
+  type ConnectionView,
+  type PipelinedHandler,
+  type RequestContext,
+  type SerialHandler,
+} from "../handler.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { decodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
@@ -92,8 +99,7 @@ export class LaneServer implements LaneHandler {
     // The relay may know of a topic or a move before this broker does.
     const reading = listLeads().some((lead) => lead < 0) ? services.metadata.readOn() : undefined;
     if (reading === undefined) return begin();
-    const begun = reading.then(begin);
-    return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
+    return beginAfter(reading, begin);
   }
 
   /**

@@ -17,7 +17,7 @@ import type { Relay } from "../../zones/relay.ts";
 import type { LentBytes, RelayBuffers } from "../../zones/relay-buffers.ts";
 import { FIRST_BATCHES_MS } from "../../zones/relay-routes.ts";
 import { clampDeadline, listNodeEndpoints } from "../answers.ts";
-import type { ConnectionView, PipelinedHandler, RequestContext } from "../handler.ts";
+import { beginAfter, type ConnectionView, type PipelinedHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
@@ -60,8 +60,7 @@ export class RelayedProduce implements Handler {
     const isKnown = request.topicData.every((topic) => findProducedTopic(metadata.image, topic, context.apiVersion));
     const reading = isKnown && !this.#mayHaveChangedRoute(request, context) ? undefined : metadata.readOn();
     if (reading === undefined) return this.#begin(request, context, isKnown);
-    const begun = reading.then(() => this.#begin(request, context, false));
-    return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
+    return beginAfter(reading, () => this.#begin(request, context, false));
   }
 
   /**

@@ -9,13 +9,15 @@ import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import * as acknowledging from "../../protocol/messages/share-acknowledge.ts";
 import * as fetching from "../../protocol/messages/share-fetch.ts";
+import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { FetchRoom } from "../../security/quotas.ts";
-import { CLOSING_EPOCH, OPENING_EPOCH, type ShareSession } from "../../share/share-sessions.ts";
+import type { ShareSession } from "../../share/share-sessions.ts";
+import { streamKey } from "../../storage/types.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { factsOf, type RequestContext, type SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { checkPartition, NO_HINT, type PartitionPlace, RECORD_LIMIT_MODE } from "../share/share-requests.ts";
-import { keyOfPlace, ShareLeg } from "./share-leg.ts";
+import { ShareLeg } from "./share-leg.ts";
 import { describeChange, divide, listNamed, type NamedPartition, type Places, type SharePart, toTopics } from "./share-split.ts";
 
 type FetchHandler = SerialHandler<fetching.ShareFetchRequest, fetching.ShareFetchResponse>;
@@ -59,7 +61,7 @@ export class RelayedShares {
     const parts = new Map<number, SharePart>();
     const getPart = (owner: number): SharePart => parts.get(owner) ?? parts.set(owner, { wanted: new Map(), named: [] }).get(owner)!;
     for (const owner of [HERE, ...((session && this.#legs.get(session)?.keys()) ?? [])]) getPart(owner);
-    for (const place of wanted) getPart(this.#findOwner(place, context)).wanted.set(keyOfPlace(place), place);
+    for (const place of wanted) getPart(this.#findOwner(place, context)).wanted.set(streamKey(place), place);
     for (const named of listNamed(request.topics)) getPart(this.#findOwner(named, context)).named.push(named);
     return parts.size > 1 ? parts : undefined;
   }
@@ -96,12 +98,12 @@ export class RelayedShares {
     if (!this.#relay.routes.wasInUse) return undefined;
     const isOpening = request.shareSessionEpoch === OPENING_EPOCH;
     const session = this.#findSession(request);
-    const here: Places = new Map(Array.from((!isOpening && session?.list()) || [], (place) => [keyOfPlace(place), place]));
+    const here: Places = new Map(Array.from((!isOpening && session?.list()) || [], (place) => [streamKey(place), place]));
     const legs = (!isOpening && session && this.#legs.get(session)?.values()) || [];
     const wanted: Places = new Map([...here, ...[...legs].flatMap((leg) => [...leg.wanted])]);
-    for (const { topicId, partition } of listNamed(request.topics)) wanted.set(keyOfPlace({ topicId, partition }), { topicId, partition });
+    for (const { topicId, partition } of listNamed(request.topics)) wanted.set(streamKey({ topicId, partition }), { topicId, partition });
     for (const { topicId, partitions } of request.forgottenTopicsData) {
-      for (const partition of partitions) wanted.delete(keyOfPlace({ topicId, partition }));
+      for (const partition of partitions) wanted.delete(streamKey({ topicId, partition }));
     }
     // The own handler refuses an opening request with acknowledgements, and must see them for that.
     const isMalformed = isOpening && listNamed(request.topics).some(({ batches }) => batches.length > 0);
@@ -201,8 +203,8 @@ function hasNews({ responses }: fetching.ShareFetchResponse): boolean {
 }
 
 function refuseFetch({ wanted }: SharePart, acknowledged: readonly NamedPartition[]): fetching.ShareFetchResponse {
-  const keys = new Set(acknowledged.map(keyOfPlace));
-  const places = new Map([...wanted, ...acknowledged.map((place) => [keyOfPlace(place), place] as const)]);
+  const keys = new Set(acknowledged.map(streamKey));
+  const places = new Map([...wanted, ...acknowledged.map((place) => [streamKey(place), place] as const)]);
   const responses = Array.from(places, ([key, { topicId, partition }]) => {
     const codes = { errorCode: NOT_LEADER, acknowledgeErrorCode: keys.has(key) ? NOT_LEADER : ErrorCodes.NONE };
     return {

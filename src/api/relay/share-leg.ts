@@ -5,8 +5,9 @@
 import type { ApiDefinition } from "../../protocol/api-definition.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { Reader } from "../../protocol/reader.ts";
+import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import { Writer } from "../../protocol/writer.ts";
-import { CLOSING_EPOCH, nextShareEpoch, OPENING_EPOCH } from "../../share/share-sessions.ts";
+import type { StreamKey } from "../../storage/types.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { PartitionPlace } from "../share/share-requests.ts";
 
@@ -21,10 +22,10 @@ const ANSWER_WITHIN_MS = 10_000;
 const NO_HEAD = new Uint8Array(0);
 
 export class ShareLeg {
-  /** The partitions that the client wants of this owner, by `keyOfPlace`. */
-  wanted: ReadonlyMap<string, PartitionPlace> = new Map();
+  /** The partitions that the client wants of this owner, by `streamKey`. */
+  wanted: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
   /** Those that the owner's session has. */
-  known: ReadonlyMap<string, PartitionPlace> = new Map();
+  known: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
   readonly #memberId: string;
   #lane: RelayLane | undefined;
   #epoch = OPENING_EPOCH;
@@ -55,7 +56,7 @@ export class ShareLeg {
     request: Request,
   ): Promise<Response | undefined> {
     const shareSessionEpoch = request.shareSessionEpoch === CLOSING_EPOCH ? CLOSING_EPOCH : this.#epoch;
-    this.#epoch = nextShareEpoch(this.#epoch);
+    this.#epoch = nextSessionEpoch(this.#epoch);
     const writer = new Writer();
     api.writeRequest(writer, { ...request, memberId: this.#memberId, shareSessionEpoch }, apiVersion);
     const leftMs = Math.max(0, request.maxWaitMs ?? 0) + ANSWER_WITHIN_MS;
@@ -70,8 +71,4 @@ export class ShareLeg {
     this.#epoch = OPENING_EPOCH;
     this.known = new Map();
   }
-}
-
-export function keyOfPlace({ topicId, partition }: PartitionPlace): string {
-  return `${topicId}:${partition}`;
 }

@@ -1,11 +1,11 @@
 /** Divides a ShareFetch or ShareAcknowledge between this broker and the owners that it relays for. */
 import type { AcknowledgeTopic } from "../../protocol/messages/share-acknowledge.ts";
 import type { ForgottenTopic } from "../../protocol/messages/share-fetch.ts";
+import { type StreamKey, streamKey } from "../../storage/types.ts";
 import type { PartitionPlace } from "../share/share-requests.ts";
-import { keyOfPlace } from "./share-leg.ts";
 
 type Batches = AcknowledgeTopic["partitions"][number]["acknowledgementBatches"];
-export type Places = Map<string, PartitionPlace>;
+export type Places = Map<StreamKey, PartitionPlace>;
 
 export interface NamedPartition extends PartitionPlace {
   readonly batches: Batches;
@@ -41,12 +41,12 @@ export function toTopics(named: readonly NamedPartition[]): AcknowledgeTopic[] {
 
 /** The fields of a ShareFetch that take a session from the partitions `known` to those of `part`, with its acknowledgements. */
 export function describeChange(
-  known: ReadonlyMap<string, PartitionPlace>,
+  known: ReadonlyMap<StreamKey, PartitionPlace>,
   { wanted, named }: SharePart,
 ): { topics: AcknowledgeTopic[]; forgottenTopicsData: ForgottenTopic[] } {
-  const namedKeys = new Set(named.map(keyOfPlace));
+  const namedKeys = new Set(named.map(streamKey));
   const added = [...wanted].flatMap(([key, place]) => (known.has(key) || namedKeys.has(key) ? [] : { ...place, batches: [] }));
-  const forgotten = [...known.values(), ...named].filter((place) => !wanted.has(keyOfPlace(place)));
+  const forgotten = [...known.values(), ...named].filter((place) => !wanted.has(streamKey(place)));
   const forgottenTopicsData = Array.from(
     Map.groupBy(forgotten, ({ topicId }) => topicId),
     ([topicId, places]) => ({ topicId, partitions: places.map(({ partition }) => partition) }),

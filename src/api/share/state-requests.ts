@@ -3,9 +3,10 @@
  * Each partition is answered by itself, by the broker that has its shard.
  */
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
-import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { StateError } from "../../share/state/share-state-coordinator.ts";
 import type { ApiError } from "../answers.ts";
+import { describeCode, type ErrorFields } from "../group-answers.ts";
 
 export interface StateRequest<Partition extends { readonly partition: number }> {
   readonly groupId: string;
@@ -14,11 +15,6 @@ export interface StateRequest<Partition extends { readonly partition: number }> 
 
 interface StateResponse<Result> {
   results: { topicId: string; partitions: Result[] }[];
-}
-
-export interface ErrorFields {
-  readonly errorCode: number;
-  readonly errorMessage: string | null;
 }
 
 export const NO_ERROR: ErrorFields = { errorCode: ErrorCodes.NONE, errorMessage: null };
@@ -42,8 +38,7 @@ export function toErrorFields(outcome: "done" | StateError, operation?: "Read" |
   if (outcome === "done") return NO_ERROR;
   if (operation !== undefined && (outcome === "not-initialized" || outcome === "gone"))
     return invalid(`${operation} operation on uninitialized share partition not allowed.`);
-  const errorCode = CODES[outcome];
-  return { errorCode, errorMessage: errorInfo(errorCode)?.message ?? null };
+  return describeCode(CODES[outcome]);
 }
 
 export function findNegative(name: "partition id" | "leader epoch" | "state epoch", value: number): ErrorFields | undefined {
@@ -74,7 +69,7 @@ export function refusePartitions<Result>(
   newResult: (fields: { partition: number } & ErrorFields) => Result,
   { code }: ApiError,
 ): StateResponse<Result> {
-  const error = { errorCode: code, errorMessage: errorInfo(code)?.message ?? null };
+  const error = describeCode(code);
   const results = topics.map(({ topicId, partitions }) => ({
     topicId,
     partitions: partitions.map(({ partition }) => newResult({ partition, ...error })),

@@ -9,8 +9,6 @@
  *     key type 15  ShareGroupStatePartitionMetadata     which partitions have state
  */
 
-import type { CoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
-import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
 import { shareGroupCurrentMemberAssignmentRecord } from "../../protocol/messages/records/share-group-current-member-assignment.ts";
 import { shareGroupMemberMetadataRecord } from "../../protocol/messages/records/share-group-member-metadata.ts";
 import { shareGroupMetadataRecord } from "../../protocol/messages/records/share-group-metadata.ts";
@@ -26,10 +24,9 @@ import { shareGroupTargetAssignmentMetadataRecord } from "../../protocol/message
 import { type Assignment, MEMBER_STATES } from "../consumer/consumer-group-types.ts";
 import type { GroupRecord } from "../group-types.ts";
 import { sortedUnique } from "../members/member-plans.ts";
+import { encode, makeDecoder } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import type { NamedPartitions, ShareChange, ShareWords } from "./share-group-types.ts";
-
-const VALUE_VERSION = 0;
 
 export function encodeShareChange(groupId: string, change: ShareChange): GroupRecord {
   switch (change.kind) {
@@ -69,10 +66,7 @@ export function encodeShareChange(groupId: string, change: ShareChange): GroupRe
 
 /** Undefined when the record is not one of a share group. DecodeError when it is not in Kafka's format. */
 export function decodeShareChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<ShareWords> | undefined {
-  const decode = <Key, Stored, Value>(definition: CoordinatorRecordDefinition<Key, Stored>, convert: (stored: Stored) => Value) => ({
-    ...decodeRecordKey(definition, key),
-    value: bytes === null ? undefined : convert(decodeRecordValue(definition, bytes)),
-  });
+  const decode = makeDecoder(key, bytes);
   switch (type) {
     case shareGroupMemberMetadataRecord.type: {
       const { groupId, memberId, value } = decode(shareGroupMemberMetadataRecord, (stored) => ({
@@ -117,18 +111,6 @@ export function decodeShareChange(type: number, key: Uint8Array, bytes: Uint8Arr
     default:
       return undefined;
   }
-}
-
-function encode<Key, Stored, Value>(
-  definition: CoordinatorRecordDefinition<Key, Stored>,
-  key: Key,
-  value: Value | undefined,
-  convert: (value: Value) => Stored,
-): GroupRecord {
-  return {
-    key: encodeRecordKey(definition, key),
-    value: value === undefined ? null : encodeRecordValue(definition, convert(value), VALUE_VERSION),
-  };
 }
 
 function toTopicPartitions(assignment: Assignment): TopicPartition[] {

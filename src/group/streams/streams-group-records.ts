@@ -8,8 +8,6 @@
  *     key type 22  StreamsGroupCurrentMemberAssignment    how far a member has come
  *     key type 23  StreamsGroupTopology                   the topology of the first member
  */
-import type { CoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
-import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
 import {
   streamsGroupCurrentMemberAssignmentRecord as progressRecord,
   type StreamsGroupCurrentMemberAssignmentValue,
@@ -24,11 +22,10 @@ import { streamsGroupTargetAssignmentMemberRecord as targetRecord } from "../../
 import { streamsGroupTargetAssignmentMetadataRecord as targetEpochRecord } from "../../protocol/messages/records/streams-group-target-assignment-metadata.ts";
 import { streamsGroupTopologyRecord as topologyRecord } from "../../protocol/messages/records/streams-group-topology.ts";
 import type { GroupRecord } from "../group-types.ts";
+import { encode, makeDecoder } from "../members/member-records.ts";
 import type { Decoded } from "../members/member-types.ts";
 import { MEMBER_STATES, type MemberState, type StreamsChange, type StreamsProgress, type StreamsWords } from "./streams-group-types.ts";
 import { fromTaskLists, type HeldTasks, toTaskId, toTaskLists } from "./tasks.ts";
-
-const VALUE_VERSION = 0;
 
 export function encodeStreamsChange(groupId: string, change: StreamsChange): GroupRecord {
   switch (change.kind) {
@@ -62,15 +59,6 @@ export function encodeStreamsChange(groupId: string, change: StreamsChange): Gro
   }
 }
 
-function encode<Key, Value, Own>(
-  record: CoordinatorRecordDefinition<Key, Value>,
-  key: Key,
-  own: Own | undefined,
-  toValue: (own: Own) => Value,
-): GroupRecord {
-  return { key: encodeRecordKey(record, key), value: own === undefined ? null : encodeRecordValue(record, toValue(own), VALUE_VERSION) };
-}
-
 function toProgress({
   epoch,
   previousEpoch,
@@ -99,10 +87,7 @@ function toProgress({
 
 /** Undefined if the record is not one of a streams group. DecodeError if it is not in Kafka's format. */
 export function decodeStreamsChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<StreamsWords> | undefined {
-  const decode = <Key, Value, Own>(record: CoordinatorRecordDefinition<Key, Value>, toOwn: (value: Value) => Own) => ({
-    ...decodeRecordKey(record, key),
-    value: bytes === null ? undefined : toOwn(decodeRecordValue(record, bytes)),
-  });
+  const decode = makeDecoder(key, bytes);
   switch (type) {
     case epochRecord.type: {
       const { groupId, value } = decode(epochRecord, ({ epoch, metadataHash, validatedTopologyEpoch, lastAssignmentConfigs }) => {

@@ -2,10 +2,9 @@
  * The share coordinator of this broker: a shard for each partition of __share_group_state that it owns and that is in use. It answers only
  * for those. `cluster-share-state.ts` finds the broker of a key.
  */
-import type { Clock } from "../../base/clock.ts";
-import type { Crc32c } from "../../base/crc32c.ts";
 import type { Config } from "../../config/config.ts";
-import { LogRewrites, type LogRewritesOptions } from "../../coordinator/log-rewrite.ts";
+import type { CoordinatorOptions } from "../../coordinator/coordinator-options.ts";
+import { LogRewrites } from "../../coordinator/log-rewrite.ts";
 import { readMaxBatchBytes } from "../../coordinator/max-batch-bytes.ts";
 import { type ShardError, ShardSet } from "../../coordinator/shard-set.ts";
 import type {
@@ -19,43 +18,21 @@ import type {
 import { TimerQueue } from "../../coordinator/timer-queue.ts";
 import { countUnreadable } from "../../coordinator/unreadable-records.ts";
 import { QUEUES_FORMAT } from "../../metadata/cluster-format.ts";
-import type { ClusterMetadata, NewTopic } from "../../metadata/cluster-metadata.ts";
-import type { Decompress } from "../../partition/batch/batch-validation.ts";
-import type { Ownership } from "../../partition/ownership.ts";
-import type { PartitionRegistry } from "../../partition/partition-registry.ts";
-import type { TopicRulesCache } from "../../partition/topic-rules.ts";
-import type { Storage } from "../../storage/storage.ts";
-import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { type ShardRefusal, StateShard, type StateShardOptions } from "./state-shard.ts";
 import { exposeLag } from "./stored-lag.ts";
 import { nameState } from "./stored-state.ts";
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
 
-export interface ShareStateCoordinatorOptions {
-  readonly config: Config;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly metadata: ClusterMetadata;
-  readonly ownership: Ownership;
-  readonly storage: Storage;
-  readonly partitions: PartitionRegistry;
-  readonly topicRules: TopicRulesCache;
-  readonly crc32c: Crc32c;
-  readonly decompress: Decompress;
-  readonly rewriteAboveBytes?: number | undefined;
-  readonly movingRanges?: LogRewritesOptions["movingRanges"];
-}
-
 export type StateError = ShardRefusal | ShardError | "gone";
 
 export class ShareStateCoordinator {
-  readonly #options: ShareStateCoordinatorOptions;
+  readonly #options: CoordinatorOptions;
   readonly #timers: TimerQueue;
   readonly #shards: ShardSet<StateShard>;
 
-  constructor(options: ShareStateCoordinatorOptions) {
+  constructor(options: CoordinatorOptions) {
     const { config, clock, logger, metrics, metadata } = options;
     this.#options = options;
     this.#timers = new TimerQueue(clock);

@@ -5,6 +5,7 @@
  * Invariant: the ranges are disjoint, in rising order, and none begins below the start offset.
  */
 import { DeliveryState, NO_START, type StateRange } from "../../coordinator/share-state-port.ts";
+import { findRangeIndex } from "../sorted-ranges.ts";
 
 /**
  * Only delayed delivery can have more ranges, because a deferred record holds the start offset while any number of others finish.
@@ -61,27 +62,15 @@ export class StoredRanges {
 
   #raiseStart(startOffset: number): void {
     this.#startOffset = startOffset;
-    const index = this.#findFrom(startOffset);
+    const index = findRangeIndex(this.#ranges, startOffset);
     const first = this.#ranges[index];
     if (first !== undefined && first.firstOffset < startOffset) this.#replace(0, index + 1, [cut(first, startOffset, first.lastOffset)]);
     else if (index > 0) this.#replace(0, index, []);
   }
 
-  /** Index of the first range that ends at `offset` or later. */
-  #findFrom(offset: number): number {
-    let low = 0;
-    let high = this.#ranges.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#ranges[middle]!.lastOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
   /** The ranges that `added` overlaps or touches are made again. */
   #mergeOne(added: StateRange, firstOffset: number): void {
-    const from = this.#findFrom(firstOffset - 1);
+    const from = findRangeIndex(this.#ranges, firstOffset - 1);
     const pieces: StateRange[] = [];
     let next = firstOffset;
     let to = from;

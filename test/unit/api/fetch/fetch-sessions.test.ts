@@ -4,9 +4,9 @@ import {
   type FetchTarget,
   MIN_EVICTION_AGE_MS,
   NO_SESSION,
-  nextSessionEpoch,
   type PartitionResult,
 } from "../../../../src/api/fetch/fetch-sessions.ts";
+import { nextSessionEpoch } from "../../../../src/protocol/session-epoch.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 

@@ -1,0 +1,26 @@
+/** A group's own values as Kafka's records, and back. An undefined value is a tombstone. */
+import type { CoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
+import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue } from "../../protocol/coordinator-record.ts";
+import type { GroupRecord } from "../group-types.ts";
+
+const VALUE_VERSION = 0;
+
+export function encode<Key, Stored, Value>(
+  definition: CoordinatorRecordDefinition<Key, Stored>,
+  key: Key,
+  value: Value | undefined,
+  convert: (value: Value) => Stored,
+): GroupRecord {
+  return {
+    key: encodeRecordKey(definition, key),
+    value: value === undefined ? null : encodeRecordValue(definition, convert(value), VALUE_VERSION),
+  };
+}
+
+/** The decoder gives the fields of the key, and the value. It throws DecodeError. */
+export function makeDecoder(key: Uint8Array, bytes: Uint8Array | null) {
+  return <Key, Stored, Value>(definition: CoordinatorRecordDefinition<Key, Stored>, convert: (stored: Stored) => Value) => ({
+    ...decodeRecordKey(definition, key),
+    value: bytes === null ? undefined : convert(decodeRecordValue(definition, bytes)),
+  });
+}
