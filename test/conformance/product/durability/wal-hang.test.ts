@@ -22,6 +22,11 @@ async function readReadiness({ httpPort }: WeirProcess): Promise<string> {
   return `${answer.status} ${await answer.text()}`;
 }
 
+/** Without `expect().rejects`. If a broker's pipes close while that waits, Bun can miss their end, and `waitExit` never resolves. */
+async function expectClosedPort({ kafkaPort }: WeirProcess): Promise<void> {
+  expect(await KafkaConnection.open(kafkaPort).catch((error) => error)).toBeInstanceOf(Error);
+}
+
 /** Together, since each waits for seconds until a device counts as hung. */
 describe.concurrent("a WAL device that hangs", () => {
   for (const kind of ["file", "block"] as const) {
@@ -73,7 +78,7 @@ describe.concurrent("a WAL device that hangs", () => {
       await disk.hold("write");
       expect(await produceValues(connection, "orders", 0, ["open"]).catch(() => "closed")).toBe("closed");
       await weir.waitForLog("wal.failed");
-      await expect(KafkaConnection.open(weir.kafkaPort)).rejects.toThrow();
+      await expectClosedPort(weir);
       expect(await weir.isReady()).toBe(false);
       await other.waitForLog("broker.ended");
       const consume = [weirExecutable, "consume", "orders", "--from-beginning", "--max-messages", "1"];
@@ -99,7 +104,7 @@ describe.concurrent("a WAL device that hangs", () => {
       weir.child.kill("SIGTERM");
       await weir.waitForLog("broker.stopped");
       expect(await produced).toBe("closed");
-      await expect(KafkaConnection.open(weir.kafkaPort)).rejects.toThrow();
+      await expectClosedPort(weir);
       expect(await weir.isReady()).toBe(false);
       // The write may still reach the disk, so the WAL is not free for another broker yet.
       const tryLock = async (): Promise<number> => (await runTool(["flock", "--nonblock", disk.path, "true"])).exitCode;
