@@ -1,25 +1,52 @@
-/** TCP ports of 127.0.0.1 that nobody listens on at the moment: asked for together, so that they differ. */
-export function getFreePorts(count: number): number[] {
-  const listeners = Array.from({ length: count }, () => Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } }));
-  const ports = listeners.map((listener) => listener.port);
-  for (const listener of listeners) listener.stop(true);
-  return ports;
+/**
+ * TCP ports of 127.0.0.1 for servers that bind them later. Nobody else takes such a port in the meantime:
+ *
+ * - They lie below 32,768, where Linux begins to choose ports for outgoing connections and for port 0.
+ * - Each process has its own block. It listens on the block's first port until it ends, so no other process can claim that block.
+ * - A process goes round its block, and skips the ports that are in use.
+ */
+const FIRST_PORT = 10_000;
+const BLOCK_PORTS = 500;
+const BLOCKS = 45;
+
+let claim: Bun.TCPSocketListener | undefined;
+let lastOffset = 0;
+
+function tryListen(port: number): Bun.TCPSocketListener | undefined {
+  try {
+    return Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } });
+  } catch (error) {
+    if ((error as { code?: string }).code === "EADDRINUSE") return undefined;
+    throw error;
+  }
 }
 
-/** The first of `count` ports in a row that nobody listens on at the moment. */
-export function getFreePortRun(count: number): number {
-  for (const first of getFreePorts(100)) {
-    const listeners: { stop(closeConnections: boolean): void }[] = [];
-    try {
-      for (let port = first; port < first + count; port++) {
-        listeners.push(Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }));
-      }
-      return first;
-    } catch {
-      // One of them is taken, or above the last port.
-    } finally {
-      for (const listener of listeners) listener.stop(true);
-    }
+/** The search begins anywhere, because the servers of a process that has just ended may still run. */
+function claimBlock(): Bun.TCPSocketListener {
+  const start = Math.floor(Math.random() * BLOCKS);
+  for (let index = 0; index < BLOCKS; index++) {
+    const listener = tryListen(FIRST_PORT + ((start + index) % BLOCKS) * BLOCK_PORTS);
+    if (listener === undefined) continue;
+    listener.unref();
+    return listener;
   }
-  throw new Error(`no ${count} free ports in a row`);
+  throw new Error(`other processes have all ${BLOCKS} blocks of ports`);
+}
+
+/** The first of `count` free ports in a row. */
+export function getFreePortRun(count: number): number {
+  claim ??= claimBlock();
+  const blockPort = claim.port;
+  for (let tried = 0, found = 0; tried < BLOCK_PORTS + count; tried++) {
+    lastOffset = (lastOffset + 1) % BLOCK_PORTS;
+    const probe = tryListen(blockPort + lastOffset);
+    probe?.stop(true);
+    found = probe === undefined ? 0 : found + 1;
+    if (found === count) return blockPort + lastOffset - count + 1;
+  }
+  throw new Error(`no ${count} free ports in a row from ${blockPort} on`);
+}
+
+export function getFreePorts(count: number): number[] {
+  return Array.from({ length: count }, () => getFreePortRun(1));
 }

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { getFreePorts } from "./ports.ts";
+import { getFreePortRun, getFreePorts } from "./ports.ts";
 import { NO_CLOUD, repositoryRoot } from "./tools.ts";
 
 export const weirExecutable = process.env.TEST_WEIR_EXECUTABLE ?? join(repositoryRoot, "dist", "weir");
@@ -92,9 +92,8 @@ export class WeirProcess {
 
   /** Starts without waiting: for tests of start-up mistakes. */
   static spawn(options: WeirOptions): WeirProcess {
-    const [first = 0, second = 0] = getFreePorts(2);
-    const kafkaPort = options.kafkaPort ?? first;
-    const httpPort = options.httpPort ?? second;
+    const kafkaPort = options.kafkaPort ?? getFreePortRun(1);
+    const httpPort = options.httpPort ?? getFreePortRun(1);
     const host = options.host ?? "127.0.0.1";
     const settings: Record<string, string> = {
       listeners: `PLAINTEXT://${host}:${kafkaPort}`,
