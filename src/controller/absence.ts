@@ -28,26 +28,38 @@ export const PRESENCE_WITHIN_MS = SILENCE_MS;
 /** A broker that has only just registered refuses a connection or two. */
 const PING_AGAIN_MS = 25;
 
-/** Asks all brokers that `requests` may give partitions to. undefined: there are none. `nodeId`: the controller, which is not asked. */
+/**
+ * Asks all brokers that `requests` may give partitions to. undefined: there are none. `nodeId`: the controller, which is not asked.
+ * The log may advance during the wait. Brokers that begin to serve then are asked too, because they may have been ready before the request.
+ */
 export function findPresent(
   requests: readonly Request[],
-  image: ClusterImage,
+  log: { readonly image: ClusterImage },
   { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
 ): Promise<IsAbsent> | undefined {
+  /** Node id -> epoch of the registration. */
+  const asked = new Map<number, number>();
+  const present = new Map<number, number>();
   const mayReceiveAny = (broker: BrokerState): boolean =>
     requests.some(
       (request) =>
         request.kind === "changes" && request.nodeId !== broker.nodeId && request.changes.some((change) => mayReceive(broker, change)),
     );
-  const others = image
-    .brokers()
-    .filter((broker) => broker.nodeId !== nodeId && isServing(broker) && image.getSuspicion(broker.nodeId) === undefined);
-  const candidates = others.filter(mayReceiveAny);
-  if (candidates.length === 0) return undefined;
-  return Promise.all(candidates.map((broker) => checkPresence(broker, image.getMember(broker.nodeId)))).then((answers) => {
-    const present = new Map(candidates.filter((_, index) => answers[index]).map((broker) => [broker.nodeId, broker.brokerEpoch]));
+  const listUnasked = (): readonly BrokerState[] =>
+    log.image
+      .brokers()
+      .filter((broker) => broker.nodeId !== nodeId && isServing(broker) && log.image.getSuspicion(broker.nodeId) === undefined)
+      .filter((broker) => asked.get(broker.nodeId) !== broker.brokerEpoch && mayReceiveAny(broker));
+  const ask = async (broker: BrokerState): Promise<void> => {
+    asked.set(broker.nodeId, broker.brokerEpoch);
+    if (await checkPresence(broker, log.image.getMember(broker.nodeId))) present.set(broker.nodeId, broker.brokerEpoch);
+  };
+  const askAll = async (first: readonly BrokerState[]): Promise<IsAbsent> => {
+    for (let brokers = first; brokers.length > 0; brokers = listUnasked()) await Promise.all(brokers.map(ask));
     return (broker) => present.get(broker.nodeId) !== broker.brokerEpoch;
-  });
+  };
+  const candidates = listUnasked();
+  return candidates.length === 0 ? undefined : askAll(candidates);
 }
 
 function mayReceive({ nodeId }: BrokerState, change: Change): boolean {

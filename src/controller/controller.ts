@@ -149,7 +149,7 @@ export class Controller {
     // Requests that come while brokers are asked may need others. They wait for the next batch.
     const asked = new Set(this.#pending);
     const requests = this.#pending.map(({ request }) => request);
-    const finding = allowSeveralBrokers ? findPresent(requests, log.image, { nodeId, checkPresence }) : undefined;
+    const finding = allowSeveralBrokers ? findPresent(requests, log, { nodeId, checkPresence }) : undefined;
     const isAbsent = finding === undefined ? (): boolean => true : await finding;
     if (log.image.controllerNodeId !== nodeId) this.#returnForwarded();
     const { evaluation, verdicts } = this.#evaluate(

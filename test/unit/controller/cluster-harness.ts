@@ -41,6 +41,7 @@ export interface HarnessOptions {
   /** Default true: these tests are of what several brokers will share. */
   readonly allowSeveralBrokers?: boolean;
   readonly isAbsent?: IsAbsent;
+  readonly checkPresence?: OpenClusterOptions["checkPresence"];
   /** Of a new cluster; default: the newest. */
   readonly firstFormat?: number;
 }
@@ -57,7 +58,7 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
     crc32c: tableCrc32c,
     nodeId,
     allowSeveralBrokers,
-    checkPresence: async (broker) => options.isAbsent?.(broker) !== true,
+    checkPresence: options.checkPresence ?? (async (broker) => options.isAbsent?.(broker) !== true),
     ...(options.openSideStore === undefined ? {} : { openSideStore: options.openSideStore }),
     ...(firstFormat === undefined ? {} : { firstFormat }),
     ...(snapshotEverySlots === undefined ? {} : { snapshotEverySlots }),

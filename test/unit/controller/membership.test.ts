@@ -233,6 +233,16 @@ describe("partitions", () => {
     expect(ownersOf(first, topicId)).toEqual([2, 3, 2, 3]);
   });
 
+  test("go to a ready broker of which the controller learns only while it asks the others", async () => {
+    const bucket = new Bucket();
+    const first: BrokerMetadata = await bucket.start(1, { checkPresence: () => first.catchUp().then(() => true) });
+    await bucket.start(2);
+    await bucket.drive(first.catchUp());
+    await bucket.start(3);
+    expect(first.image.getBroker(3)).toBeUndefined();
+    expect(ownersOf(first, await bucket.drive(createTopic(first, "t", 3)))).toEqual([1, 2, 3]);
+  });
+
   test("are not given away by their owner when it comes back without the WAL that they depend on", async () => {
     const bucket = new Bucket();
     const [first] = await bucket.startAll(1, 2);
