@@ -3,6 +3,10 @@
 use std::io;
 use std::ptr::NonNull;
 
+/// Behind these bytes the mapping asks for huge pages. They save a page fault for each 4 KiB of the first lap, and a direct write pins one
+/// page where it would pin hundreds. A broker that has written little stays small.
+const SMALL_PAGES_BYTES: usize = 2 << 20;
+
 /// Maps `capacity` bytes of zeros. Untouched pages take no memory (MAP_NORESERVE). The mapping is left out of core
 /// dumps, since it holds clients' records, and out of forked children, since a page that is being written with
 /// O_DIRECT must not be copied on write (open(2), "O_DIRECT").
@@ -17,6 +21,10 @@ pub fn map(capacity: usize) -> io::Result<NonNull<u8>> {
     for advice in [libc::MADV_DONTDUMP, libc::MADV_DONTFORK] {
         // SAFETY: the range is the mapping just made. A refusal costs nothing but the hint.
         unsafe { libc::madvise(address, capacity, advice) };
+    }
+    if capacity > SMALL_PAGES_BYTES {
+        // SAFETY: as above, for the part of the mapping behind the small pages.
+        unsafe { libc::madvise(address.byte_add(SMALL_PAGES_BYTES), capacity - SMALL_PAGES_BYTES, libc::MADV_HUGEPAGE) };
     }
     NonNull::new(address.cast()).ok_or_else(|| io::Error::other("mmap returned address 0"))
 }

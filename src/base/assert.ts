@@ -6,8 +6,10 @@ export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 }
 
-export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new AssertionFailure(message);
+/** A template in `message` is built at every call. On the data path, pass the values that explain a failure as `first` and `second`. */
+export function assert(condition: boolean, message: string, first?: number | string, second?: number): asserts condition {
+  if (condition) return;
+  throw new AssertionFailure(first === undefined ? message : `${message}: ${first}${second === undefined ? "" : `, ${second}`}`);
 }
 
 /** For numbers we make ourselves: an integer in [0, 2^53). Client-chosen numbers are range-checked at decode instead. */

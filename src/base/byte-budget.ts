@@ -69,7 +69,7 @@ export class ByteBudget {
   /** Of a claim, or a part of one; a large claim is released whole. */
   release(bytes: number): void {
     const counted = this.countedOf(bytes);
-    assert(counted <= this.claimedBytes, `${bytes} bytes released of ${this.claimedBytes} claimed`);
+    assert(counted <= this.claimedBytes, "more bytes are released than claimed", bytes, this.claimedBytes);
     this.claimedBytes -= counted;
     if (this.isLarge(bytes)) this.largeBytes -= bytes;
     if (this.line.length > 0) this.grant();

@@ -7,15 +7,18 @@
  * Wire types: https://kafka.apache.org/protocol#protocol_types; flexible versions and tagged fields: KIP-482.
  */
 
+import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
+import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;
 export const MAX_STRING_BYTES = 0x7fff;
-const ASCII_SCAN_BYTES = 64;
-const BASE64URL = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA";
+
+/** For the values of eight bytes, which only a view can make. */
+const wide = new DataView(new ArrayBuffer(8));
 
 export class Reader {
   readonly bytes: Uint8Array;
@@ -23,16 +26,12 @@ export class Reader {
   pos: number;
   /** One past the last byte that may be read. */
   limit: number;
-  readonly #view: DataView;
-  readonly #buffer: Buffer;
 
   constructor(bytes: Uint8Array, pos = 0, limit = bytes.length) {
     if (pos < 0 || pos > limit || limit > bytes.length) throw new DecodeError(`range ${pos}..${limit} is outside ${bytes.length} bytes`);
     this.bytes = bytes;
     this.pos = pos;
     this.limit = limit;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.#buffer = bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   get remaining(): number {
@@ -52,58 +51,60 @@ export class Reader {
     return start;
   }
 
+  #takeWide(): DataView {
+    const start = this.#take(8);
+    wide.setInt32(0, getInt32(this.bytes, start));
+    wide.setInt32(4, getInt32(this.bytes, start + 4));
+    return wide;
+  }
+
   #truncated(length: number): DecodeError {
     return new DecodeError(`truncated: ${length} bytes wanted at ${this.pos}, ${this.remaining} left`);
   }
 
   readBool(): boolean {
-    return this.#view.getInt8(this.#take(1)) !== 0;
+    return getInt8(this.bytes, this.#take(1)) !== 0;
   }
 
   readInt8(): number {
-    return this.#view.getInt8(this.#take(1));
+    return getInt8(this.bytes, this.#take(1));
   }
 
   readInt16(): number {
-    return this.#view.getInt16(this.#take(2));
+    return getInt16(this.bytes, this.#take(2));
   }
 
   readUint16(): number {
-    return this.#view.getUint16(this.#take(2));
+    return this.readInt16() & 0xffff;
   }
 
   readInt32(): number {
-    return this.#view.getInt32(this.#take(4));
+    return getInt32(this.bytes, this.#take(4));
   }
 
   readUint32(): number {
-    return this.#view.getUint32(this.#take(4));
+    return this.readInt32() >>> 0;
   }
 
   readInt64(): bigint {
-    return this.#view.getBigInt64(this.#take(8));
+    return this.#takeWide().getBigInt64(0);
   }
 
   /** An int64 whose sender must keep it within 53 bits; DecodeError otherwise. */
   readInt64Number(): number {
     const start = this.#take(8);
-    const value = this.#view.getInt32(start) * 0x1_0000_0000 + this.#view.getUint32(start + 4);
+    const value = getInt32(this.bytes, start) * 0x1_0000_0000 + (getInt32(this.bytes, start + 4) >>> 0);
     if (!Number.isSafeInteger(value)) throw new DecodeError(`int64 at ${start} is beyond 53 bits`);
     return value;
   }
 
   readFloat64(): number {
-    return this.#view.getFloat64(this.#take(8));
+    return this.#takeWide().getFloat64(0);
   }
 
   /** 22 characters, base64url (Kafka's Uuid.toString). */
   readUuid(): string {
-    const start = this.#take(16);
-    const view = this.#view;
-    if (view.getInt32(start) === 0 && view.getInt32(start + 4) === 0 && view.getInt32(start + 8) === 0 && view.getInt32(start + 12) === 0) {
-      return ZERO_UUID;
-    }
-    return uuidText(view, start);
+    return findUuid(this.bytes, this.#take(16));
   }
 
   /** Unsigned varint of at most five bytes; the value is below 2^32. */
@@ -113,7 +114,7 @@ export class Reader {
     let value = 0;
     for (let shift = 0; shift <= 28; shift += 7) {
       if (pos >= limit) throw this.#truncated(pos - this.pos + 1);
-      const byte = this.#view.getUint8(pos++);
+      const byte = this.bytes[pos++]!;
       value |= (byte & 0x7f) << shift;
       if (byte < 0x80) {
         this.pos = pos;
@@ -133,7 +134,7 @@ export class Reader {
   readVarlong(): bigint {
     let value = 0n;
     for (let shift = 0n; shift <= 63n; shift += 7n) {
-      const byte = this.#view.getUint8(this.#take(1));
+      const byte = this.bytes[this.#take(1)]!;
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) {
         value = BigInt.asUintN(64, value);
@@ -169,15 +170,7 @@ export class Reader {
     if (length > MAX_STRING_BYTES) throw new DecodeError(`string ${field} has invalid length ${length}`);
     const start = this.#take(length);
     const end = start + length;
-    // Bun makes a latin1 string six times faster than a utf8 one; nearly every name is ASCII.
-    return length <= ASCII_SCAN_BYTES && this.#isAscii(start, end)
-      ? this.#buffer.toString("latin1", start, end)
-      : this.#buffer.toString("utf8", start, end);
-  }
-
-  #isAscii(start: number, end: number): boolean {
-    for (let i = start; i < end; i++) if (this.#view.getUint8(i) > 0x7f) return false;
-    return true;
+    return (length <= MAX_NAME_BYTES ? findName(this.bytes, start, end) : undefined) ?? decodeText(this.bytes, start, end, "utf8");
   }
 
   readBytes(field: string): Uint8Array {
@@ -319,24 +312,6 @@ export class Reader {
     }
     return fields;
   }
-}
-
-const uuidScratch = Buffer.alloc(22);
-
-/** Four times as fast as Buffer's own base64url. */
-function uuidText(view: DataView, start: number): string {
-  let out = 0;
-  for (let at = start; at < start + 15; at += 3) {
-    const bits = (view.getUint16(at) << 8) | view.getUint8(at + 2);
-    uuidScratch[out++] = BASE64URL.charCodeAt(bits >>> 18);
-    uuidScratch[out++] = BASE64URL.charCodeAt((bits >>> 12) & 63);
-    uuidScratch[out++] = BASE64URL.charCodeAt((bits >>> 6) & 63);
-    uuidScratch[out++] = BASE64URL.charCodeAt(bits & 63);
-  }
-  const last = view.getUint8(start + 15);
-  uuidScratch[out++] = BASE64URL.charCodeAt(last >>> 2);
-  uuidScratch[out] = BASE64URL.charCodeAt((last & 3) << 4);
-  return uuidScratch.toString("latin1");
 }
 
 function nullField(field: string): DecodeError {

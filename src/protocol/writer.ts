@@ -6,9 +6,10 @@
  */
 
 import type { ByteSource } from "../base/byte-source.ts";
+import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
-import { MAX_STRING_BYTES, ZERO_UUID } from "./reader.ts";
+import { MAX_STRING_BYTES } from "./reader.ts";
 
 /** What a connection sends, in order. */
 export type OutputPiece = Uint8Array | ByteSource;
@@ -22,6 +23,8 @@ export interface Output {
 /** Smaller Uint8Arrays are cheaper to copy than to send as a piece of their own. */
 const COPY_BELOW_BYTES = 4096;
 const ASCII_LOOP_CHARS = 48;
+/** So many bytes are copied in less time than it takes to make a view of them. */
+const LOOP_COPY_BYTES = 128;
 
 export class Writer {
   #buffer: Buffer;
@@ -52,16 +55,46 @@ export class Writer {
 
   /** The writer must not be used after it. */
   finish(): Output {
-    const sizeBytes = this.sizeBytes;
-    if (this.#framed) this.#view.setInt32(0, sizeBytes - 4);
+    this.#fillFrameLength();
+    return this.#cut(this.#buffer.subarray(0, this.#pos));
+  }
+
+  /** Like `finish`, but the output is a copy, so the writer can be used again after `clear`. For a small output that costs much less than a new writer. */
+  finishCopy(): Output {
+    this.#fillFrameLength();
+    const copy = new Uint8Array(this.#pos);
+    if (copy.length > LOOP_COPY_BYTES) copy.set(this.#buffer.subarray(0, copy.length));
+    else for (let at = 0; at < copy.length; at++) copy[at] = this.#buffer[at]!;
+    return this.#cut(copy);
+  }
+
+  clear(): void {
+    this.#pos = 0;
+    this.#cuts = undefined;
+    this.#externalBytes = 0;
+    this.#framed = false;
+  }
+
+  get capacityBytes(): number {
+    return this.#buffer.length;
+  }
+
+  #fillFrameLength(): void {
+    if (this.#framed) this.#view.setInt32(0, this.sizeBytes - 4);
+  }
+
+  /** `written`: the bytes of the buffer. */
+  #cut(written: Uint8Array): Output {
+    const { sizeBytes } = this;
+    if (this.#cuts === undefined) return { pieces: written.length === 0 ? [] : [written], sizeBytes };
     const pieces: OutputPiece[] = [];
     let from = 0;
-    for (const cut of this.#cuts ?? []) {
-      if (cut.at > from) pieces.push(this.#buffer.subarray(from, cut.at));
+    for (const cut of this.#cuts) {
+      if (cut.at > from) pieces.push(written.subarray(from, cut.at));
       pieces.push(cut.piece);
       from = cut.at;
     }
-    if (this.#pos > from) pieces.push(this.#buffer.subarray(from, this.#pos));
+    if (written.length > from) pieces.push(written.subarray(from));
     return { pieces, sizeBytes };
   }
 
@@ -137,8 +170,7 @@ export class Writer {
   /** 22 characters of base64url. */
   writeUuid(value: string): void {
     const at = this.#room(16);
-    if (value === ZERO_UUID) this.#buffer.fill(0, at, at + 16);
-    else if (value.length !== 22 || this.#buffer.write(value, at, 16, "base64url") !== 16) throw new EncodeError(`not a uuid: ${value}`);
+    if (!writeUuidBytes(this.#buffer, at, value)) throw new EncodeError(`not a uuid: ${value}`);
   }
 
   /** 0 <= value < 2^32. */

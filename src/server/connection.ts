@@ -311,15 +311,20 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Frames of one chunk share one lease over the whole chunk, because each of them keeps all of it in memory. */
   private takeInPlace(chunk: Uint8Array, frame: Uint8Array): boolean {
-    const take = (lease: MemoryLease): void => {
-      this.chunkLease = lease;
-      const request = this.route(frame);
-      if (!leavesNothing(request)) this.isChunkKept = true;
-      this.take(request, lease.retain());
-    };
-    if (this.chunkLease === undefined) return this.claim(chunk.length, take);
-    take(this.chunkLease);
+    const { budget } = this.gate;
+    if (this.chunkLease === undefined && budget.tryClaim(chunk.length)) this.chunkLease = new MemoryLease(budget, chunk.length);
+    if (this.chunkLease === undefined) return this.takeWhenClaimed(chunk, frame);
+    const request = this.route(frame);
+    if (!leavesNothing(request)) this.isChunkKept = true;
+    this.take(request, this.chunkLease.retain());
     return true;
+  }
+
+  private takeWhenClaimed(chunk: Uint8Array, frame: Uint8Array): boolean {
+    return this.claim(chunk.length, (lease) => {
+      this.chunkLease = lease;
+      this.takeInPlace(chunk, frame);
+    });
   }
 
   private takeGathered(frame: Uint8Array, buffer: Uint8Array): boolean {
@@ -395,7 +400,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private settleParking(): void {
     if (this.isClosed) return;
     const isParked = this.chunks.length > 0;
-    const isCounted = this.chunkLease === undefined && this.throttledUntilMs === 0;
+    const isCounted = isParked && this.chunkLease === undefined && this.throttledUntilMs === 0;
     const heldBytes = isCounted ? this.chunks.reduce((sum, chunk) => sum + chunk.length, 0) : 0;
     const change = heldBytes - this.heldBytes;
     this.heldBytes = heldBytes;
@@ -422,10 +427,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.output.push(output.pieces);
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;
-    this.shared.clock.defer(() => {
-      this.isFlushScheduled = false;
-      this.flush();
-    });
+    this.shared.flusher.add(this);
+  }
+
+  flushTurn(): void {
+    this.isFlushScheduled = false;
+    this.flush();
   }
 
   private flush(): void {

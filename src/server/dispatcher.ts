@@ -18,6 +18,8 @@ import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import { type RequestPrefix, readClientId, readRequestPrefix, tryReadClientId } from "./request-header.ts";
 
 const API_VERSIONS_KEY = 18;
+/** An answer that has made the writer grow beyond this keeps its memory, and is not copied. */
+const KEPT_WRITER_BYTES = 256 * 1024;
 const LATENCY_BUCKETS_SECONDS = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 export interface RoutedRequest {
@@ -54,6 +56,8 @@ export class Dispatcher {
   readonly #handlers = new Map<number, { readonly handler: ApiHandler; readonly metrics: ApiMetrics }>();
   readonly #clock: Clock;
   readonly #metrics: Metrics;
+  /** Encodes one answer after another. */
+  #writer = new Writer();
 
   constructor(clock: Clock, metrics: Metrics) {
     this.#clock = clock;
@@ -156,17 +160,20 @@ export class Dispatcher {
   /** The whole frame of the answer. Undefined: none is sent. */
   encode(request: RoutedRequest, response: unknown): Output | undefined {
     const { api } = request.handler;
-    const writer = new Writer();
+    const writer = this.#writer;
+    writer.clear();
     writer.reserveFrameLength();
     if (request.isBare === true) {
       const { errorCode, authBytes } = response as SaslAuthenticateResponse;
       if (errorCode !== ErrorCodes.NONE) return undefined;
       writer.writeRaw(authBytes);
-      return writer.finish();
+    } else {
+      writer.writeInt32(request.correlationId);
+      if (api.responseHeaderVersion(request.codedVersion) >= 1) writer.writeTagSection(undefined);
+      api.writeResponse(writer, response, request.codedVersion);
     }
-    writer.writeInt32(request.correlationId);
-    if (api.responseHeaderVersion(request.codedVersion) >= 1) writer.writeTagSection(undefined);
-    api.writeResponse(writer, response, request.codedVersion);
+    if (writer.capacityBytes <= KEPT_WRITER_BYTES) return writer.finishCopy();
+    this.#writer = new Writer();
     return writer.finish();
   }
 

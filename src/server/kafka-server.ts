@@ -26,6 +26,7 @@ import { STAGING_BYTES } from "./output-queue.ts";
 import { CLOSE_REASONS, type CloseCause, type CloseReason, type ConnectionLimits, type ServerShared } from "./server-shared.ts";
 import { Standstill } from "./standstill.ts";
 import { StrangerWatch } from "./stranger-watch.ts";
+import { TurnFlusher } from "./turn-flusher.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -164,6 +165,7 @@ export class KafkaServer {
         idleMs: FRAME_BUFFERS_IDLE_MS,
       }),
       staging: new Uint8Array(STAGING_BYTES),
+      flusher: new TurnFlusher(clock),
       metrics: {
         receivedBytes: metrics.counter("weir_network_received_bytes_total", "Bytes read from clients."),
         sentBytes: metrics.counter("weir_network_sent_bytes_total", "Bytes written to clients."),

@@ -97,7 +97,7 @@ export class OutputQueue {
       if (index > this.#first && directBytes(piece, 0) !== undefined) break;
       const length = Math.min(sizeOf(piece) - offset, this.#staging.length - filled);
       if (piece instanceof Uint8Array) {
-        this.#staging.set(piece.subarray(offset, offset + length), filled);
+        this.#staging.set(length === piece.length ? piece : piece.subarray(offset, offset + length), filled);
       } else if (length > 0 && !piece.tryCopy(offset, length, this.#staging, filled)) break;
       filled += length;
       offset = 0;

@@ -148,7 +148,14 @@ export class RequestLine {
   }
 
   #await(slot: Slot, request: RoutedRequest, answer: Promise<unknown>): void {
-    answer.then((response) => this.#answered(slot, request, response)).catch((error: unknown) => this.#failed(slot, request, error));
+    const fail = (error: unknown): void => this.#failed(slot, request, error);
+    answer.then((response) => {
+      try {
+        this.#answered(slot, request, response);
+      } catch (error) {
+        fail(error);
+      }
+    }, fail);
   }
 
   #answered(slot: Slot, request: RoutedRequest, response: unknown): void {

@@ -6,6 +6,7 @@ import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { Dispatcher, RoutedRequest } from "./dispatcher.ts";
 import type { LoginRules } from "./login.ts";
 import type { MemoryGate } from "./memory-gate.ts";
+import type { TurnFlusher } from "./turn-flusher.ts";
 
 export interface ConnectionLimits {
   /** socket.request.max.bytes */
@@ -62,6 +63,7 @@ export interface ServerShared<Connection> {
   readonly frameBuffers: BufferPool;
   /** Where answers are gathered before a write; holds nothing between calls. */
   readonly staging: Uint8Array;
+  readonly flusher: TurnFlusher;
   readonly metrics: {
     readonly receivedBytes: Counter;
     readonly sentBytes: Counter;

@@ -4,11 +4,12 @@
  */
 import * as client from "prom-client";
 import { assert } from "../base/assert.ts";
+import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
 type Labels = Readonly<Record<string, string>>;
-type Family = client.Counter | client.Gauge | client.Histogram;
+type Family = client.Counter | client.Gauge | HistogramFamily;
 
 /** Series of one metric at most: labels come from fixed sets, so more is a bug. */
 const SERIES_MAX = 2000;
@@ -137,13 +138,12 @@ export class PrometheusMetrics implements Metrics {
   }
 
   histogram(name: string, help: string, buckets: readonly number[], labels: Labels = {}): Histogram {
-    const family = this.#family(
-      name,
-      labels,
-      (labelNames) => new client.Histogram({ name, help, labelNames, buckets: [...buckets], registers: [this.#registry] }),
-    );
-    const series = (family as client.Histogram).labels(labels);
-    return { observe: (value) => series.observe(value) };
+    const family = this.#family(name, labels, () => {
+      const made = new HistogramFamily(name, help, buckets);
+      this.#registry.registerMetric(made as unknown as client.Histogram);
+      return made;
+    });
+    return (family as HistogramFamily).seriesOf(labels);
   }
 
   #family(name: string, labels: Labels, make: (labelNames: string[]) => Family): Family {

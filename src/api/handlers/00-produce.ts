@@ -90,6 +90,8 @@ type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; log: Par
 /** One request on its way. */
 interface Produce {
   readonly context: RequestContext;
+  /** Wall time. */
+  readonly arrivedMs: number;
   readonly acks: number;
   readonly transactionalId: string | null;
   readonly response: ProduceResponse;
@@ -170,6 +172,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     const { acks, transactionalId } = request;
     const produce: Produce = {
       context,
+      arrivedMs: this.#services.clock.wallMs(),
       acks,
       transactionalId,
       response,
@@ -212,15 +215,24 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   #preparePartition(produce: Produce, topic: TopicView, answer: PartitionProduceResponse, records: Records | null, image: ImageView): void {
-    const { partitions, topicRules, crc32c, decompress, clock } = this.#services;
+    const { partitions, topicRules, crc32c, decompress } = this.#services;
     const { scanRecords, compress } = this.#content;
     const found = partitions.findForAppend(topic.topicId, answer.index);
     if (found === "unknown-partition" || found === "not-owner") {
       this.#refuseUnavailable(produce, topic, answer, codeOfUnavailable(found), image);
       return;
     }
-    const place = { topicName: topic.name, partition: answer.index, isZstdAllowed: produce.context.apiVersion >= 7 };
-    const framing = findFramingRefusal(records as Uint8Array | null, place);
+    const context: ValidationContext = {
+      topicName: topic.name,
+      partition: answer.index,
+      isZstdAllowed: produce.context.apiVersion >= 7,
+      crc32c,
+      decompress,
+      scanRecords,
+      compress,
+      nowMs: produce.arrivedMs,
+    };
+    const framing = findFramingRefusal(records as Uint8Array | null, context);
     if (framing !== undefined) {
       describeRefusal(answer, framing, -1);
       return;
@@ -229,7 +241,6 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       answer.errorCode = ErrorCodes.INVALID_REQUIRED_ACKS;
       return;
     }
-    const context = { ...place, crc32c, decompress, scanRecords, compress, nowMs: clock.wallMs() };
     const checked = validateFramedBatch(records as Uint8Array, topicRules.get(topic), context);
     if (checked.kind === "refused") {
       const batch = readBatchProducer(records as Uint8Array);

@@ -12,6 +12,7 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf } from "../../base/trouble.ts";
+import { getInt8, getInt16, getInt32 } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
   BASE_SEQUENCE_AT,
@@ -149,50 +150,48 @@ export function findFramingRefusal(
   bytes: Uint8Array | null,
   context: Pick<ValidationContext, "topicName" | "partition" | "isZstdAllowed">,
 ): BatchRefusal | undefined {
-  return bytes === null ? refuse("invalid-record", "no records", "request") : checkFraming(viewOf(bytes), bytes.length, context);
+  return bytes === null ? refuse("invalid-record", "no records", "request") : checkFraming(bytes, context);
 }
 
 /** What the first look at a partition's bytes finds: that the first batch is transactional or not, or that it is no batch (RequestUtils.flag). */
 export function lookAtFirstBatch(bytes: Uint8Array | null): "transactional" | "plain" | BatchRefusal {
   if (bytes === null) return "plain";
-  const view = viewOf(bytes);
-  const first = measureBatch(view, 0, bytes.length);
+  const first = measureBatch(bytes, 0);
   if (typeof first !== "number") return first;
-  if (first === 0 || view.getInt8(MAGIC_AT) !== 2) return "plain";
-  return (view.getInt16(ATTRIBUTES_AT) & TRANSACTIONAL_BIT) === 0 ? "plain" : "transactional";
+  if (first === 0 || getInt8(bytes, MAGIC_AT) !== 2) return "plain";
+  return (getInt16(bytes, ATTRIBUTES_AT) & TRANSACTIONAL_BIT) === 0 ? "plain" : "transactional";
 }
 
 /** ByteBufferLogInputStream and ProduceRequest.validateRecords. */
 function checkFraming(
-  view: DataView,
-  size: number,
+  bytes: Uint8Array,
   context: Pick<ValidationContext, "topicName" | "partition" | "isZstdAllowed">,
 ): BatchRefusal | undefined {
-  const first = measureBatch(view, 0, size);
+  const first = measureBatch(bytes, 0);
   if (typeof first !== "number") return first;
   if (first === 0) return refuse("invalid-record", "Produce requests must have at least one record batch per partition", "request");
-  if (view.getInt8(MAGIC_AT) !== 2) {
+  if (getInt8(bytes, MAGIC_AT) !== 2) {
     return refuse("invalid-record", "Produce requests are only allowed to contain record batches with magic version 2", "request");
   }
   if (first < BATCH_HEADER_BYTES) return refuse("corrupt", `Record is corrupt in topic partition ${nameOf(context)}`, "request");
-  if ((view.getInt16(ATTRIBUTES_AT) & COMPRESSION_MASK) === CODEC_ZSTD && !context.isZstdAllowed) {
+  if ((getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK) === CODEC_ZSTD && !context.isZstdAllowed) {
     return refuse("unsupported-compression", "Produce requests below version 7 are not allowed to use ZStandard compression", "request");
   }
-  if (first === size) return undefined;
-  const second = measureBatch(view, first, size);
+  if (first === bytes.length) return undefined;
+  const second = measureBatch(bytes, first);
   if (typeof second !== "number") return second;
   if (second === 0) return undefined;
   return refuse("invalid-record", "Produce requests are only allowed to contain exactly one record batch per partition", "request");
 }
 
 /** Size of the batch at `start`, 0 when less than a whole one is left. */
-function measureBatch(view: DataView, start: number, size: number): number | BatchRefusal {
-  const remaining = size - start;
+function measureBatch(bytes: Uint8Array, start: number): number | BatchRefusal {
+  const remaining = bytes.length - start;
   if (remaining < BATCH_LOG_OVERHEAD) return 0;
-  const length = view.getInt32(start + LENGTH_AT);
+  const length = getInt32(bytes, start + LENGTH_AT);
   if (length < 14) return refuse("corrupt", `Record size ${length} is less than the minimum record overhead (14)`, "framing");
   if (remaining <= MAGIC_AT) return 0;
-  const magic = view.getInt8(start + MAGIC_AT);
+  const magic = getInt8(bytes, start + MAGIC_AT);
   if (magic < 0 || magic > 2) return refuse("corrupt", `Invalid magic found in record: ${magic}`, "framing");
   return remaining < length + BATCH_LOG_OVERHEAD ? 0 : length + BATCH_LOG_OVERHEAD;
 }

@@ -79,7 +79,7 @@ export class MemoryRing {
 
   /** Everything below `block` may be overwritten from now on (and is readable until it is). */
   release(block: number): void {
-    assert(block >= this.#tail && block <= this.#head, `release out of order: ${block} not in [${this.#tail}, ${this.#head}]`);
+    assert(block >= this.#tail && block <= this.#head, "release out of order", block, this.#tail);
     this.#tail = block;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Where the batches of one stream's tail lie: typed columns in a circular buffer rather than an object per batch, so that a tail of a
- * million batches is a few arrays to the garbage collector. A batch is named by its *sequence*, which counts up from 0 for the life of the
+ * Where the batches of one stream's tail lie: rows of numbers in a circular buffer rather than an object per batch, so that a tail of a
+ * million batches is one array to the garbage collector. A batch is named by its *sequence*, which counts up from 0 for the life of the
  * index and is never used again; a reference into the index stays checkable after its batch was dropped.
  *
  * Invariant: batches ascend without gaps (the next base is the last one's lastOffset + 1).
@@ -11,37 +11,24 @@ import type { WalLocation } from "../wal/wal.ts";
 
 const INITIAL_CAPACITY = 8;
 
-interface Columns {
-  readonly capacity: number;
-  readonly baseOffset: Float64Array;
-  readonly lastOffset: Float64Array;
-  readonly maxTimestampMs: Float64Array;
-  readonly lsn: Float64Array;
-  readonly ringBlock: Float64Array;
-  readonly walOffset: Uint32Array;
-  readonly length: Uint32Array;
-  readonly term: Int32Array;
-}
-
-function makeColumns(capacity: number): Columns {
-  return {
-    capacity,
-    baseOffset: new Float64Array(capacity),
-    lastOffset: new Float64Array(capacity),
-    maxTimestampMs: new Float64Array(capacity),
-    lsn: new Float64Array(capacity),
-    ringBlock: new Float64Array(capacity),
-    walOffset: new Uint32Array(capacity),
-    length: new Uint32Array(capacity),
-    term: new Int32Array(capacity),
-  };
-}
+/** The numbers of a row. Eight fill one cache line, so an append to one of many streams touches one line. */
+const BASE_OFFSET = 0;
+const LAST_OFFSET = 1;
+const MAX_TIMESTAMP = 2;
+const LSN = 3;
+const RING_BLOCK = 4;
+const WAL_OFFSET = 5;
+const LENGTH = 6;
+const TERM = 7;
+const ROW = 8;
 
 export class BatchIndex {
-  #columns = makeColumns(INITIAL_CAPACITY);
+  #rows = new Float64Array(INITIAL_CAPACITY * ROW);
   #mask = INITIAL_CAPACITY - 1;
   #head = 0;
   #end = 0;
+  /** Of the last batch, plus one. */
+  #nextOffset = 0;
 
   /** Sequence of the oldest batch held. */
   get headSequence(): number {
@@ -53,54 +40,48 @@ export class BatchIndex {
   }
 
   push(baseOffset: number, lastOffset: number, maxTimestampMs: number, term: number, location: WalLocation): void {
-    if (this.#end - this.#head === this.#columns.capacity) this.#resize(this.#columns.capacity * 2);
-    const columns = this.#columns;
-    if (this.#end > this.#head) {
-      assert(baseOffset === (columns.lastOffset[(this.#end - 1) & this.#mask] ?? -1) + 1, "batches of a stream are contiguous");
-    }
-    assertSafe(lastOffset, "lastOffset");
-    const slot = this.#end & this.#mask;
-    columns.baseOffset[slot] = baseOffset;
-    columns.lastOffset[slot] = lastOffset;
-    columns.maxTimestampMs[slot] = maxTimestampMs;
-    columns.lsn[slot] = location.lsn;
-    columns.ringBlock[slot] = location.ringBlock;
-    columns.walOffset[slot] = location.offset;
-    columns.length[slot] = location.length;
-    columns.term[slot] = term;
+    if (this.#end - this.#head === this.#capacity) this.#resize(this.#capacity * 2);
+    assert(this.#end === this.#head || baseOffset === this.#nextOffset, "batches of a stream are contiguous");
+    this.#nextOffset = assertSafe(lastOffset, "lastOffset") + 1;
+    const rows = this.#rows;
+    const row = (this.#end & this.#mask) * ROW;
+    rows[row + BASE_OFFSET] = baseOffset;
+    rows[row + LAST_OFFSET] = lastOffset;
+    rows[row + MAX_TIMESTAMP] = maxTimestampMs;
+    rows[row + LSN] = location.lsn;
+    rows[row + RING_BLOCK] = location.ringBlock;
+    rows[row + WAL_OFFSET] = location.offset;
+    rows[row + LENGTH] = location.length;
+    rows[row + TERM] = term;
     this.#end += 1;
   }
 
-  /** Drops batches below `sequence`. Gives memory back once three quarters of the columns are empty. */
+  /** Drops batches below `sequence`. Gives memory back once three quarters of the rows are empty. */
   trimTo(sequence: number): void {
     assert(sequence <= this.#end, "an index is trimmed to what it holds");
     if (sequence <= this.#head) return;
     this.#head = sequence;
     const count = this.#end - this.#head;
-    if (this.#columns.capacity > 64 && count * 4 < this.#columns.capacity) {
+    if (this.#capacity > 64 && count * 4 < this.#capacity) {
       let capacity = INITIAL_CAPACITY;
       while (capacity < count * 2) capacity *= 2;
       this.#resize(capacity);
     }
   }
 
+  get #capacity(): number {
+    return this.#mask + 1;
+  }
+
   #resize(capacity: number): void {
-    const from = this.#columns;
-    const to = makeColumns(capacity);
+    const rows = new Float64Array(capacity * ROW);
     const mask = capacity - 1;
     for (let sequence = this.#head; sequence < this.#end; sequence += 1) {
-      const source = sequence & this.#mask;
-      const target = sequence & mask;
-      to.baseOffset[target] = from.baseOffset[source] ?? 0;
-      to.lastOffset[target] = from.lastOffset[source] ?? 0;
-      to.maxTimestampMs[target] = from.maxTimestampMs[source] ?? 0;
-      to.lsn[target] = from.lsn[source] ?? 0;
-      to.ringBlock[target] = from.ringBlock[source] ?? 0;
-      to.walOffset[target] = from.walOffset[source] ?? 0;
-      to.length[target] = from.length[source] ?? 0;
-      to.term[target] = from.term[source] ?? 0;
+      const source = (sequence & this.#mask) * ROW;
+      const target = (sequence & mask) * ROW;
+      for (let field = 0; field < ROW; field += 1) rows[target + field] = this.#rows[source + field]!;
     }
-    this.#columns = to;
+    this.#rows = rows;
     this.#mask = mask;
   }
 
@@ -108,37 +89,36 @@ export class BatchIndex {
     return sequence >= this.#head && sequence < this.#end;
   }
 
-  #slot(sequence: number): number {
+  #get(sequence: number, field: number): number {
     assert(this.holds(sequence), "a batch that is asked for is in the index");
-    return sequence & this.#mask;
+    return this.#rows[(sequence & this.#mask) * ROW + field]!;
   }
 
   baseOffset(sequence: number): number {
-    return this.#columns.baseOffset[this.#slot(sequence)] ?? 0;
+    return this.#get(sequence, BASE_OFFSET);
   }
   lastOffset(sequence: number): number {
-    return this.#columns.lastOffset[this.#slot(sequence)] ?? 0;
+    return this.#get(sequence, LAST_OFFSET);
   }
   maxTimestampMs(sequence: number): number {
-    return this.#columns.maxTimestampMs[this.#slot(sequence)] ?? 0;
+    return this.#get(sequence, MAX_TIMESTAMP);
   }
+  /** `| 0` here and below: the compiler then treats the number as an integer. */
   lengthBytes(sequence: number): number {
-    return this.#columns.length[this.#slot(sequence)] ?? 0;
+    return this.#get(sequence, LENGTH) | 0;
   }
   term(sequence: number): number {
-    return this.#columns.term[this.#slot(sequence)] ?? 0;
+    return this.#get(sequence, TERM) | 0;
   }
   lsn(sequence: number): Lsn {
-    return (this.#columns.lsn[this.#slot(sequence)] ?? 0) as Lsn;
+    return this.#get(sequence, LSN) as Lsn;
   }
   location(sequence: number): WalLocation {
-    const slot = this.#slot(sequence);
-    const columns = this.#columns;
     return {
-      lsn: (columns.lsn[slot] ?? 0) as Lsn,
-      ringBlock: columns.ringBlock[slot] ?? 0,
-      offset: columns.walOffset[slot] ?? 0,
-      length: columns.length[slot] ?? 0,
+      lsn: this.lsn(sequence),
+      ringBlock: this.#get(sequence, RING_BLOCK),
+      offset: this.#get(sequence, WAL_OFFSET) | 0,
+      length: this.lengthBytes(sequence),
     };
   }
 
@@ -148,7 +128,7 @@ export class BatchIndex {
     let high = this.#end;
     while (low < high) {
       const middle = low + Math.floor((high - low) / 2);
-      if ((this.#columns.lastOffset[middle & this.#mask] ?? 0) >= offset) high = middle;
+      if (this.#rows[(middle & this.#mask) * ROW + LAST_OFFSET]! >= offset) high = middle;
       else low = middle + 1;
     }
     return low;

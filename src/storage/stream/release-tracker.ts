@@ -14,6 +14,7 @@ interface OpenCommit {
 export class ReleaseTracker {
   readonly #commits: OpenCommit[] = [];
   #first = 0;
+  #releases = 0;
 
   /** `lsn`: first block of the commit that took the batch. */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
@@ -35,14 +36,16 @@ export class ReleaseTracker {
 
   /** Raises the durable ends of what lies below `releasedThrough`; each stream once in the answer. */
   release(releasedThrough: Lsn): readonly StreamLog[] {
-    const risen = new Set<StreamLog>();
+    const risen: StreamLog[] = [];
+    this.#releases += 1;
     let commit = this.#commits[this.#first];
     while (commit !== undefined && commit.lsn < releasedThrough) {
       for (let i = 0; i < commit.streams.length; i += 1) {
         const stream = commit.streams[i];
         if (stream === undefined) continue;
         stream.advanceDurable(commit.endOffsets[i] ?? 0);
-        risen.add(stream);
+        if (stream.listedRelease !== this.#releases) risen.push(stream);
+        stream.listedRelease = this.#releases;
       }
       this.#first += 1;
       commit = this.#commits[this.#first];
@@ -54,6 +57,6 @@ export class ReleaseTracker {
       this.#commits.splice(0, this.#first);
       this.#first = 0;
     }
-    return [...risen];
+    return risen;
   }
 }

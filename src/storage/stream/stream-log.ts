@@ -43,6 +43,8 @@ export class StreamLog {
   /** Release tracker: the open commit that last took a batch of this stream, and its place in that commit's list. */
   trackedLsn = -1;
   trackedSlot = 0;
+  /** Release tracker: the last release that has listed this stream. */
+  listedRelease = 0;
 
   constructor(id: StreamId, term: number, committedEndOffset: number, logStartOffset: number) {
     this.id = id;
@@ -90,13 +92,13 @@ export class StreamLog {
   }
 
   advanceDurable(endOffset: number): void {
-    assert(endOffset >= this.durableEndOffset && endOffset <= this.nextOffset, `durable end of ${this.key} only rises`);
+    assert(endOffset >= this.durableEndOffset && endOffset <= this.nextOffset, "the durable end only rises", this.key);
     this.durableEndOffset = endOffset;
   }
 
   /** M3: the committed end never moves back. */
   advanceCommitted(endOffset: number): void {
-    assert(endOffset <= this.durableEndOffset, `what is committed of ${this.key} is durable`);
+    assert(endOffset <= this.durableEndOffset, "what is committed is durable", this.key);
     if (endOffset > this.committedEndOffset) this.committedEndOffset = endOffset;
   }
 }

@@ -255,13 +255,14 @@ export class GroupCommitWal implements Wal {
   append(entry: WalEntryInput, reservation: Reservation): WalLocation {
     if (this.#failure !== undefined) throw this.#failure;
     const payloadBytes = entry.end - entry.start;
-    assert(payloadBytes > 0 && payloadBytes <= this.maxPayloadBytes, `payload size out of range: ${payloadBytes}`);
+    assert(payloadBytes > 0 && payloadBytes <= this.maxPayloadBytes, "payload size out of range", payloadBytes);
     this.#reservations.spend(reservation, payloadBytes);
     const commit = this.#openCommitFor(ENTRY_HEADER_BYTES + payloadBytes);
     const offset = commit.usedBytes + ENTRY_HEADER_BYTES;
     this.#growTo(commit, offset + payloadBytes);
     const place = this.#ring.placeOf(commit.ringBlock) + offset;
-    this.#ring.bytes.set(entry.source.subarray(entry.start, entry.end), place);
+    const { source } = entry;
+    this.#ring.bytes.set(payloadBytes === source.length ? source : source.subarray(entry.start, entry.end), place);
     encodeEntryHeader(this.#ring.bytes, place - ENTRY_HEADER_BYTES, entry, payloadBytes, this.#options.crc32c);
     commit.entryCount += 1;
     this.#meters.appendedBytes.add(payloadBytes);
@@ -464,9 +465,9 @@ export class GroupCommitWal implements Wal {
   }
 
   #submit(commit: Commit): void {
-    assert(!commit.isOpen && !commit.isSubmitted, `commit ${commit.lsn} is submitted once, after it was closed`);
-    assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), `commit ${commit.lsn} is empty`);
-    assert(commit.lsn === this.#submittedLsn, `commit ${commit.lsn} does not follow the last one, which ended at ${this.#submittedLsn}`);
+    assert(!commit.isOpen && !commit.isSubmitted, "a commit is submitted once, after it was closed", commit.lsn);
+    assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), "a commit is empty", commit.lsn);
+    assert(commit.lsn === this.#submittedLsn, "a commit does not follow the last one", commit.lsn, this.#submittedLsn);
     this.#submittedLsn = endOf(commit);
     const place = this.#ring.placeOf(commit.ringBlock);
     const writtenBytes = writtenBytesOf(commit);
@@ -514,7 +515,7 @@ export class GroupCommitWal implements Wal {
       this.sides?.noteReleased();
       this.#onCommitTime?.(this.#options.clock.monotonicMs() - first.submittedMs);
       if (first.kind === "entries" && first.blockCount > this.#options.maxCommitBlocks) this.#largeCommits -= 1;
-      assert(first.lsn === this.#released.lsn, `release out of order: ${first.lsn} after ${this.#released.lsn}`);
+      assert(first.lsn === this.#released.lsn, "release out of order", first.lsn, this.#released.lsn);
       this.#released = { lsn: endOf(first), predecessorChecksum: first.checksum, walEpoch: this.walEpoch };
       this.#ring.release(first.ringEnd);
       for (const listener of this.#releaseListeners) listener(this.#released.lsn);

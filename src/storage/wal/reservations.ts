@@ -64,7 +64,7 @@ class RoomReservation implements Reservation {
   /** Turns the room for one entry back to the pool right before the entry takes its blocks. */
   spend(payloadBytes: number): void {
     assert(!this.#released, "append under a released reservation");
-    assert(this.#entriesLeft > 0 && payloadBytes <= this.#bytesLeft, `reservation exceeded: ${payloadBytes} of ${this.#bytesLeft} bytes`);
+    assert(this.#entriesLeft > 0 && payloadBytes <= this.#bytesLeft, "reservation exceeded", payloadBytes, this.#bytesLeft);
     const before = worstCaseBlocks(this.#bytesLeft, this.#entriesLeft);
     this.#bytesLeft -= payloadBytes;
     this.#entriesLeft -= 1;

@@ -82,6 +82,7 @@
  */
 import { assert, assertSafe } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { writeUuidBytes } from "../../base/uuid-bytes.ts";
 import type { Lsn, StreamId, WalPosition } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 
@@ -381,10 +382,9 @@ export function commitChecksumMatches(bytes: Uint8Array, header: CommitHeader, c
 
 /** Writes an entry's header at target[at, at + 64). The payload, at target[at + 64, ..), must be in place already. */
 export function encodeEntryHeader(target: Buffer, at: number, entry: EntryFields, payloadBytes: number, crc32c: Crc32c): void {
-  assert(entry.kind >= 0 && entry.kind <= 255, `entry kind out of range: ${entry.kind}`);
-  assert(Number.isSafeInteger(entry.maxTimestampMs), `max timestamp is not a safe integer: ${entry.maxTimestampMs}`);
-  target[at + 4] = entry.kind;
-  target.fill(0, at + 5, at + 8);
+  assert(entry.kind >= 0 && entry.kind <= 255, "entry kind out of range", entry.kind);
+  assert(Number.isSafeInteger(entry.maxTimestampMs), "max timestamp is not a safe integer", entry.maxTimestampMs);
+  target.writeUInt32LE(entry.kind, at + 4);
   writeId(target, at + 8, entry.stream.topicId);
   target.writeUInt32LE(entry.stream.partition, at + 24);
   target.writeUInt32LE(entry.term, at + 28);
@@ -431,7 +431,7 @@ function checksumOf(bytes: Buffer, length: number, crc32c: Crc32c): number {
 
 function writeU64(target: Buffer, at: number, value: number, name: string): void {
   assertSafe(value, name);
-  target.writeUInt32LE(value % TWO_32, at);
+  target.writeUInt32LE(value >>> 0, at);
   target.writeUInt32LE(Math.floor(value / TWO_32), at + 4);
 }
 
@@ -442,8 +442,7 @@ function readU64(source: Buffer, at: number): number | undefined {
 }
 
 function writeId(target: Buffer, at: number, id: string): void {
-  const written = target.write(id, at, 16, "base64url");
-  assert(id.length === 22 && written === 16, `not a 22-character id: ${id}`);
+  assert(writeUuidBytes(target, at, id), "not a 22-character id", id);
 }
 
 function readId(source: Buffer, at: number): string {

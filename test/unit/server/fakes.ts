@@ -13,6 +13,7 @@ import type { ListenerLogin, LoginRules } from "../../../src/server/login.ts";
 import { LoginFailures } from "../../../src/server/login-failures.ts";
 import { MemoryGate } from "../../../src/server/memory-gate.ts";
 import type { CloseReason, ConnectionLimits, ServerShared } from "../../../src/server/server-shared.ts";
+import { TurnFlusher } from "../../../src/server/turn-flusher.ts";
 import { PrometheusMetrics } from "../../../src/telemetry/prometheus-metrics.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
@@ -210,6 +211,7 @@ export function makeServer(
     logins,
     frameBuffers,
     staging: new Uint8Array(256 * 1024),
+    flusher: new TurnFlusher(clock),
     metrics: {
       receivedBytes: metrics.counter("received_total", "test"),
       sentBytes: metrics.counter("sent_total", "test"),

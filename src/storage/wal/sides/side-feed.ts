@@ -76,7 +76,7 @@ export class SideFeed implements SideStatus {
   }
 
   write(commit: SideCommit): void {
-    assert(commit.lsn === this.#sentLsn, `commit ${commit.lsn} does not follow ${this.#sentLsn} on ${this.side.description}`);
+    assert(commit.lsn === this.#sentLsn, "a commit does not follow the last one of its side", commit.lsn, this.#sentLsn);
     const sentMs = this.#options.clock.monotonicMs();
     if (this.#durableLsn === this.#sentLsn) this.#progressMs = sentMs;
     this.#sentLsn = commit.endLsn;

@@ -1,0 +1,26 @@
+/** Ids as Kafka prints them: 16 bytes as 22 characters of base64url. */
+
+const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/** By character code. -1: not in the alphabet. */
+const DIGITS = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.indexOf(String.fromCharCode(code)));
+
+/** Writes the 16 bytes of `id` at `at`. False: it is no id. `Buffer.write` takes several times as long, and each batch needs this. */
+export function writeUuidBytes(target: Uint8Array, at: number, id: string): boolean {
+  if (id.length !== 22) return false;
+  let signs = 0;
+  let out = at;
+  for (let index = 0; index < 20; index += 4) {
+    const bits = (digitAt(id, index) << 18) | (digitAt(id, index + 1) << 12) | (digitAt(id, index + 2) << 6) | digitAt(id, index + 3);
+    signs |= bits;
+    target[out++] = bits >> 16;
+    target[out++] = bits >> 8;
+    target[out++] = bits;
+  }
+  const last = (digitAt(id, 20) << 6) | digitAt(id, 21);
+  target[out] = last >> 4;
+  return (signs | last) >= 0;
+}
+
+function digitAt(id: string, index: number): number {
+  return DIGITS[id.charCodeAt(index)] ?? -1;
+}

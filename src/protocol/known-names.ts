@@ -1,0 +1,50 @@
+/**
+ * The short strings and topic ids of recent requests, found by their bytes. Nearly every request repeats the client id and topics of an
+ * earlier one. A string that is used again needs no memory, and a Map finds it by the hash that it already has.
+ *
+ * Each table has a fixed size and no chains: a new entry replaces the one in its place. So no client can make a look-up slow.
+ */
+const SLOTS = 1024;
+export const MAX_NAME_BYTES = 128;
+const UUID_BYTES = 16;
+
+const names = new Array<string>(SLOTS).fill("");
+const uuids = new Array<string | undefined>(SLOTS).fill(undefined);
+const uuidBytes = new Uint8Array(SLOTS * UUID_BYTES);
+
+/** The text of at most MAX_NAME_BYTES. Undefined: it is not ASCII. */
+export function findName(bytes: Uint8Array, start: number, end: number): string | undefined {
+  let hash = 0;
+  let bits = 0;
+  for (let at = start; at < end; at++) {
+    hash = (Math.imul(hash, 31) + bytes[at]!) | 0;
+    bits |= bytes[at]!;
+  }
+  if (bits > 0x7f) return undefined;
+  const slot = (hash ^ (hash >>> 10)) & (SLOTS - 1);
+  if (!spells(names[slot]!, bytes, start, end)) names[slot] = decodeText(bytes, start, end, "latin1");
+  return names[slot];
+}
+
+/** 22 characters of base64url for the 16 bytes at `start`. */
+export function findUuid(bytes: Uint8Array, start: number): string {
+  const slot = ((bytes[start + 14]! << 8) | bytes[start + 15]!) & (SLOTS - 1);
+  const known = uuids[slot];
+  let difference = 0;
+  for (let index = 0; index < UUID_BYTES; index++) difference |= uuidBytes[slot * UUID_BYTES + index]! ^ bytes[start + index]!;
+  if (known !== undefined && difference === 0) return known;
+  for (let index = 0; index < UUID_BYTES; index++) uuidBytes[slot * UUID_BYTES + index] = bytes[start + index]!;
+  uuids[slot] = decodeText(bytes, start, start + UUID_BYTES, "base64url");
+  return uuids[slot];
+}
+
+export function decodeText(bytes: Uint8Array, start: number, end: number, encoding: "latin1" | "utf8" | "base64url"): string {
+  const buffer = bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return buffer.toString(encoding, start, end);
+}
+
+function spells(text: string, bytes: Uint8Array, start: number, end: number): boolean {
+  if (text.length !== end - start) return false;
+  for (let index = 0; index < text.length; index++) if (text.charCodeAt(index) !== bytes[start + index]) return false;
+  return true;
+}

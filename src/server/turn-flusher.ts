@@ -1,0 +1,26 @@
+/** Lets the answers of one event-loop turn leave together: one write for each connection, and one deferred call for all of them. */
+import type { Clock } from "../base/clock.ts";
+
+export interface Flushable {
+  flushTurn(): void;
+}
+
+export class TurnFlusher {
+  readonly #clock: Clock;
+  #waiting: Flushable[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `connection` is not waiting already. */
+  add(connection: Flushable): void {
+    if (this.#waiting.push(connection) === 1) this.#clock.defer(this.#flushAll);
+  }
+
+  readonly #flushAll = (): void => {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const connection of waiting) connection.flushTurn();
+  };
+}
