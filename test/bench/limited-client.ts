@@ -16,7 +16,7 @@ import { WeirProcess } from "../support/weir-process.ts";
 import { type Answer, LoadProgram, numberIn } from "./load-program.ts";
 import { readCpuSeconds, setSessionNice } from "./process-usage.ts";
 import { alternate } from "./row.ts";
-import { DiscardProcess, WEIR_WAL_LAP_BYTES, weirOptions } from "./servers.ts";
+import { startDiscardProcess, WEIR_WAL_LAP_BYTES, weirOptions } from "./servers.ts";
 import { formatSpread, summarize } from "./statistics.ts";
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
@@ -73,7 +73,7 @@ async function showRate(): Promise<void> {
 
 async function showNeighbour(): Promise<void> {
   const seconds = Number(values.seconds);
-  const elsewhere = await DiscardProcess.start(quota);
+  const elsewhere = await startDiscardProcess(quota);
   const places = { nowhere: undefined, elsewhere: elsewhere.bootstrap, here: bootstrap };
   const runs: Record<keyof typeof places, Measured[]> = { nowhere: [], elsewhere: [], here: [] };
   try {

@@ -6,37 +6,40 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, w
 import { cpus, release, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
-import { mustRunTool, repositoryRoot } from "../support/tools.ts";
+import { hasTool, mustRunTool, repositoryRoot } from "../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
+import { LIGHT_WEIR_SETTINGS, LightBench } from "./light/light-bench.ts";
 import { LoadProgram } from "./load-program.ts";
-import { type BenchOptions, HELP, parseOptions, UsageError } from "./options.ts";
+import { type BenchOptions, chooseRows, HELP, parseOptions, UsageError } from "./options.ts";
 import { setSessionNice } from "./process-usage.ts";
-import { renderReport, renderRow, summarizeRow } from "./report.ts";
+import { renderReport, renderRow, renderSets, summarizeRow } from "./report.ts";
 import type { BenchContext, Row, Run } from "./row.ts";
+import { catchUpRows } from "./rows/catch-up.ts";
 import { fetchRows } from "./rows/fetch.ts";
+import { lightRows } from "./rows/light.ts";
 import { produceRows } from "./rows/produce.ts";
 import { rateRows } from "./rows/rate.ts";
 import { shareRows } from "./rows/share.ts";
 import { standingRows } from "./rows/standing.ts";
 import { transactionRows } from "./rows/transactions.ts";
-import { type BenchServer, DiscardProcess, KafkaServer, WEIR_SETTINGS, WEIR_WAL_SIZE, WeirServer } from "./servers.ts";
+import { type BenchServer, KafkaServer, startDiscardProcess, WEIR_SETTINGS, WEIR_WAL_SIZE, WeirServer } from "./servers.ts";
 import { formatNumber } from "./statistics.ts";
 import { warmUp } from "./warm-up.ts";
 
-const ROWS: readonly Row[] = [...produceRows, ...fetchRows, ...rateRows, ...transactionRows, ...shareRows, ...standingRows];
+const ROWS: readonly Row[] = [
+  ...produceRows,
+  ...fetchRows,
+  ...rateRows,
+  ...transactionRows,
+  ...shareRows,
+  ...standingRows,
+  ...lightRows,
+  ...catchUpRows,
+];
 const begun = performance.now();
 
 function progress(text: string): void {
   console.error(`[${((performance.now() - begun) / 1000).toFixed(0).padStart(5)} s] ${text}`);
-}
-
-function chooseRows(options: BenchOptions): readonly Row[] {
-  if (options.rows.length === 0) return ROWS;
-  return options.rows.map((id) => {
-    const row = ROWS.find((each) => each.id === id);
-    if (row === undefined) throw new UsageError(`--rows: there is no "${id}"; there is ${ROWS.map((each) => each.id).join(", ")}`);
-    return row;
-  });
 }
 
 /** Ext4, xfs, ... as the kernel numbers them; the number where the name is not known here. */
@@ -52,6 +55,10 @@ function fileSystemOf(folder: string): string {
   return names[type] ?? `type ${type}`;
 }
 
+async function readVersion(executable: string): Promise<string> {
+  return (await mustRunTool([executable, "version"])).trim().replaceAll("\n", "; ");
+}
+
 async function describeEnvironment(context: Pick<BenchContext, "options" | "folder" | "load">): Promise<Record<string, string>> {
   const { options, folder, load } = context;
   const about = await load?.command("about");
@@ -61,10 +68,14 @@ async function describeEnvironment(context: Pick<BenchContext, "options" | "fold
     date: new Date().toISOString(),
     machine: `${processors.length} x ${processors[0]?.model ?? "?"}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${fileSystemOf(folder)}, Linux ${release()}`,
     "load average at the start": peer,
-    weir: (await mustRunTool([weirExecutable, "version"])).trim().replaceAll("\n", "; "),
+    weir: await readVersion(weirExecutable),
+    ...(options.against === undefined ? {} : { "weir-other": await readVersion(options.against) }),
     "weir settings": `wal=file, ${WEIR_WAL_SIZE}; object.store=${options.store}; ${Object.entries(WEIR_SETTINGS)
       .map(([key, value]) => `${key}=${value}`)
       .join("; ")}`,
+    "under the light load": Object.entries(LIGHT_WEIR_SETTINGS)
+      .map(([key, value]) => `${key}=${value}`)
+      .join("; "),
     "load program": about === undefined ? "none" : `Kafka's client ${String(about.client)}, ${String(about.java)}`,
     runs: `${options.pairs} pairs of ${options.seconds} s, data ${options.data}, warmed up for ${options.warmUpSeconds} s${options.nice === 0 ? "" : `, sessions at nice ${options.nice}`}`,
   };
@@ -73,7 +84,7 @@ async function describeEnvironment(context: Pick<BenchContext, "options" | "fold
 async function startServers(
   options: BenchOptions,
   folder: string,
-  wantsLoad: boolean,
+  wants: { readonly load: boolean; readonly kafka: boolean },
   stops: (() => Promise<void>)[],
 ): Promise<[WeirServer, BenchServer[]]> {
   const keep = async <Server extends BenchServer>(starting: Promise<Server>): Promise<Server> => {
@@ -87,10 +98,10 @@ async function startServers(
   const weir = await keep(WeirServer.start(join(folder, "weir"), options.store));
   const servers: BenchServer[] = [weir];
   if (!hasKafkaTools) progress(`no Kafka and no load program: ${noKafkaTools}`);
-  if (hasKafkaTools && options.kafka !== "none") servers.push(await keep(KafkaServer.start("kafka", join(folder, "kafka"))));
-  if (hasKafkaTools && options.kafka === "both")
+  if (wants.kafka && options.kafka !== "none") servers.push(await keep(KafkaServer.start("kafka", join(folder, "kafka"))));
+  if (wants.kafka && options.kafka === "both")
     servers.push(await keep(KafkaServer.start("kafka-as-shipped", join(folder, "kafka-as-shipped"))));
-  if (wantsLoad) servers.push(await keep(DiscardProcess.start()));
+  if (wants.load) servers.push(await keep(startDiscardProcess()));
   return [weir, servers];
 }
 
@@ -109,6 +120,10 @@ async function measureRows(context: BenchContext, rows: readonly Row[], out: str
       progress(`${row.id} is left out: ${noKafkaTools}`);
       continue;
     }
+    if (row.isLight === true && !hasTool("go")) {
+      progress(`${row.id} is left out: Go is not installed`);
+      continue;
+    }
     progress(`${row.id}: ${row.title}`);
     await row.measure(context, (run) => {
       runs.push({ row: row.id, ...run });
@@ -124,11 +139,12 @@ async function measureRows(context: BenchContext, rows: readonly Row[], out: str
   }
   save();
   if (context.options.json) console.log(readFileSync(join(out, "summary.json"), "utf8").trimEnd());
+  else console.log(renderSets(done.map((row) => [row, summarizeRow(row, runs)])));
   progress(`kept in ${out}: runs.json, summary.json, table.md`);
 }
 
 async function bench(options: BenchOptions): Promise<void> {
-  const rows = chooseRows(options);
+  const rows = chooseRows(ROWS, options.rows);
   const out = options.out ?? join(repositoryRoot, "build", "bench", new Date().toISOString().slice(0, 19).replaceAll(":", "."));
   mkdirSync(out, { recursive: true });
   const folder = mkdtempSync(join(options.folder ?? tmpdir(), "weir-bench-"));
@@ -152,7 +168,8 @@ async function bench(options: BenchOptions): Promise<void> {
     });
   try {
     const wantsLoad = hasKafkaTools && rows.some(({ needsLoadProgram }) => needsLoadProgram);
-    const [weir, servers] = await startServers(options, folder, wantsLoad, stops);
+    const wantsKafka = hasKafkaTools && rows.some(({ isLight }) => isLight !== true);
+    const [weir, servers] = await startServers(options, folder, { load: wantsLoad, kafka: wantsKafka }, stops);
     const load = wantsLoad ? await LoadProgram.start() : undefined;
     if (load !== undefined) {
       stops.push(() => load.stop());
@@ -161,7 +178,9 @@ async function bench(options: BenchOptions): Promise<void> {
     setSessionNice("self", options.nice);
     let topics = 0;
     const newTopic = (): string => `bench-${++topics}`;
-    const context: BenchContext = { options, folder, weir, servers, load, progress, newTopic };
+    const light = new LightBench(options, folder, progress);
+    stops.push(() => light.stop());
+    const context: BenchContext = { options, folder, weir, servers, load, light, progress, newTopic };
     await warmUp(context);
     await measureRows(context, rows, out);
   } catch (error) {
@@ -175,7 +194,7 @@ async function bench(options: BenchOptions): Promise<void> {
 async function main(args: readonly string[]): Promise<number> {
   const options = parseOptions(args);
   if (options === undefined) console.log(HELP);
-  else if (options.list) for (const { id, title } of ROWS) console.log(`${id.padEnd(18)}${title}`);
+  else if (options.list) for (const { id, set = "", title } of ROWS) console.log(`${id.padEnd(20)}${set.padEnd(10)}${title}`);
   else if (!hasWeir) throw new UsageError(weirMissing);
   else await bench(options);
   return 0;

@@ -32,7 +32,7 @@ export async function measureUsage(
   const { pid } = server;
   resetPeakResident(pid);
   const read = () => ({
-    server: readCpuSeconds(pid),
+    server: [pid, ...(server.otherPids ?? [])].reduce((sum, each) => sum + readCpuSeconds(each), 0),
     load: readCpuSeconds(load.pid),
     disk: readDiskBytes(pid),
     busy: readMachineBusySeconds(),

@@ -1,14 +1,18 @@
 /** What processes have used, from /proc: CPU of all threads, resident memory, bytes to and from the disk; and how sessions are weighed. Linux alone. */
+import { dlopen } from "bun:ffi";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** USER_HZ, which Linux fixes at 100 for what it tells programs. */
 const TICKS_PER_SECOND = 100;
 
-/** User and system seconds of all threads that the process has and had. */
+const libc = dlopen("libc.so.6", { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } });
+
+/** User and system seconds of all threads that the process has and had. Its CPU clock counts nanoseconds, and /proc only ticks. */
 export function readCpuSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+  const time = new BigInt64Array(2);
+  // The id that clock_getcpuclockid(3) gives.
+  if (libc.symbols.clock_gettime((~pid << 3) | 2, time) !== 0) throw new Error(`no CPU time for process ${pid}`);
+  return Number(time[0]) + Number(time[1]) / 1e9;
 }
 
 /** Busy seconds of all processors since boot: everything but idle and waiting for IO. */

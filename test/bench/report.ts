@@ -1,11 +1,17 @@
 /** From runs to a summary, and from that to Markdown. Compared is within a pair; what is shown is the median over the pairs and how far they lay apart. */
-import type { Comparison, Participant, Row, Run } from "./row.ts";
+import type { Comparison, Participant, Row, Run, Target } from "./row.ts";
 import { formatNumber, formatSpread, type Spread, summarize } from "./statistics.ts";
 
 /** What a figure's name says at the head of a column. */
 const TITLES: Readonly<Record<string, string>> = {
   megabytesPerSecond: "MB/s",
   cpuSecondsPerGigabyte: "server CPU s/GB",
+  cpuMicrosecondsPerBatch: "server CPU µs a batch",
+  batchesPerSecond: "batches/s",
+  fetchesPerSecond: "fetches/s",
+  storedShare: "bucket bytes per byte",
+  storeReadShare: "bucket bytes read per byte",
+  loadCores: "cores of the load",
   loadCpuSecondsPerGigabyte: "load CPU s/GB",
   peakResidentMebibytes: "peak RSS MiB",
   residentMebibytes: "RSS MiB",
@@ -40,6 +46,7 @@ export interface ComparisonSummary {
   readonly text: string;
   readonly figure: string;
   readonly kind: Comparison["kind"];
+  readonly of: Participant;
   readonly to: Participant;
   readonly spread: Spread;
   readonly target: Comparison["target"];
@@ -83,12 +90,12 @@ export function summarizeRow(row: Row, runs: readonly Run[]): RowSummary {
 
 /** Nothing when no pair has both. */
 function compare(comparison: Comparison, runs: readonly Run[]): readonly ComparisonSummary[] {
-  const { figure, kind, to, target, note } = comparison;
+  const { figure, kind, of = "weir", to, target, note } = comparison;
   const figureOf = (participant: Participant, pair: number): number | undefined =>
     runs.find((run) => run.participant === participant && run.pair === pair)?.figures[figure];
   const values: number[] = [];
   for (const pair of new Set(runs.map((run) => run.pair))) {
-    const ours = figureOf("weir", pair);
+    const ours = figureOf(of, pair);
     const theirs = figureOf(to, pair);
     if (ours !== undefined && theirs !== undefined) values.push(kind === "ratio" ? ours / theirs : ours - theirs);
   }
@@ -96,18 +103,21 @@ function compare(comparison: Comparison, runs: readonly Run[]): readonly Compari
   if (spread === undefined) return [];
   const holds = target === undefined ? undefined : "atLeast" in target ? spread.median >= target.atLeast : spread.median <= target.atMost;
   const asked = target === undefined ? "" : `; asked for: ${renderTarget(target)}: ${verdict(holds === true)}`;
-  const text = `${titleOf(figure)}, weir ${kind === "ratio" ? "/" : "-"} ${to}: ${formatSpread(spread)}${asked}${note === undefined ? "" : ` (${note})`}`;
-  return [{ text, figure, kind, to, spread, target, holds }];
+  const text = `${titleOf(figure)}, ${nameOf({ of, kind, to })}: ${formatSpread(spread)}${asked}${note === undefined ? "" : ` (${note})`}`;
+  return [{ text, figure, kind, of, to, spread, target, holds }];
 }
+
+const nameOf = ({ of, kind, to }: Pick<ComparisonSummary, "of" | "kind" | "to">): string => `${of} ${kind === "ratio" ? "/" : "-"} ${to}`;
+
+const cells = (values: readonly string[]): string => `| ${values.join(" | ")} |\n`;
 
 const verdict = (holds: boolean): string => (holds ? "holds" : "does not hold");
 
-function renderTarget(target: NonNullable<Comparison["target"]>): string {
+function renderTarget(target: Target): string {
   return "atLeast" in target ? `at least ${formatNumber(target.atLeast)}` : `at most ${formatNumber(target.atMost)}`;
 }
 
 export function renderRow(row: Row, summary: RowSummary): string {
-  const cells = (values: readonly string[]): string => `| ${values.join(" | ")} |\n`;
   const participants = Object.entries(summary.figures);
   const shown = row.figures.filter((figure) => participants.some(([, spreads]) => spreads[figure] !== undefined));
   let text = `### ${summary.title}\n\n`;
@@ -118,7 +128,43 @@ export function renderRow(row: Row, summary: RowSummary): string {
   return `${text}${lines.length === 0 ? "" : "\n"}${lines.join("")}`;
 }
 
-export function renderReport(environment: Readonly<Record<string, string>>, rows: readonly (readonly [Row, RowSummary])[]): string {
+type Measured = readonly (readonly [Row, RowSummary])[];
+
+/** One table for each set of rows, with a line for each figure that is compared. */
+export function renderSets(rows: Measured): string {
+  const sets = Map.groupBy(rows, ([row]) => row.set);
+  return [...sets].flatMap(([set, own]) => (set === undefined ? [] : [`### Set ${set}\n\n${renderSet(own)}`])).join("\n");
+}
+
+function renderSet(rows: Measured): string {
+  const summaries = rows.map(([, summary]) => summary);
+  const participants = [...new Set(summaries.flatMap(({ figures }) => Object.keys(figures) as Participant[]))];
+  const ratios = [...new Set(summaries.flatMap(({ comparisons }) => comparisons.map(nameOf)))];
+  const stored = summaries.some(({ figures }) => figures.weir?.storedShare !== undefined) ? ["storedShare"] : [];
+  const head = ["Load", "Figure", ...participants, ...ratios, ...stored.map((figure) => `weir: ${titleOf(figure)}`)];
+  const lines = rows.flatMap(([row, { figures, comparisons }]) => {
+    const median = (participant: Participant, figure: string): string => {
+      const spread = figures[participant]?.[figure];
+      return spread === undefined ? "-" : formatNumber(spread.median);
+    };
+    return [...new Set(row.comparisons.map(({ figure }) => figure))].map((figure, index) => [
+      index === 0 ? row.title : "",
+      titleOf(figure),
+      ...participants.map((participant) => median(participant, figure)),
+      ...ratios.map((name) => renderRatio(comparisons.find((each) => each.figure === figure && nameOf(each) === name))),
+      ...stored.map((each) => (index === 0 ? median("weir", each) : "")),
+    ]);
+  });
+  return [head, head.map(() => "---"), ...lines].map(cells).join("");
+}
+
+function renderRatio(comparison: ComparisonSummary | undefined): string {
+  if (comparison?.target === undefined) return formatSpread(comparison?.spread);
+  return `${formatSpread(comparison.spread)}; goal ${renderTarget(comparison.target)}: ${comparison.holds === true ? "met" : "missed"}`;
+}
+
+export function renderReport(environment: Readonly<Record<string, string>>, rows: Measured): string {
   const facts = Object.entries(environment).map(([name, value]) => `- ${name}: ${value}\n`);
-  return `${facts.join("")}\n${rows.map(([row, summary]) => renderRow(row, summary)).join("\n")}`;
+  const parts = [facts.join(""), renderSets(rows), ...rows.map(([row, summary]) => renderRow(row, summary))];
+  return parts.filter((part) => part !== "").join("\n");
 }

@@ -2,6 +2,7 @@
  * What a row of the benchmark is: runs of some participants in alternating order, the figures of each run, and what is compared. Bodies in `rows/`;
  * `report.ts` makes the table. A figure is a number with its unit at the end of its name ("megabytesPerSecond", "cpuSecondsPerGigabyte").
  */
+import type { LightBench } from "./light/light-bench.ts";
 import type { LoadProgram } from "./load-program.ts";
 import type { BenchOptions } from "./options.ts";
 import type { BenchServer, ServerName, WeirServer } from "./servers.ts";
@@ -19,13 +20,17 @@ export interface Run {
   readonly raw: Readonly<Record<string, unknown>>;
 }
 
+export type Target = { readonly atLeast: number } | { readonly atMost: number };
+
 export interface Comparison {
   readonly figure: string;
-  /** "ratio": weir / to; "difference": weir - to. */
+  /** "ratio": of / to; "difference": of - to. */
   readonly kind: "ratio" | "difference";
+  /** Absent: weir. */
+  readonly of?: Participant;
   readonly to: Participant;
   /** What issue or product asks for; absent: shown without a target. */
-  readonly target?: { readonly atLeast: number } | { readonly atMost: number };
+  readonly target?: Target;
   /** To be read beside the value: why the target may not be reachable here. */
   readonly note?: string;
 }
@@ -45,6 +50,7 @@ export interface BenchContext {
   readonly servers: readonly BenchServer[];
   /** Undefined without a JDK: rows that need it do not run. */
   readonly load: LoadProgram | undefined;
+  readonly light: LightBench;
   progress(text: string): void;
   /** A topic name that was not used before. */
   newTopic(): string;
@@ -53,7 +59,12 @@ export interface BenchContext {
 export interface Row {
   readonly id: string;
   readonly title: string;
+  /** `--rows` takes this name for all rows of the set, and the report has one table of them. */
+  readonly set?: string;
+  /** The one in Java. */
   readonly needsLoadProgram: boolean;
+  /** It uses `context.light`, and none of `context.servers`. */
+  readonly isLight?: boolean;
   readonly figures: readonly string[];
   readonly comparisons: readonly Comparison[];
   readonly bounds?: readonly Bound[];

@@ -10,14 +10,22 @@ import { createInterface } from "node:readline";
 import { getFreePorts } from "../support/ports.ts";
 import { type S3Server, startS3Server } from "../support/s3-servers.ts";
 import { mustRunTool, repositoryRoot } from "../support/tools.ts";
-import { WeirProcess } from "../support/weir-process.ts";
+import { WeirProcess, weirExecutable } from "../support/weir-process.ts";
+import { readCpuSeconds } from "./process-usage.ts";
 
-export type ServerName = "weir" | "kafka" | "kafka-as-shipped" | "discard";
+/** "weir-plain" does not compress, and "weir-other" is another executable. "kafka" flushes each batch. `floor/floor.c` describes the floors. */
+export type ServerName =
+  | `weir${"" | "-plain" | "-other" | "-1x" | "-10x"}`
+  | `kafka${"" | "-as-shipped" | "-3-replicas"}`
+  | `floor${"" | "-eager"}`
+  | "discard";
 
 export interface BenchServer {
   readonly name: ServerName;
   readonly bootstrap: string;
   readonly pid: number;
+  /** The other brokers of a cluster. Their CPU time counts too. */
+  readonly otherPids?: readonly number[];
   /** Resolves when nothing acknowledged is still owed to the disk or the object store. */
   settle(): Promise<void>;
   stop(): Promise<void>;
@@ -29,7 +37,10 @@ export interface BenchServer {
  */
 export const OWN_SESSION = ["setsid"] as const;
 
-const SETTLE_POLL_MS = 400;
+const SETTLE_SLICE_MS = 40;
+const SETTLE_SLICES = 25;
+/** Of one core. */
+const BUSY_SHARE = 0.1;
 const SETTLE_LIMIT_MS = 120_000;
 
 /** Beyond these all is as shipped; docs/performance.md names them. */
@@ -43,22 +54,30 @@ export const KAFKA_DURABLE_SETTING = "log.flush.interval.messages=1";
 
 export type StoreKind = "file" | "minio";
 
-export class WeirServer implements BenchServer {
-  readonly name = "weir";
-  readonly #folder: string;
-  readonly #s3: S3Server | undefined;
-  #weir: WeirProcess;
+export interface WeirVariant {
+  readonly name?: ServerName;
+  readonly settings?: Readonly<Record<string, string>>;
+  readonly executable?: string | undefined;
+}
 
-  private constructor(folder: string, s3: S3Server | undefined, weir: WeirProcess) {
-    this.#folder = folder;
+export class WeirServer implements BenchServer {
+  readonly name: ServerName;
+  readonly #s3: S3Server | undefined;
+  readonly #weir: WeirProcess;
+
+  private constructor(name: ServerName, s3: S3Server | undefined, weir: WeirProcess) {
+    this.name = name;
     this.#s3 = s3;
     this.#weir = weir;
   }
 
-  static async start(folder: string, store: StoreKind): Promise<WeirServer> {
+  static async start(folder: string, store: StoreKind, variant: WeirVariant = {}): Promise<WeirServer> {
     mkdirSync(folder, { recursive: true });
     const s3 = store === "minio" ? await startS3Server("minio") : undefined;
-    return new WeirServer(folder, s3, await WeirProcess.start(weirOptions(folder, s3)));
+    const options = weirOptions(folder, s3);
+    const settings = { ...options.settings, ...variant.settings };
+    const weir = await WeirProcess.start({ ...options, settings, executable: variant.executable ?? weirExecutable });
+    return new WeirServer(variant.name ?? "weir", s3, weir);
   }
 
   get bootstrap(): string {
@@ -82,21 +101,26 @@ export class WeirServer implements BenchServer {
     return (await this.#weir.readMetric(name)) ?? 0;
   }
 
+  /** A scrape costs Weir CPU time, which the run would be charged. So the metrics are read only after a burst of work, or once a second. */
   async settle(): Promise<void> {
     const begun = performance.now();
     for (;;) {
+      await this.#waitUntil("quiet");
       const metrics = await this.#weir.metrics();
       const waiting = sampleOf(metrics, "weir_upload_waiting_bytes") + sampleOf(metrics, "weir_upload_parts");
       if (waiting === 0) return;
       if (performance.now() - begun > SETTLE_LIMIT_MS) throw new Error(`weir still has uploads to do after ${SETTLE_LIMIT_MS} ms`);
-      await Bun.sleep(SETTLE_POLL_MS);
+      await this.#waitUntil("busy");
     }
   }
 
-  /** A clean stop and a start on the same data: every cache is empty then. */
-  async restart(): Promise<void> {
-    await this.#weir.stop();
-    this.#weir = await WeirProcess.start(weirOptions(this.#folder, this.#s3));
+  async #waitUntil(state: "busy" | "quiet"): Promise<void> {
+    for (let slice = 0; slice < SETTLE_SLICES; slice++) {
+      const before = readCpuSeconds(this.pid);
+      await Bun.sleep(SETTLE_SLICE_MS);
+      const isBusy = (readCpuSeconds(this.pid) - before) * 1000 > BUSY_SHARE * SETTLE_SLICE_MS;
+      if (isBusy === (state === "busy")) return;
+    }
   }
 
   async stop(): Promise<void> {
@@ -159,36 +183,42 @@ export class KafkaServer implements BenchServer {
   }
 }
 
-/** `discard-server.ts` in a process of its own. */
-export class DiscardProcess implements BenchServer {
-  readonly name = "discard";
+/** `discard-server.ts` in a process of its own. `quota`: bytes a second that it lets a producer send. */
+export function startDiscardProcess(quota?: number): Promise<PlainProcess> {
+  const limit = quota === undefined ? [] : [String(quota)];
+  return PlainProcess.start("discard", [process.execPath, join(import.meta.dir, "discard-server.ts"), ...limit]);
+}
+
+/** A server that prints "listening PORT", and owes nothing after it has answered. */
+export class PlainProcess implements BenchServer {
+  readonly name: ServerName;
   readonly bootstrap: string;
   readonly pid: number;
   readonly #child: ChildProcess;
+  readonly #ended: Promise<unknown>;
 
-  private constructor(child: ChildProcess, port: string) {
+  private constructor(name: ServerName, child: ChildProcess, port: string) {
+    this.name = name;
     this.#child = child;
+    this.#ended = new Promise((resolve) => child.once("close", resolve));
     this.pid = child.pid ?? 0;
     this.bootstrap = `127.0.0.1:${port}`;
   }
 
-  /** `quota`: bytes a second that it lets a producer send. */
-  static async start(quota?: number): Promise<DiscardProcess> {
-    const limit = quota === undefined ? [] : [String(quota)];
-    const [program, ...args] = [...OWN_SESSION, process.execPath, join(import.meta.dir, "discard-server.ts"), ...limit];
+  static async start(name: ServerName, command: readonly string[]): Promise<PlainProcess> {
+    const [program, ...args] = [...OWN_SESSION, ...command];
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
     for await (const line of createInterface({ input: child.stdout! })) {
       const port = /^listening (\d+)$/.exec(line)?.[1];
-      if (port !== undefined) return new DiscardProcess(child, port);
+      if (port !== undefined) return new PlainProcess(name, child, port);
     }
-    throw new Error("the discard server ended before it listened");
+    throw new Error(`the server "${name}" ended before it listened`);
   }
 
   async settle(): Promise<void> {}
 
   async stop(): Promise<void> {
-    const ended = new Promise((resolve) => this.#child.once("close", resolve));
     this.#child.kill();
-    await ended;
+    await this.#ended;
   }
 }

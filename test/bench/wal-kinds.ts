@@ -17,7 +17,7 @@ import { Hosts, parseWalKind, type WalKind, whyNoHosts } from "../chaos/hosts/ho
 import type { Machine } from "../chaos/hosts/machine.ts";
 import { mustRunTool } from "../support/tools.ts";
 import { readCpuSeconds, readMachineBusySeconds } from "./process-usage.ts";
-import { buildRawLoad } from "./raw-load.ts";
+import { buildRawLoad, rawArguments } from "./raw-load.ts";
 import { formatSpread, summarize } from "./statistics.ts";
 
 const TOPIC = "load";
@@ -33,7 +33,7 @@ const { values } = parseArgs({
 const seconds = Number(values.seconds);
 
 type Figures = Readonly<Record<string, number>>;
-type LoadResult = Readonly<Record<"p50" | "p99" | "MB/s", number>>;
+type LoadResult = Readonly<Record<"p50" | "p99" | "MB/s" | "batches", number>>;
 
 const whyNot = whyNoHosts();
 if (whyNot !== undefined) throw new Error(whyNot);
@@ -41,15 +41,16 @@ const rawLoad = await buildRawLoad();
 
 async function produce(hosts: Hosts, owner: Host, flags: Figures): Promise<LoadResult> {
   const all = { addr: `${owner.address}:${KAFKA_PORT}`, topic: TOPIC, partitions: PARTITIONS, seconds, ...flags };
-  const args = Object.entries(all).map(([name, value]) => `-${name}=${value}`);
-  return JSON.parse(await mustRunTool([...hosts.clients.wrapper, rawLoad, ...args]));
+  return JSON.parse(await mustRunTool([...hosts.clients.wrapper, rawLoad, ...rawArguments(all)]));
 }
 
 async function measureLatency(hosts: Hosts, owner: Host): Promise<Figures> {
   const bare = [process.execPath, join(import.meta.dir, "bare-put.ts"), `${hosts.bucket.endpoint}/bucket/bare`, `${seconds}`];
   const put: LoadResult = JSON.parse(await mustRunTool([...hosts.clients.wrapper, ...bare]));
   const [began, busyBefore, before] = [performance.now(), readMachineBusySeconds(), await hosts.bucket.readCounts()];
-  const { p50, p99 } = await produce(hosts, owner, { conns: 10, rate: Number(values.rate) });
+  const brokersBefore = cpuOf(hosts.all);
+  const { p50, p99, batches } = await produce(hosts, owner, { conns: 10, rate: Number(values.rate) });
+  const brokersCpu = cpuOf(hosts.all) - brokersBefore;
   const cpuLoad = ((readMachineBusySeconds() - busyBefore) * 1000) / (performance.now() - began) / availableParallelism();
   const requests = subtractCounts(await hosts.bucket.readCounts(), before);
   return {
@@ -58,12 +59,12 @@ async function measureLatency(hosts: Hosts, owner: Host): Promise<Figures> {
     "bare PUT p50, ms": put.p50,
     "bare PUT p99, ms": put.p99,
     "PUTs a second at that rate": countRequests(requests, "PUT") / seconds,
+    "brokers' CPU at that rate, µs a request": (brokersCpu * 1e6) / batches,
     "machine's CPU at that rate, %": cpuLoad * 100,
   };
 }
 
 async function measureFullSpeed(hosts: Hosts, owner: Host): Promise<Figures> {
-  const cpuOf = (machines: readonly Machine[]) => sum(machines.flatMap((machine) => machine.listProcesses()).map(readCpuSeconds));
   const [brokersBefore, bucketBefore, before] = [cpuOf(hosts.all), cpuOf([hosts.bucket.machine]), await hosts.bucket.readCounts()];
   const appendedBefore = await owner.readMetric("weir_wal_appended_bytes_total");
   const speed = (await produce(hosts, owner, FULL_SPEED))["MB/s"];
@@ -80,6 +81,7 @@ async function measureFullSpeed(hosts: Hosts, owner: Host): Promise<Figures> {
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, value) => total + value, 0);
+const cpuOf = (machines: readonly Machine[]) => sum(machines.flatMap((machine) => machine.listProcesses()).map(readCpuSeconds));
 
 async function measure(wal: WalKind): Promise<Figures[]> {
   const settings = { "auto.leader.rebalance.enable": "false" };

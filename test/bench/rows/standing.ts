@@ -1,68 +1,71 @@
 /** Rows of what a server costs before anybody uses it: idling, connections that say nothing, starting, and a topic of a thousand partitions. */
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { WeirProcess } from "../../support/weir-process.ts";
+import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 import { numberIn } from "../load-program.ts";
 import { readCpuSeconds, readResidentBytes } from "../process-usage.ts";
-import { alternate, type BenchContext, loadOf, type Row, serversNamed } from "../row.ts";
+import { alternate, type BenchContext, type Comparison, loadOf, type Participant, type Row, serversNamed } from "../row.ts";
 import { KafkaServer, weirOptions } from "../servers.ts";
 
 const PARTITIONS = 1000;
 const IDLE_CONNECTIONS = 5000;
 
-/** A fresh Weir that nobody talks to; Kafka is the one that runs already. */
+type WeirName = "weir" | "weir-other";
+
+const weirNames = ({ options }: BenchContext): readonly WeirName[] => (options.against === undefined ? ["weir"] : ["weir", "weir-other"]);
+const besideOther = (figure: string): Comparison => ({ figure, kind: "ratio", to: "weir-other", target: { atMost: 1 } });
+
+/** Fresh Weirs that nobody talks to. Those of all pairs idle at the same time. Kafka is the one that runs already. */
 const idleRow: Row = {
   id: "idle",
   title: "idle",
   needsLoadProgram: false,
   figures: ["cpuPercentOfCore", "residentMebibytes", "storeRequestsPerMinute"],
-  comparisons: [],
+  comparisons: ["cpuPercentOfCore", "residentMebibytes"].map(besideOther),
   bounds: [
     { figure: "cpuPercentOfCore", atMost: 0.5 },
     { figure: "residentMebibytes", atMost: 100 },
     { figure: "storeRequestsPerMinute", atMost: 1 },
   ],
   async measure(context, record) {
+    const { pairs, idleSeconds } = context.options;
     const folder = join(context.folder, "idle");
-    const weir = await WeirProcess.start({ ...freshOptions(context, folder), readyTimeoutMs: 30_000 });
+    const idlers: { participant: Participant; pair: number; pid: number; weir?: WeirProcess }[] = [];
     try {
-      const kafka = serversNamed(context, ["kafka"])[0];
-      const read = async () => ({
-        // Before and after, not meanwhile: a scrape is work too.
-        requests: (await weir.readMetric("weir_store_requests_total")) ?? 0,
-        weir: readCpuSeconds(weir.pid),
-        kafka: kafka === undefined ? 0 : readCpuSeconds(kafka.pid),
-        at: performance.now(),
+      await alternate(pairs, weirNames(context), async (participant, pair) => {
+        const weir = await WeirProcess.start(freshOptions(context, join(folder, `${participant}-${pair}`), participant));
+        idlers.push({ participant, pair, pid: weir.pid, weir });
       });
+      for (const { pid } of serversNamed(context, ["kafka"])) idlers.push({ participant: "kafka", pair: 0, pid });
+      // A scrape is work too, so it stays outside of the time that is charged.
+      const readRequests = () => Promise.all(idlers.map(async ({ weir }) => (await weir?.readMetric("weir_store_requests_total")) ?? 0));
+      const readUsage = () =>
+        idlers.map(({ pid }) => ({ cpu: readCpuSeconds(pid), resident: readResidentBytes(pid), at: performance.now() }));
       // The start's own work, garbage collection and all, is over after some seconds.
-      await Bun.sleep(Math.min(5000, context.options.idleSeconds * 1000));
-      const before = await read();
-      await Bun.sleep(context.options.idleSeconds * 1000);
-      const after = await read();
-      const seconds = (after.at - before.at) / 1000;
-      const figures = {
-        cpuPercentOfCore: ((after.weir - before.weir) / seconds) * 100,
-        residentMebibytes: readResidentBytes(weir.pid) / 2 ** 20,
-        storeRequestsPerMinute: ((after.requests - before.requests) / seconds) * 60,
-      };
-      record({ participant: "weir", pair: 0, figures, raw: { seconds, before, after } });
-      if (kafka === undefined) return;
-      const kafkaFigures = {
-        cpuPercentOfCore: ((after.kafka - before.kafka) / seconds) * 100,
-        residentMebibytes: readResidentBytes(kafka.pid) / 2 ** 20,
-      };
-      record({ participant: "kafka", pair: 0, figures: kafkaFigures, raw: { seconds } });
+      await Bun.sleep(Math.min(5000, idleSeconds * 1000));
+      const [requestsBefore, usageBefore] = [await readRequests(), readUsage()];
+      await Bun.sleep(idleSeconds * 1000);
+      const [usageAfter, requestsAfter] = [readUsage(), await readRequests()];
+      for (const [index, { participant, pair, weir }] of idlers.entries()) {
+        const [before, after] = [usageBefore[index]!, usageAfter[index]!];
+        const seconds = (after.at - before.at) / 1000;
+        const figures = {
+          cpuPercentOfCore: ((after.cpu - before.cpu) / seconds) * 100,
+          residentMebibytes: after.resident / 2 ** 20,
+          ...(weir === undefined ? {} : { storeRequestsPerMinute: ((requestsAfter[index]! - requestsBefore[index]!) / seconds) * 60 }),
+        };
+        record({ participant, pair, figures, raw: { seconds, before, after } });
+      }
     } finally {
-      await weir.kill();
+      for (const { weir } of idlers) await weir?.kill();
       rmSync(folder, { recursive: true, force: true });
     }
   },
 };
 
-function freshOptions(context: BenchContext, folder: string) {
-  context.progress("starting a fresh weir");
-  Bun.spawnSync(["mkdir", "-p", folder]);
-  return weirOptions(folder);
+function freshOptions(context: BenchContext, folder: string, name: WeirName = "weir") {
+  mkdirSync(folder, { recursive: true });
+  return { ...weirOptions(folder), executable: (name === "weir-other" ? context.options.against : undefined) ?? weirExecutable };
 }
 
 const connectionsRow: Row = {
@@ -100,27 +103,31 @@ const startRow: Row = {
   title: "start to serving, empty folder",
   needsLoadProgram: false,
   figures: ["readyMs", "spawnToReadyzMs", "cpuSeconds"],
-  comparisons: [{ figure: "readyMs", kind: "ratio", to: "kafka" }],
+  comparisons: [{ figure: "readyMs", kind: "ratio", to: "kafka" }, ...["readyMs", "spawnToReadyzMs"].map(besideOther)],
   bounds: [{ figure: "readyMs", atMost: 300 }],
   async measure(context, record) {
     const wantsKafka = serversNamed(context, ["kafka"]).length > 0;
-    await alternate(context.options.pairs, wantsKafka ? (["weir", "kafka"] as const) : (["weir"] as const), async (participant, pair) => {
-      const folder = join(context.folder, `start-${participant}-${pair}`);
-      if (participant === "weir") {
-        const weir = await WeirProcess.start(freshOptions(context, folder));
-        const readyMs = Number(/ broker\.started .*\breadyMs=(\d+(?:\.\d+)?)/.exec(weir.log())?.[1] ?? Number.NaN);
-        const figures = { readyMs, spawnToReadyzMs: weir.startMs, cpuSeconds: readCpuSeconds(weir.pid) };
-        record({ participant, pair, figures, raw: figures });
-        await weir.kill();
-      } else {
-        // Formatting its folder is not counted; what it logs as started is.
-        const kafka = await KafkaServer.start("kafka", folder);
-        const figures = { readyMs: kafka.startMs, cpuSeconds: readCpuSeconds(kafka.pid) };
-        record({ participant, pair, figures, raw: figures });
-        await kafka.stop();
-      }
-      rmSync(folder, { recursive: true, force: true });
-    });
+    await alternate(
+      context.options.pairs,
+      [...weirNames(context), ...(wantsKafka ? (["kafka"] as const) : [])],
+      async (participant, pair) => {
+        const folder = join(context.folder, `start-${participant}-${pair}`);
+        if (participant !== "kafka") {
+          const weir = await WeirProcess.start(freshOptions(context, folder, participant));
+          const readyMs = Number(/ broker\.started .*\breadyMs=(\d+(?:\.\d+)?)/.exec(weir.log())?.[1] ?? Number.NaN);
+          const figures = { readyMs, spawnToReadyzMs: weir.startMs, cpuSeconds: readCpuSeconds(weir.pid) };
+          record({ participant, pair, figures, raw: figures });
+          await weir.kill();
+        } else {
+          // Formatting its folder is not counted; what it logs as started is.
+          const kafka = await KafkaServer.start("kafka", folder);
+          const figures = { readyMs: kafka.startMs, cpuSeconds: readCpuSeconds(kafka.pid) };
+          record({ participant, pair, figures, raw: figures });
+          await kafka.stop();
+        }
+        rmSync(folder, { recursive: true, force: true });
+      },
+    );
   },
 };
 
