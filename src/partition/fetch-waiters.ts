@@ -13,8 +13,11 @@ import type { PartitionLog } from "./partition-log.ts";
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;
 
+/** A log, or something that passes on the events of several logs. */
+export type Awaitable = Pick<PartitionLog, "waiters">;
+
 class Waiter implements FetchWaiter {
-  readonly logs: readonly PartitionLog[];
+  readonly logs: readonly Awaitable[];
   readonly deadlineTick: number;
   readonly isReadCommitted: boolean;
   #missingBytes: number;
@@ -24,7 +27,7 @@ class Waiter implements FetchWaiter {
 
   constructor(
     owner: FetchWaiters,
-    logs: readonly PartitionLog[],
+    logs: readonly Awaitable[],
     missingBytes: number,
     deadlineTick: number,
     isReadCommitted: boolean,
@@ -85,13 +88,7 @@ export class FetchWaiters {
    * Resolves when `missingBytes` have become readable in these logs, one of them changed otherwise, `maxWaitMs` passed, or `signal` aborted:
    * never rejects.
    */
-  wait(
-    logs: readonly PartitionLog[],
-    missingBytes: number,
-    maxWaitMs: number,
-    signal: AbortSignal,
-    isReadCommitted = false,
-  ): Promise<void> {
+  wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: AbortSignal, isReadCommitted = false): Promise<void> {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
     const tick = Math.ceil((this.#clock.monotonicMs() + maxWaitMs) / TICK_MS);
     return new Promise((resolve) => {

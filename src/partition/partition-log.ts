@@ -440,6 +440,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     for (const waiter of this.waiters) {
       if (!waiter.isReadCommitted || followsReleases) waiter.addBytes(released);
       else if (hasMoved) waiter.wake();
+      else waiter.noteRelease?.();
     }
   }
 

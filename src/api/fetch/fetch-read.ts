@@ -23,11 +23,24 @@ import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
-import type { FetchTarget } from "./fetch-sessions.ts";
 
+const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
 /** Further cold reads begin only below both: less time than a request to an object store takes, and a small part of the memory for such reads. */
 const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
+
+/** A partition as one fetch asks for it. */
+export interface FetchTarget {
+  /** In a request by topic id: the name that the id stood for when it was last looked up, "" before that. */
+  topicName: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly fetchOffset: number;
+  readonly maxBytes: number;
+  /** -1: not checked. */
+  readonly currentLeaderEpoch: number;
+  readonly lastFetchedEpoch: number;
+}
 
 export type LogEnds = Pick<PartitionLog, "highWatermark" | "lastStableOffset" | "logStartOffset">;
 export type AbortedStart = Pick<AbortedTransaction, "producerId" | "firstOffset">;
@@ -151,7 +164,7 @@ export function newTargetRead(target: FetchTarget): TargetRead {
     named: undefined,
     replica: undefined,
     fromOffset: target.fetchOffset,
-    aborted: [],
+    aborted: NONE_ABORTED,
     divergingEpoch: undefined,
     topic: undefined,
     seenEnd: -1,
@@ -184,7 +197,7 @@ function startTarget(services: ApiServices, image: ImageView, target: FetchTarge
 }
 
 /** `name` is empty for an id that has never stood for anything. */
-function mayRead(services: ApiServices, context: RequestContext, topic: TopicView | undefined, name: string): boolean {
+export function mayRead(services: ApiServices, context: RequestContext, topic: TopicView | undefined, name: string): boolean {
   if (topic !== undefined) return mayUseRecords(services, context, RIGHTS[1], topic.name, topic.isInternal);
   return name === "" || isAllowed(services, context, RIGHTS[1].topic, name);
 }

@@ -8,37 +8,8 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
-
-/** A partition as one fetch asks for it. */
-export interface FetchTarget {
-  /** In a request by topic id: the name that the id stood for when it was last looked up, "" before that. */
-  topicName: string;
-  readonly topicId: string;
-  readonly partition: number;
-  readonly fetchOffset: number;
-  readonly maxBytes: number;
-  /** -1: not checked. */
-  readonly currentLeaderEpoch: number;
-  readonly lastFetchedEpoch: number;
-}
-
-/** What the answer's comparison needs of a partition's result. */
-export interface PartitionResult {
-  readonly errorCode: number;
-  /** -1 with an error: so what follows the error is news. */
-  readonly highWatermark: bigint;
-  readonly logStartOffset: bigint;
-  readonly recordsBytes: number;
-  /** It has a diverging epoch or names a replica. */
-  readonly isDiverging: boolean;
-}
-
-interface SessionPartition {
-  readonly key: string;
-  target: FetchTarget;
-  highWatermark: bigint;
-  logStartOffset: bigint;
-}
+import type { FetchTarget } from "./fetch-read.ts";
+import { type PartitionName, type PartitionResult, SessionPartitions } from "./session-partitions.ts";
 
 export interface FetchSession {
   readonly id: number;
@@ -48,16 +19,24 @@ export interface FetchSession {
   lastUsedMs: number;
   /** The epoch that the next request must carry. */
   epoch: number;
-  /** In the order in which they are served; those that returned records go to the end. */
-  readonly partitions: Map<string, SessionPartition>;
+  readonly partitions: SessionPartitions;
 }
 
-/** "full": a complete request that may found a session. "sessionless": complete, founds none. "incremental": `session` was advanced to `epoch`. */
+/** The request has advanced `session` to `epoch`. */
+export interface SessionFetch {
+  readonly kind: "incremental";
+  readonly session: FetchSession;
+  readonly epoch: number;
+}
+
+/** "full": a complete request that may found a session. "sessionless": complete, founds none. */
 export type FetchContext =
   | { readonly kind: "full"; readonly targets: readonly FetchTarget[] }
   | { readonly kind: "sessionless"; readonly targets: readonly FetchTarget[] }
-  | { readonly kind: "incremental"; readonly targets: readonly FetchTarget[]; readonly session: FetchSession; readonly epoch: number }
+  | SessionFetch
   | { readonly kind: "unknown-session" | "wrong-epoch" | "topic-id-mismatch" };
+
+export type OpenFetch = Extract<FetchContext, { kind: "full" | "sessionless" | "incremental" }>;
 
 export interface FetchSessionRequest {
   readonly principal: string;
@@ -65,14 +44,14 @@ export interface FetchSessionRequest {
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
   readonly targets: readonly FetchTarget[];
-  readonly forgotten: readonly { readonly topicName: string; readonly topicId: string; readonly partition: number }[];
+  readonly forgotten: readonly PartitionName[];
 }
 
 export const NO_SESSION = 0;
 /** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
 export const MIN_EVICTION_AGE_MS = 120_000;
 
-function keyOf(usesTopicIds: boolean, target: { topicName: string; topicId: string; partition: number }): string {
+function keyOf(usesTopicIds: boolean, target: PartitionName): string {
   return `${usesTopicIds ? target.topicId : target.topicName}:${target.partition}`;
 }
 
@@ -103,34 +82,26 @@ export class FetchSessions {
     const known = this.#sessions.get(request.sessionId);
     const session = known?.principal === request.principal ? known : undefined;
     if (request.sessionEpoch === OPENING_EPOCH || request.sessionEpoch === CLOSING_EPOCH) {
-      if (session !== undefined) this.#sessions.delete(session.id);
+      if (session !== undefined) this.#end(session);
       return { kind: request.sessionEpoch === CLOSING_EPOCH ? "sessionless" : "full", targets: dropRepeated(request) };
     }
     if (session === undefined) return { kind: "unknown-session" };
     if (session.epoch !== request.sessionEpoch) return { kind: "wrong-epoch" };
     if (session.usesTopicIds !== request.usesTopicIds) return { kind: "topic-id-mismatch" };
-    this.#update(session, request.targets, request.forgotten);
+    for (const target of request.targets) session.partitions.put(target);
+    for (const name of request.forgotten) session.partitions.forget(name);
     if (session.partitions.size === 0) {
-      this.#sessions.delete(session.id);
+      this.#end(session);
       return { kind: "sessionless", targets: dropRepeated(request) };
     }
     this.#touch(session);
     session.epoch = nextSessionEpoch(session.epoch);
-    const all = Array.from(session.partitions.values(), (partition) => partition.target);
-    return { kind: "incremental", targets: all, session, epoch: session.epoch };
+    return { kind: "incremental", session, epoch: session.epoch };
   }
 
-  #update(session: FetchSession, targets: readonly FetchTarget[], forgotten: FetchSessionRequest["forgotten"]): void {
-    for (const target of targets) {
-      const key = keyOf(session.usesTopicIds, target);
-      const known = session.partitions.get(key);
-      if (known === undefined) session.partitions.set(key, { key, target, highWatermark: -1n, logStartOffset: -1n });
-      else {
-        target.topicName ||= known.target.topicName;
-        known.target = target;
-      }
-    }
-    for (const partition of forgotten) session.partitions.delete(keyOf(session.usesTopicIds, partition));
+  #end(session: FetchSession): void {
+    this.#sessions.delete(session.id);
+    session.partitions.close();
   }
 
   #touch(session: FetchSession): void {
@@ -147,12 +118,10 @@ export class FetchSessions {
   ): number {
     const nowMs = this.#clock.monotonicMs();
     if (this.#sessions.size >= this.#maxSessions && !this.#tryEvict(targets.length, nowMs)) return NO_SESSION;
-    const partitions = new Map<string, SessionPartition>();
-    targets.forEach((target, index) => {
-      const result = results[index] as PartitionResult;
-      const key = keyOf(usesTopicIds, target);
-      partitions.set(key, { key, target, highWatermark: result.highWatermark, logStartOffset: result.logStartOffset });
-    });
+    const partitions = new SessionPartitions(usesTopicIds);
+    for (const target of targets) partitions.put(target);
+    partitions.listAwake();
+    partitions.remember(results);
     const id = this.#newId();
     const epoch = nextSessionEpoch(OPENING_EPOCH);
     this.#sessions.set(id, { id, principal, usesTopicIds, createdMs: nowMs, lastUsedMs: nowMs, epoch, partitions });
@@ -179,35 +148,17 @@ export class FetchSessions {
       }
       if (victim === undefined || newSize <= victim.partitions.size) return false;
     }
-    this.#sessions.delete(victim.id);
+    this.#end(victim);
     this.#evictions += 1;
     return true;
   }
 
   /**
    * Which of an incremental answer's partitions the client has to see; remembers what the client receives. Undefined when another request has used the session
-   * meanwhile (INVALID_FETCH_SESSION_EPOCH). Otherwise it still has the partitions that `open` has listed: `results` are theirs, in order.
+   * meanwhile (INVALID_FETCH_SESSION_EPOCH). `results` are those of the partitions that were listed last, in order.
    */
   select(session: FetchSession, epoch: number, results: readonly PartitionResult[]): boolean[] | undefined {
-    if (session.epoch !== epoch) return undefined;
-    // A request that forgot all partitions has ended it.
-    if (session.partitions.size === 0) return results.map(() => true);
-    return [...session.partitions.values()].map((known, index) => {
-      const result = results[index] as PartitionResult;
-      const isNews =
-        result.recordsBytes > 0 ||
-        result.errorCode !== 0 ||
-        result.isDiverging ||
-        known.highWatermark !== result.highWatermark ||
-        known.logStartOffset !== result.logStartOffset;
-      known.highWatermark = result.highWatermark;
-      known.logStartOffset = result.logStartOffset;
-      if (result.recordsBytes > 0) {
-        session.partitions.delete(known.key);
-        session.partitions.set(known.key, known);
-      }
-      return isNews;
-    });
+    return session.epoch === epoch ? session.partitions.select(results) : undefined;
   }
 }
 

@@ -4,11 +4,23 @@
  * OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its position, so they wait for a confirmation that this broker was not
  * taken over. An answer without records needs the lease.
  */
+import type { Awaitable } from "../../partition/fetch-waiters.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import { coverGaps, GAP_DELAY_MS, PASSES_GAPS_FROM_VERSION } from "./fetch-gaps.ts";
-import { type FetchRead, type FetchReadOptions, isInLastGap, isOutdated, readTargets, releaseRead, type TargetRead } from "./fetch-read.ts";
-import type { FetchTarget } from "./fetch-sessions.ts";
+import {
+  type FetchRead,
+  type FetchReadOptions,
+  type FetchTarget,
+  isInLastGap,
+  isOutdated,
+  mayRead,
+  readTargets,
+  releaseRead,
+  type TargetRead,
+} from "./fetch-read.ts";
+import type { SessionFetch } from "./fetch-sessions.ts";
+import type { SessionPartitions } from "./session-partitions.ts";
 
 export interface FetchWaitOptions extends FetchReadOptions {
   readonly minBytes: number;
@@ -17,24 +29,32 @@ export interface FetchWaitOptions extends FetchReadOptions {
   readonly hurry: AbortSignal;
 }
 
-/** Never rejects. The caller releases the read. */
+/** Never rejects. The caller releases the read. Of a session, it has only the partitions that are awake. */
 export async function readWhenEnough(
   services: ApiServices,
-  targets: readonly FetchTarget[],
+  wanted: readonly FetchTarget[] | SessionFetch,
   options: FetchWaitOptions,
 ): Promise<FetchRead> {
   const { clock, waiters, fencing } = services;
   const { context, isReadCommitted, maxWaitMs, hurry } = options;
   const minBytes = Math.min(options.minBytes, options.maxBytes);
   const deadlineMs = clock.monotonicMs() + maxWaitMs;
+  let targets = "session" in wanted ? [] : wanted;
   for (;;) {
+    let session = findSession(wanted);
+    if (session !== undefined) targets = listAwake(services, session, options);
     const read = await readTargets(services, targets, options);
+    // An answer without the lease is about every partition.
+    const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
+    if (needsAll) continue;
+    const hasWoken = session?.hasWoken === true;
+    if (findSession(wanted)?.settle(read.reads) !== true) session = undefined;
     const hasOnlyGaps = read.bytes === 0 && read.reads.some(isInLastGap);
     const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : read.bytes >= minBytes;
     const leftMs = deadlineMs + (hasOnlyGaps && maxWaitMs > 0 ? GAP_DELAY_MS : 0) - clock.monotonicMs();
     const isCutShort = hurry.aborted || waiters.isDraining;
-    const logs = isEnough || read.isUrgent || leftMs <= 0 || isCutShort ? [] : read.reads.flatMap((one) => one.log ?? []);
-    if (logs.length === 0) {
+    const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(({ log }) => log !== undefined);
+    if (isEnough || read.isUrgent || leftMs <= 0 || isCutShort || !hasLogs) {
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false) for (const one of read.reads) if (one.log !== undefined) doubtLeadership(one);
       // Readers of older versions must have waited their whole time.
@@ -43,10 +63,23 @@ export async function readWhenEnough(
       return read;
     }
     const missingBytes = Math.max(minBytes - read.bytes, 1);
-    const hasMoved = isOutdated(read, isReadCommitted);
+    const hasMoved = hasWoken || isOutdated(read, isReadCommitted);
+    const logs: Awaitable[] = session === undefined ? read.reads.flatMap((one) => one.log ?? []) : [session];
     releaseRead(read);
     if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, hurry, isReadCommitted);
   }
+}
+
+/** Undefined also when a later request has taken the session over. */
+function findSession(wanted: readonly FetchTarget[] | SessionFetch): SessionPartitions | undefined {
+  return "session" in wanted && wanted.session.epoch === wanted.epoch ? wanted.session.partitions : undefined;
+}
+
+function listAwake(services: ApiServices, session: SessionPartitions, { context, isReadCommitted }: FetchWaitOptions): FetchTarget[] {
+  session.isReadCommitted = isReadCommitted;
+  if (services.fencing?.hasLease() === false) session.wakeAll();
+  else if (services.authorizer.isEnabled) session.wakeRefused((topic) => mayRead(services, context, topic, topic.name));
+  return session.listAwake();
 }
 
 async function confirmResets({ confirmations }: Fencing, { reads }: FetchRead): Promise<void> {

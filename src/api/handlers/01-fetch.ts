@@ -11,7 +11,7 @@
  *
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
- * Permissions are asked for every partition of a session, and again each time that a waiting fetch looks.
+ * Permissions are asked for every topic of a session, and again each time that a waiting fetch looks.
  * A client above its quota gets an empty answer with the throttle time, before anything is read.
  *
  * For a relayed topic, the owner sends a client of another zone to the relay there (KIP-392), which asks the owner (`relay/relayed-fetch.ts`).
@@ -32,9 +32,10 @@ import {
 import { streamKey } from "../../storage/types.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import { listNodeEndpoints, toOffset } from "../answers.ts";
-import { type FetchRead, type FetchReadOptions, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
-import { type FetchContext, FetchSessions, type FetchTarget, NO_SESSION, type PartitionResult } from "../fetch/fetch-sessions.ts";
-import { readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
+import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
+import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
+import type { PartitionResult } from "../fetch/session-partitions.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 import { findLeaderFor, findRelayFor, findWayBack } from "../relay/client-routes.ts";
 import { IgnoredReplicas } from "../relay/ignored-replicas.ts";
@@ -86,7 +87,7 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
       targets: listTargets(request),
       forgotten: listForgotten(request),
     });
-    if (!("targets" in fetch)) return newFetchResponse({ errorCode: sessionErrorCode(fetch.kind) });
+    if (!("targets" in fetch || "session" in fetch)) return newFetchResponse({ errorCode: sessionErrorCode(fetch.kind) });
     const room = this.#services.quotas.getFetchRoom(context);
     if (room.throttleMs > 0) {
       const sessionId = fetch.kind === "incremental" ? fetch.session.id : NO_SESSION;
@@ -106,13 +107,24 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
       hurry: closed,
       findReplica: this.#chooseReplicas(request, context),
     };
-    const read = await (this.#relayed?.tryRead(fetch.targets, options) ?? readWhenEnough(this.#services, fetch.targets, options));
+    const read = await this.#read(fetch, options);
     if (closed.aborted) {
       releaseRead(read);
       return undefined;
     }
     if (context.apiVersion >= REPLICAS_FROM_VERSION) this.#followReplicas(read, context, request.rackId);
     return this.#answer(fetch, read, context, isReadCommitted);
+  }
+
+  #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
+    const services = this.#services;
+    if (fetch.kind === "incremental") {
+      // Where a partition is read can change without an event of its log, so with relays every fetch looks at all of them.
+      if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
+      fetch.session.partitions.wakeAll();
+    }
+    const targets = fetch.kind === "incremental" ? fetch.session.partitions.listAwake() : fetch.targets;
+    return this.#relayed?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
   }
 
   /** Notes whom this owner sends to a relay, and sends those back for whom this broker no longer relays. */
@@ -142,21 +154,18 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
     return replica === undefined ? undefined : (topic) => (relay.routes.getMode(topic) === "none" ? undefined : replica);
   }
 
-  #answer(
-    fetch: Extract<FetchContext, { targets: readonly FetchTarget[] }>,
-    read: FetchRead,
-    context: RequestContext,
-    isReadCommitted: boolean,
-  ): FetchResponse {
-    const partitions = read.reads.map((one) => describePartition(one, context.apiVersion, isReadCommitted));
-    const results = read.reads.map((one, index) => toResult(one, partitions[index] as PartitionData));
+  #answer(fetch: OpenFetch, read: FetchRead, context: RequestContext, isReadCommitted: boolean): FetchResponse {
     const response = newFetchResponse({ throttleTimeMs: this.#services.quotas.countFetched(context, read.bytes) });
     let selected: boolean[] | undefined;
     if (fetch.kind === "full") {
       const { principal } = context.connection;
-      response.sessionId = this.#sessions.create({ principal, usesTopicIds: context.apiVersion >= 13 }, fetch.targets, results);
+      response.sessionId = this.#sessions.create(
+        { principal, usesTopicIds: context.apiVersion >= 13 },
+        fetch.targets,
+        read.reads.map(toResult),
+      );
     } else if (fetch.kind === "incremental") {
-      selected = this.#sessions.select(fetch.session, fetch.epoch, results);
+      selected = this.#sessions.select(fetch.session, fetch.epoch, read.reads.map(toResult));
       response.sessionId = fetch.session.id;
       if (selected === undefined) {
         releaseRead(read);
@@ -164,8 +173,10 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
         return response;
       }
     } else response.sessionId = NO_SESSION;
-    this.#fill(response, read, partitions, selected);
-    if (context.apiVersion >= 16) this.#addLeaders(response, read, partitions, context);
+    const told = selected === undefined ? read.reads : read.reads.filter((_, index) => selected[index]);
+    const partitions = told.map((one) => describePartition(one, context.apiVersion, isReadCommitted));
+    this.#fill(response, told, partitions);
+    if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
       // The owner counts what this broker relays.
@@ -176,11 +187,10 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
     return response;
   }
 
-  /** Neighbours of one topic share an entry, in the order asked for. A partition that is left out has no records. */
-  #fill(response: FetchResponse, read: FetchRead, partitions: readonly PartitionData[], selected: readonly boolean[] | undefined): void {
+  /** Neighbours of one topic share an entry, in the order asked for. */
+  #fill(response: FetchResponse, reads: readonly TargetRead[], partitions: readonly PartitionData[]): void {
     let last: FetchTarget | undefined;
-    read.reads.forEach(({ target }, index) => {
-      if (selected !== undefined && selected[index] !== true) return;
+    reads.forEach(({ target }, index) => {
       const isSameTopic = last !== undefined && last.topicName === target.topicName && last.topicId === target.topicId;
       if (!isSameTopic) response.responses.push(newFetchableTopicResponse({ topic: target.topicName, topicId: target.topicId }));
       response.responses.at(-1)?.partitions.push(partitions[index] as PartitionData);
@@ -189,10 +199,10 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
   }
 
   /** KIP-951: who leads now, for partitions that this broker does not serve or not under that epoch. */
-  #addLeaders(response: FetchResponse, read: FetchRead, partitions: readonly PartitionData[], context: RequestContext): void {
+  #addLeaders(response: FetchResponse, reads: readonly TargetRead[], partitions: readonly PartitionData[], context: RequestContext): void {
     const { image } = this.#services.metadata;
     const leaders: number[] = [];
-    read.reads.forEach((one, index) => {
+    reads.forEach((one, index) => {
       const { errorCode, topic, target } = one;
       if (one.isInDoubt || (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER && errorCode !== ErrorCodes.FENCED_LEADER_EPOCH)) return;
       const view = topic === undefined ? undefined : image.getPartition(topic.topicId, target.partition);
@@ -266,11 +276,12 @@ function describePartition(one: TargetRead, apiVersion: number, isReadCommitted:
   return data;
 }
 
-function toResult(one: TargetRead, data: PartitionData): PartitionResult {
+function toResult(one: TargetRead): PartitionResult {
+  const ends = (one.errorCode === ErrorCodes.NONE ? (one.ends ?? one.log) : undefined) ?? UNKNOWN_ENDS;
   return {
-    errorCode: data.errorCode,
-    highWatermark: data.highWatermark,
-    logStartOffset: data.logStartOffset,
+    errorCode: one.errorCode,
+    highWatermark: ends.highWatermark,
+    logStartOffset: ends.logStartOffset,
     recordsBytes: one.slice?.sizeBytes ?? 0,
     isDiverging: (one.divergingEpoch ?? one.replica) !== undefined,
   };

@@ -4,7 +4,7 @@
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findBroker, findEndpoint } from "../answers.ts";
-import type { FetchTarget } from "../fetch/fetch-sessions.ts";
+import type { FetchTarget } from "../fetch/fetch-read.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { PartitionReplicas } from "../topics/replicas.ts";

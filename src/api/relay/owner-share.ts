@@ -1,8 +1,7 @@
 /** The partitions of one Fetch that belong to one other owner: when to poll for them, whether to wait for them, and what to answer. */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";
-import type { FetchTarget } from "../fetch/fetch-sessions.ts";
+import { type FetchTarget, newTargetRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { isAsked, type PollClient, type PolledPartition, type PollLimits, RESULT_KEPT_MS, type Wanted } from "./poll-client.ts";
 
 export interface RelayedTarget {

@@ -8,8 +8,7 @@ import type { CommittedRange } from "../../storage/ports.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../../zones/parcels/parcel-place.ts";
 import type { NamedRanges } from "../fetch/fetch-ranges.ts";
-import type { AbortedStart, LogEnds, TargetRead } from "../fetch/fetch-read.ts";
-import type { FetchTarget } from "../fetch/fetch-sessions.ts";
+import type { AbortedStart, FetchTarget, LogEnds, TargetRead } from "../fetch/fetch-read.ts";
 
 export interface PollPosition extends Pick<FetchTarget, "fetchOffset" | "maxBytes" | "currentLeaderEpoch" | "lastFetchedEpoch"> {
   /** The owner reads committed records itself, because the relay has found none in the named ranges or could not read them. */

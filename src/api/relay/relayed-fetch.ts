@@ -5,8 +5,7 @@
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
-import { dropRecords, type FetchRead, findTargetTopic, type TargetRead } from "../fetch/fetch-read.ts";
-import type { FetchTarget } from "../fetch/fetch-sessions.ts";
+import { dropRecords, type FetchRead, type FetchTarget, findTargetTopic, type TargetRead } from "../fetch/fetch-read.ts";
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";

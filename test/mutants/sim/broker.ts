@@ -422,7 +422,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "session-forgets-partitions",
     scenario: "restarts",
     harm: "a fetch session leaves out records of a partition that has no newer ones",
-    file: "src/api/fetch/fetch-sessions.ts",
+    file: "src/api/fetch/session-partitions.ts",
     find: "        result.recordsBytes > 0 ||\n",
     replace: "",
   },

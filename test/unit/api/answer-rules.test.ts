@@ -131,6 +131,18 @@ describe("Fetch", () => {
     expect(await fetch()).toMatchObject(refused);
   });
 
+  test("of a session is refused without the lease, also for partitions that have had no news", async () => {
+    const { api, broker } = await setUp();
+    const { sessionId } = (await api.call(fetchApi, 12, { ...fetchRequest("t", 0, 0), maxWaitMs: 0, sessionEpoch: 0 }))!;
+    const goOn = async (sessionEpoch: number) =>
+      (await api.call(fetchApi, 12, { ...fetchRequest("t", 0, 0), maxWaitMs: 0, sessionId, sessionEpoch, topics: [] }))?.responses[0]?.partitions[0];
+    expect(await goOn(1)).toBeUndefined();
+    broker.hasLease = false;
+    expect(await goOn(2)).toMatchObject({ errorCode: NOT_LEADER_OR_FOLLOWER });
+    broker.hasLease = true;
+    expect(await goOn(3)).toMatchObject({ errorCode: NONE, highWatermark: 0n });
+  });
+
   test("that began to wait before a freeze is refused after it", async () => {
     const { api, broker } = await setUp();
     const waiting = api.call(fetchApi, 12, fetchRequest("t", 0, 0, { maxWaitMs: 500 }));

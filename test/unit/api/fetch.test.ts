@@ -1,5 +1,6 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
+import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { type FetchResponse, fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../src/protocol/messages/fetch.ts";
 import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../../../src/protocol/messages/produce.ts";
@@ -368,6 +369,105 @@ describe("incremental fetch sessions", () => {
     await produce(api, 0);
     expect((await waiting).errorCode).toBe(ErrorCodes.INVALID_FETCH_SESSION_EPOCH);
     expect(heldSlices(api)).toBe(0);
+  });
+});
+
+describe("partitions of a session that have no news", () => {
+  /** A session at the end of `count` empty partitions, which all sleep. */
+  async function openIdle(count: number) {
+    const api = await harness(count);
+    const all = Array.from({ length: count }, (_, partition) => ({ partition }));
+    const { sessionId } = await fetch(api, ask(all, { sessionEpoch: 0 }));
+    let sessionEpoch = 1;
+    const next = (partitions: readonly Ask[] = [], fields: Fields = {}) =>
+      fetch(api, ask(partitions, { sessionId, sessionEpoch: sessionEpoch++, ...fields }));
+    await next();
+    const { topicId } = api.metadata.topics.get("t")!;
+    const logs = all.map(({ partition }) => api.partitions.find(topicId, partition) as PartitionLog);
+    return { api, sessionId, next, logs, topicId };
+  }
+
+  test("are not looked at, and a record wakes only its own", async () => {
+    const { api, next } = await openIdle(100);
+    const find = spyOn(api.partitions, "find");
+    const waiting = next([], { maxWaitMs: 60_000 });
+    await settle();
+    expect([api.waiters.size, find.mock.calls.length]).toEqual([1, 0]);
+    await produce(api, 7);
+    expect(rows(await waiting)).toEqual([[7, 0, [0]]]);
+    expect(rows(await next([{ partition: 7, offset: 1n }]))).toEqual([]);
+    expect(new Set(find.mock.calls.map(([, partition]) => partition))).toEqual(new Set([7]));
+  });
+
+  test("count their bytes together towards the minimum", async () => {
+    const { api, next } = await openIdle(3);
+    const waiting = next([], { maxWaitMs: 60_000, minBytes: 2_500 });
+    for (const partition of [2, 2]) await produce(api, partition, 1, 1_000);
+    await settle();
+    expect(api.waiters.size).toBe(1);
+    await produce(api, 0, 1, 1_000);
+    expect(rows(await waiting)).toEqual([
+      [0, 0, [0]],
+      [2, 0, [0, 1]],
+    ]);
+  });
+
+  test("are not missed when their record comes while another partition is read", async () => {
+    const { api, next } = await openIdle(2);
+    api.storage.isDurableAtOnce = false;
+    void produce(api, 1);
+    await settle();
+    const find = api.partitions.find.bind(api.partitions);
+    spyOn(api.partitions, "find").mockImplementationOnce((topicId, partition) => {
+      api.storage.release();
+      return find(topicId, partition);
+    });
+    expect(rows(await next([{}], { maxWaitMs: 60_000 }))).toEqual([[1, 0, [0]]]);
+  });
+
+  test("report a new log start and a deletion", async () => {
+    const { api, next, logs, topicId } = await openIdle(2);
+    await produce(api, 1);
+    await next();
+    await next([{ partition: 1, offset: 1n }]);
+    logs[1]!.advanceLogStart(1);
+    expect((await next()).responses[0]?.partitions).toMatchObject([{ partitionIndex: 1, logStartOffset: 1n }]);
+    await next();
+    await api.metadata.deleteTopics([topicId]);
+    expect(rows(await next()).map(([, errorCode]) => errorCode)).toEqual([3, 3]);
+  });
+
+  test("leave their logs when they are forgotten, when nobody fetches, and when the session ends", async () => {
+    const { api, sessionId, next, logs } = await openIdle(3);
+    const countWaiters = () => logs.map((log) => log.waiters.size);
+    await next([], { forget: [0] });
+    expect(countWaiters()).toEqual([0, 1, 1]);
+    for (const partition of [1, 1]) await produce(api, partition);
+    expect(countWaiters()).toEqual([0, 0, 1]);
+    expect(rows(await next())).toEqual([[1, 0, [0, 1]]]);
+    await fetch(api, ask([], { sessionId, sessionEpoch: -1 }));
+    expect(countWaiters()).toEqual([0, 0, 0]);
+  });
+
+  test("still wake a fetch whose session has ended while it waited", async () => {
+    const { api, sessionId, next } = await openIdle(2);
+    const waiting = next([], { maxWaitMs: 60_000 });
+    await settle();
+    await fetch(api, ask([], { sessionId, sessionEpoch: -1 }));
+    await produce(api, 1);
+    expect(rows(await waiting)).toEqual([[1, 0, [0]]]);
+  });
+
+  test("report a high watermark that rises above an open transaction, but do not end a read_committed wait with it", async () => {
+    const { api, next, logs } = await openIdle(1);
+    Object.defineProperty(logs[0], "lastStableOffset", { value: 0 });
+    const waiting = next([], { maxWaitMs: 500, isolationLevel: 1 });
+    await settle();
+    await produce(api, 0);
+    await settle();
+    expect(api.waiters.size).toBe(1);
+    await api.clock.advance(500);
+    expect((await waiting).responses[0]?.partitions).toMatchObject([{ highWatermark: 1n, lastStableOffset: 0n }]);
   });
 });
 

@@ -221,6 +221,15 @@ describe("a fetch", () => {
     expect((await ask(fetchApi, 13, goOn)).responses[0]?.partitions).toMatchObject([{ errorCode: 29, highWatermark: -1n }]);
   });
 
+  test("of a session is checked also for partitions that have had no news", async () => {
+    const { ask, asAdmin, topics } = await start("READ");
+    const { sessionId } = await ask(fetchApi, 13, fetchOf(topics.open.topicId));
+    const goOn = (sessionEpoch: number) => ask(fetchApi, 13, newFetchRequest({ sessionId, sessionEpoch, maxBytes: 1000 }));
+    expect((await goOn(1)).responses).toEqual([]);
+    await asAdmin(deleteAclsApi, 3, newDeleteAclsRequest({ filters: [newDeleteAclsFilter(EVERY_ACL)] }));
+    expect((await goOn(2)).responses[0]?.partitions).toMatchObject([{ errorCode: 29 }]);
+  });
+
   test("that waits is checked again before it answers", async () => {
     const { ask, asAdmin, api, topics } = await start("READ");
     const waiting = ask(fetchApi, 13, fetchOf(topics.open.topicId, { minBytes: 1, maxWaitMs: 60_000 }));

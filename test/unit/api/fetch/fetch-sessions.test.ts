@@ -1,11 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import {
-  FetchSessions,
-  type FetchTarget,
-  MIN_EVICTION_AGE_MS,
-  NO_SESSION,
-  type PartitionResult,
-} from "../../../../src/api/fetch/fetch-sessions.ts";
+import type { FetchTarget } from "../../../../src/api/fetch/fetch-read.ts";
+import { FetchSessions, MIN_EVICTION_AGE_MS, NO_SESSION } from "../../../../src/api/fetch/fetch-sessions.ts";
+import type { PartitionResult } from "../../../../src/api/fetch/session-partitions.ts";
 import { nextSessionEpoch } from "../../../../src/protocol/session-epoch.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -15,7 +11,7 @@ function target(partition: number, fetchOffset = 0): FetchTarget {
 }
 
 function result(fields: Partial<PartitionResult> = {}): PartitionResult {
-  return { errorCode: 0, highWatermark: 0n, logStartOffset: 0n, recordsBytes: 0, isDiverging: false, ...fields };
+  return { errorCode: 0, highWatermark: 0, logStartOffset: 0, recordsBytes: 0, isDiverging: false, ...fields };
 }
 
 function made(maxSessions: number) {
@@ -89,7 +85,7 @@ describe("the session cache", () => {
       const random = new SeededRandom(seed);
       const { sessions } = made(3);
       const broker = Array.from({ length: 8 }, () => ({ highWatermark: 0, logStart: 0, errorCode: 0 }));
-      const client = new Map<number, { highWatermark: bigint; logStartOffset: bigint; errorCode: number }>();
+      const client = new Map<number, { highWatermark: number; logStartOffset: number; errorCode: number }>();
       const asked = new Map<number, number>();
       const first = [0, 1, 2, 3].map((partition) => target(partition));
       for (const one of first) asked.set(one.partition, 0);
@@ -97,9 +93,9 @@ describe("the session cache", () => {
         targets.map((one) => {
           const state = broker[one.partition];
           if (state === undefined || state.errorCode !== 0)
-            return result({ errorCode: state?.errorCode ?? 3, highWatermark: -1n, logStartOffset: -1n });
+            return result({ errorCode: state?.errorCode ?? 3, highWatermark: -1, logStartOffset: -1 });
           const recordsBytes = state.highWatermark > one.fetchOffset ? 10 : 0;
-          return result({ highWatermark: BigInt(state.highWatermark), logStartOffset: BigInt(state.logStart), recordsBytes });
+          return result({ highWatermark: state.highWatermark, logStartOffset: state.logStart, recordsBytes });
         });
       const initial = look(first);
       const id = sessions.create(OWNER, first, initial);
@@ -127,13 +123,14 @@ describe("the session cache", () => {
         }
         const context = sessions.open(request({ sessionId: id, sessionEpoch: epoch, targets, forgotten }));
         if (context.kind !== "incremental") throw new Error(`epoch ${epoch}: ${context.kind}`);
-        expect(new Map(context.targets.map((one) => [one.partition, one.fetchOffset]))).toEqual(asked);
-        const results = look(context.targets);
+        const listed = context.session.partitions.listAwake();
+        expect(new Map(listed.map((one) => [one.partition, one.fetchOffset]))).toEqual(asked);
+        const results = look(listed);
         const selected = sessions.select(context.session, context.epoch, results);
-        context.targets.forEach((one, index) => {
+        listed.forEach((one, index) => {
           if (selected?.[index] === true) client.set(one.partition, results[index] as PartitionResult);
         });
-        context.targets.forEach((one, index) => {
+        listed.forEach((one, index) => {
           const { errorCode, highWatermark, logStartOffset } = results[index] as PartitionResult;
           expect(client.get(one.partition)).toMatchObject({ errorCode, highWatermark, logStartOffset });
           if (results[index]?.recordsBytes) expect(selected?.[index]).toBe(true);

@@ -1,0 +1,243 @@
+/**
+ * The partitions of one fetch session. A fetch looks only at those that are *awake*, so its cost follows the news and not the session's size.
+ *
+ * A partition *sleeps* when its reader is at the high watermark and knows both ends of the log. It wakes when its log releases records,
+ * moves its start or closes, when a request names it, and when the client may no longer read its topic.
+ *
+ * Invariant: a partition that sleeps is among the waiters of its log.
+ */
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { FetchWaiter } from "../../partition/fetch-waiter.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { FetchTarget, TargetRead } from "./fetch-read.ts";
+
+export type PartitionName = Pick<FetchTarget, "topicName" | "topicId" | "partition">;
+
+/** What the answer's comparison needs of a partition's result. */
+export interface PartitionResult {
+  readonly errorCode: number;
+  /** -1 with an error: so what follows the error is news. */
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+  readonly recordsBytes: number;
+  /** It has a diverging epoch or names a replica. */
+  readonly isDiverging: boolean;
+}
+
+interface SessionTopic {
+  readonly members: Map<number, Member>;
+  /** Set while some of its partitions may sleep. */
+  view: TopicView | undefined;
+}
+
+class Member implements FetchWaiter {
+  readonly topic: SessionTopic;
+  readonly #session: SessionPartitions;
+  #log: PartitionLog | undefined;
+  target: FetchTarget;
+  /** Partitions are served in this order. */
+  turn: number;
+  /** What the client was told. */
+  highWatermark = -1;
+  logStartOffset = -1;
+  isAwake = false;
+  isInList = false;
+
+  constructor(session: SessionPartitions, topic: SessionTopic, target: FetchTarget, turn: number) {
+    this.#session = session;
+    this.topic = topic;
+    this.target = target;
+    this.turn = turn;
+  }
+
+  get isReadCommitted(): boolean {
+    return this.#session.isReadCommitted;
+  }
+
+  follow(log: PartitionLog | undefined): void {
+    if (log === this.#log) return;
+    this.#log?.waiters.delete(this);
+    log?.waiters.add(this);
+    this.#log = log;
+  }
+
+  addBytes(sizeBytes: number): void {
+    this.noteRelease();
+    if (this.#session.waiters.size > 0) for (const waiter of this.#session.waiters) waiter.addBytes(sizeBytes);
+  }
+
+  wake(): void {
+    this.#session.wakeMember(this);
+    this.follow(undefined);
+    for (const waiter of this.#session.waiters) waiter.wake();
+  }
+
+  noteRelease(): void {
+    if (!this.isAwake) this.#session.wakeMember(this);
+    // The session of a client that has gone stays until it is evicted. It must not cost something at every release.
+    else if (this.#session.waiters.size === 0) this.follow(undefined);
+  }
+}
+
+export class SessionPartitions {
+  /** Fetches that wait for any of the partitions. Owned by `fetch-waiters.ts`. */
+  readonly waiters = new Set<FetchWaiter>();
+  /** Of the newest fetch. */
+  isReadCommitted = false;
+  readonly #usesTopicIds: boolean;
+  readonly #topics = new Map<string, SessionTopic>();
+  /** All that are awake, and some that were. */
+  #awake: Member[] = [];
+  /** What `listAwake` has answered last. */
+  #listed: readonly Member[] = [];
+  #size = 0;
+  #awakeCount = 0;
+  #nextTurn = 0;
+  #hasWoken = false;
+  #isClosed = false;
+
+  constructor(usesTopicIds: boolean) {
+    this.#usesTopicIds = usesTopicIds;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get hasSleepers(): boolean {
+    return this.#awakeCount < this.#size;
+  }
+
+  /** A partition has woken since `listAwake`. */
+  get hasWoken(): boolean {
+    return this.#hasWoken;
+  }
+
+  /** Adds a partition, or replaces what is asked of it. */
+  put(target: FetchTarget): void {
+    const key = this.#keyOf(target);
+    let topic = this.#topics.get(key);
+    if (topic === undefined) {
+      topic = { members: new Map(), view: undefined };
+      this.#topics.set(key, topic);
+    }
+    let member = topic.members.get(target.partition);
+    if (member === undefined) {
+      member = new Member(this, topic, target, this.#nextTurn++);
+      topic.members.set(target.partition, member);
+      this.#size += 1;
+    }
+    target.topicName ||= member.target.topicName;
+    member.target = target;
+    this.wakeMember(member);
+  }
+
+  forget(name: PartitionName): void {
+    const topic = this.#topics.get(this.#keyOf(name));
+    const member = topic?.members.get(name.partition);
+    if (topic === undefined || member === undefined) return;
+    member.follow(undefined);
+    this.#putToSleep(member);
+    this.#size -= 1;
+    topic.members.delete(name.partition);
+    if (topic.members.size === 0) this.#topics.delete(this.#keyOf(name));
+  }
+
+  /** In the order in which they are served. `settle`, `remember` and `select` take what was found for these, in this order. */
+  listAwake(): FetchTarget[] {
+    const listed: Member[] = [];
+    for (const member of this.#awake) {
+      member.isInList = member.isAwake;
+      if (member.isAwake) listed.push(member);
+    }
+    listed.sort((left, right) => left.turn - right.turn);
+    this.#awake = listed.slice();
+    this.#listed = listed;
+    this.#hasWoken = false;
+    return listed.map(({ target }) => target);
+  }
+
+  /** Follows the logs that a look has found, and lets partitions without news sleep. False: the session has ended, and follows nothing. */
+  settle(reads: readonly TargetRead[]): boolean {
+    if (this.#isClosed) return false;
+    for (let index = 0; index < reads.length; index++) {
+      const { log, topic, target, errorCode, isUrgent } = reads[index] as TargetRead;
+      const member = this.#listed[index] as Member;
+      member.follow(log);
+      if (log === undefined || errorCode !== ErrorCodes.NONE || isUrgent || !log.isServing) continue;
+      const { highWatermark } = log;
+      const knowsEnds = member.highWatermark === highWatermark && member.logStartOffset === log.logStartOffset;
+      if (!knowsEnds || target.fetchOffset !== highWatermark) continue;
+      member.topic.view = topic;
+      this.#putToSleep(member);
+    }
+    return true;
+  }
+
+  /** The client receives these results. */
+  remember(results: readonly PartitionResult[]): void {
+    results.forEach(({ highWatermark, logStartOffset }, index) => {
+      const member = this.#listed[index] as Member;
+      member.highWatermark = highWatermark;
+      member.logStartOffset = logStartOffset;
+    });
+  }
+
+  /** Which of the results the client has to see. Partitions that have returned records are served last from now on. */
+  select(results: readonly PartitionResult[]): boolean[] {
+    const selected = results.map((result, index) => {
+      const known = this.#listed[index] as Member;
+      const isNews =
+        result.recordsBytes > 0 ||
+        result.errorCode !== 0 ||
+        result.isDiverging ||
+        known.highWatermark !== result.highWatermark ||
+        known.logStartOffset !== result.logStartOffset;
+      if (result.recordsBytes > 0) known.turn = this.#nextTurn++;
+      // An error can be found after the look, and what follows it is news.
+      if (result.errorCode !== 0 && !this.#isClosed) this.wakeMember(known);
+      return isNews;
+    });
+    this.remember(results);
+    return selected;
+  }
+
+  wakeRefused(mayRead: (topic: TopicView) => boolean): void {
+    for (const topic of this.#topics.values()) if (topic.view !== undefined && !mayRead(topic.view)) this.#wakeTopic(topic);
+  }
+
+  wakeAll(): void {
+    if (this.hasSleepers) for (const topic of this.#topics.values()) this.#wakeTopic(topic);
+  }
+
+  /** Leaves all logs. A fetch that is under way looks at all partitions from now on. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { members } of this.#topics.values()) for (const member of members.values()) member.wake();
+    for (const waiter of this.waiters) waiter.wake();
+  }
+
+  wakeMember(member: Member): void {
+    if (member.isAwake) return;
+    member.isAwake = true;
+    this.#awakeCount += 1;
+    this.#hasWoken = true;
+    if (!member.isInList) this.#awake.push(member);
+    member.isInList = true;
+  }
+
+  #putToSleep(member: Member): void {
+    if (member.isAwake) this.#awakeCount -= 1;
+    member.isAwake = false;
+  }
+
+  #wakeTopic(topic: SessionTopic): void {
+    topic.view = undefined;
+    for (const member of topic.members.values()) this.wakeMember(member);
+  }
+
+  #keyOf({ topicId, topicName }: PartitionName): string {
+    return this.#usesTopicIds ? topicId : topicName;
+  }
+}
