@@ -11,8 +11,8 @@ export interface ByteSource {
    */
   tryCopy(from: number, length: number, target: Uint8Array, targetOffset: number): boolean;
   /**
-   * Bytes from `from` on, as far as they lie in one piece of private memory that stays as it is until `release`; undefined where they do not. For who writes them
-   * from where they lie, in this turn. A source without such memory has no such method.
+   * Bytes from `from` on, as far as they lie in one piece of memory; undefined where they do not. The view is valid only in this synchronous
+   * section, since it may be one of the ring. A source without such memory has no such method.
    */
   tryView?(from: number): Uint8Array | undefined;
   /** Brings the bytes into private memory. Rejects with a Trouble; then the connection must be closed, since its answer's size is already sent. */

@@ -425,6 +425,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** Answers of one event-loop turn leave in one write. */
   private send(output: Output): void {
     this.output.push(output.pieces);
+    this.flushLater();
+  }
+
+  private flushLater(): void {
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;
     this.shared.flusher.add(this);
@@ -437,7 +441,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private flush(): void {
     if (this.isClosed) return;
-    const { writtenBytes } = this.output.flush();
+    const { outcome, writtenBytes } = this.output.flush();
+    if (outcome === "paused") this.flushLater();
     if (writtenBytes > 0) {
       this.lastActivityMs = this.shared.clock.monotonicMs();
       this.shared.metrics.sentBytes.add(writtenBytes);

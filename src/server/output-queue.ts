@@ -1,6 +1,6 @@
 /**
  * What a connection has yet to send. Byte sources (views into ring, cache or object store by reference) are resolved only when the socket
- * has room: what lies in large pieces of private memory is written from there, the rest by copying into one staging buffer that all
+ * has room: what lies in large pieces of memory is written from there, the rest by copying into one staging buffer that all
  * connections share; nothing is kept in it between calls.
  *
  * Invariant: every ByteSource pushed is released exactly once: when its last byte was taken by the socket, or at `dispose`.
@@ -12,11 +12,13 @@ import type { OutputPiece } from "../protocol/writer.ts";
 export const STAGING_BYTES = 256 * 1024;
 /** Pieces from here on are written from where they lie. */
 const DIRECT_WRITE_BYTES = 64 * 1024;
+/** One flush ends after this much, so that other connections are served while a fast consumer receives a long answer. */
+const TURN_BYTES = 1024 * 1024 + DIRECT_WRITE_BYTES;
 /** Popped pieces are dropped from the array in runs of this many. */
 const COMPACT_AT = 256;
 
-/** "empty": all was taken. "blocked": the socket is full. "loading": a source's bytes are being read. */
-export type FlushOutcome = "empty" | "blocked" | "loading";
+/** "empty": all was taken. "blocked": the socket is full. "loading": a source's bytes are being read. "paused": flush again in the next turn. */
+export type FlushOutcome = "empty" | "blocked" | "loading" | "paused";
 
 export interface OutputSink {
   write(bytes: Uint8Array): number;
@@ -66,7 +68,8 @@ export class OutputQueue {
       this.#dropFinished();
       const head = this.#pieces[this.#first];
       if (head === undefined) return { outcome: "empty", writtenBytes };
-      const bytes = directBytes(head, this.#firstOffset) ?? this.#stage();
+      if (writtenBytes >= TURN_BYTES) return { outcome: "paused", writtenBytes };
+      const bytes = directBytes(head, this.#firstOffset)?.subarray(0, TURN_BYTES - writtenBytes) ?? this.#stage();
       if (bytes.length === 0) {
         this.#load(head as ByteSource);
         break;

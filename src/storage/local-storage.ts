@@ -134,6 +134,7 @@ export class LocalStorage implements Storage, MovableStorage {
       objects: this.#objects,
       clock: options.clock,
       logger: options.logger,
+      blockCacheBytes: options.blockCacheBytes,
       sliceBudget: this.#sliceBudget,
       largeSliceBudget: this.#largeSliceBudget,
       loadBudget: this.#loadBudget,
@@ -418,6 +419,7 @@ export class LocalStorage implements Storage, MovableStorage {
   async close(): Promise<void> {
     await this.#uploader.close();
     for (const stream of this.#open.values()) stream.close();
+    this.#reader.close();
     await this.#wal.close();
   }
 }

@@ -27,6 +27,8 @@ export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
 const RETAINED_RANGE_BYTES = 2 * FETCH_MAX_BYTES;
 const RETAINED_BLOCK_BYTES = 16 * 1024 * 1024;
 const MEMORY_IDLE_MS = 2_000;
+/** Stored bytes that are checked before the event loop serves others again. Many ranges can arrive in one turn. */
+const TURN_BYTES = 1024 * 1024;
 /** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
@@ -62,6 +64,7 @@ export class SegmentCache {
   readonly #store: ObjectStore;
   readonly #jobs: Jobs;
   readonly #crc32c: Crc32c;
+  readonly #clock: Clock;
   readonly #fetchBudget: MemoryBudget;
   readonly #rangeBuffers: BufferPool;
   readonly #blockBuffers: BufferPool;
@@ -73,11 +76,14 @@ export class SegmentCache {
   readonly #checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
   readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
   readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
+  #turnBytes = 0;
+  #nextTurn: Promise<void> | undefined;
 
   constructor(options: SegmentCacheOptions) {
     this.#store = options.store;
     this.#jobs = options.jobs;
     this.#crc32c = options.crc32c;
+    this.#clock = options.clock;
     this.#fetchBudget = options.fetchBudget;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
     this.#indexes = new LruCache(indexCapacity);
@@ -179,11 +185,11 @@ export class SegmentCache {
    * one.
    */
   prefetchBlocks(index: SegmentIndex, stream: StreamId, number: number, throughNumber: number): number {
-    return this.#isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
+    return this.isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
   }
 
   /** At hand or on its way. */
-  #isNear(objectKey: string, number: number): boolean {
+  isNear(objectKey: string, number: number): boolean {
     const key = blockKey(objectKey, number);
     return this.#blockFlights.has(key) || this.#blocks.has(key);
   }
@@ -194,7 +200,7 @@ export class SegmentCache {
     let storedBytes = entries[0]?.storedBytes ?? 0;
     for (let next = number + 1; next <= throughNumber; next += 1) {
       const entry = index.getBlock(next);
-      if (storedBytes + entry.storedBytes > FETCH_MAX_BYTES || this.#isNear(index.objectKey, next)) break;
+      if (storedBytes + entry.storedBytes > FETCH_MAX_BYTES || this.isNear(index.objectKey, next)) break;
       storedBytes += entry.storedBytes;
       entries.push(entry);
     }
@@ -270,6 +276,8 @@ export class SegmentCache {
 
   /** Held once, for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
+    while (this.#turnBytes >= TURN_BYTES) await this.#awaitNextTurn();
+    this.#turnBytes += stored.length;
     const memory = this.#blockBuffers.take(entry.rawBytes);
     try {
       const block = await openBlock(index, stream, entry, stored, this.#crc32c, this.#jobs, memory);
@@ -279,6 +287,17 @@ export class SegmentCache {
       this.#smallObjects.forget(index.objectKey);
       throw error;
     }
+  }
+
+  #awaitNextTurn(): Promise<void> {
+    this.#nextTurn ??= new Promise((resolve) =>
+      this.#clock.defer(() => {
+        this.#turnBytes = 0;
+        this.#nextTurn = undefined;
+        resolve();
+      }),
+    );
+    return this.#nextTurn;
   }
 
   /** The checkpoint of a stream that `index` names; undefined: the object is gone. */

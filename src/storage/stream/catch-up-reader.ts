@@ -18,19 +18,24 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget, MemoryLease } from "../cache/memory-budget.ts";
 import type { RangeReader } from "../storage.ts";
 import type { ReadLimits, RecordsSlice, StreamId } from "../types.ts";
+import { GAP_BYTES } from "../wal/payload-reader.ts";
 import type { PayloadPlace, Wal } from "../wal/wal.ts";
+import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 import { BlocksSlice } from "./blocks-slice.ts";
+import { DeviceReadAhead, type EarlyRead } from "./device-read-ahead.ts";
 import { type ObjectReader, releasePieces, type Selection } from "./object-reader.ts";
 import { emptySlice, PrivateSlice } from "./private-slice.ts";
-import { ReadAhead } from "./read-ahead.ts";
+import { ReadAhead, type WindowLimits } from "./read-ahead.ts";
 import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
-/** Small batches that one read takes from the device: where they lie apart, each is a device read of its own. */
-const DEVICE_READ_BATCHES = 128;
+/** Of one read from the device: batches, and groups of them that lie apart, each of which is a device read of its own. */
+const DEVICE_READ_BATCHES = 1_024;
+const DEVICE_READ_PLACES = 128;
 const BUDGET_WAIT_MS = 5_000;
 /** Of one sequential consumer, of blocks as they lie in memory. */
-const WINDOW_MAX_BYTES = 16 * 1024 * 1024;
+const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
+const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
 /** Times a read is planned again because the bytes moved (ring to device to object) under it. */
 const MOVE_ATTEMPTS = 8;
 
@@ -64,6 +69,22 @@ export function selectTail(
   return { firstSequence, endSequence: sequence, sizeBytes, nextOffset };
 }
 
+function selectOnDevice(log: StreamLog, firstSequence: number, fromOffset: number, limits: ReadLimits): TailSelection {
+  const { index } = log;
+  const selection = selectTail(log, firstSequence, fromOffset, limits, DEVICE_READ_BATCHES);
+  if (selection.endSequence - firstSequence <= DEVICE_READ_PLACES) return selection;
+  let places = 0;
+  let endAddress = Number.NEGATIVE_INFINITY;
+  for (let sequence = firstSequence; sequence < selection.endSequence; sequence += 1) {
+    const { lsn, offset, length } = index.location(sequence);
+    const address = lsn * WAL_BLOCK_BYTES + offset;
+    if (address - endAddress > GAP_BYTES) places += 1;
+    if (places > DEVICE_READ_PLACES) return selectTail(log, firstSequence, fromOffset, limits, sequence - firstSequence);
+    endAddress = address + length;
+  }
+  return selection;
+}
+
 interface ObjectRead {
   readonly id: StreamId;
   readonly objects: ObjectReader;
@@ -77,6 +98,7 @@ export interface CatchUpReaderOptions {
   readonly objects: ObjectReader;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly blockCacheBytes: number;
   readonly sliceBudget: MemoryBudget;
   readonly largeSliceBudget: MemoryBudget;
   readonly loadBudget: MemoryBudget;
@@ -86,6 +108,9 @@ export interface CatchUpReaderOptions {
 export class CatchUpReader implements TailSource {
   readonly wal: Wal;
   readonly objects: ObjectReader;
+  /** Of the read-ahead from objects, for one consumer. */
+  readonly windowLimits: WindowLimits;
+  readonly #deviceAhead: DeviceReadAhead;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #sliceBudget: MemoryBudget;
@@ -102,11 +127,13 @@ export class CatchUpReader implements TailSource {
     this.#largeSliceBudget = options.largeSliceBudget;
     this.#loadBudget = options.loadBudget;
     this.#largeLoadBudget = options.largeLoadBudget;
+    this.#deviceAhead = new DeviceReadAhead(options.clock);
+    const usualBytes = Math.min(Math.max(Math.floor(options.sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_USUAL_BYTES);
+    this.windowLimits = { usualBytes, maxBytes: Math.max(usualBytes, Math.min(Math.floor(options.blockCacheBytes / 4), WINDOW_MAX_BYTES)) };
   }
 
-  /** Read-ahead never takes more than this of the cache for one consumer. */
-  get maxWindowBytes(): number {
-    return Math.min(Math.max(Math.floor(this.#sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_MAX_BYTES);
+  close(): void {
+    this.#deviceAhead.dropAll();
   }
 
   claimLoadBytes(bytes: number): Promise<MemoryLease> {
@@ -142,7 +169,7 @@ export class CatchUpReader implements TailSource {
   }
 
   openRanges(id: StreamId): RangeReader {
-    const readAhead = new ReadAhead(this.maxWindowBytes);
+    const readAhead = new ReadAhead(this.windowLimits);
     const aheadEndOffset = Number.MAX_SAFE_INTEGER;
     return {
       read: (ranges, fromOffset, limits) =>
@@ -159,13 +186,43 @@ export class CatchUpReader implements TailSource {
     signal: AbortSignal | undefined,
   ): Promise<RecordsSlice | undefined> {
     const bounded = { ...limits, maxBytes: Math.min(limits.maxBytes, LARGE_BATCH_BYTES) };
-    const selection = selectTail(log, sequence, fromOffset, bounded, DEVICE_READ_BATCHES);
+    const selection = selectOnDevice(log, sequence, fromOffset, bounded);
     if (selection.sizeBytes === 0) return emptySlice(fromOffset);
     const firstOffset = log.index.baseOffset(sequence);
-    const lease = await this.#acquire(selection.sizeBytes, signal);
+    return await this.#deviceAhead.read({
+      log,
+      fromOffset,
+      nextOffset: selection.nextOffset,
+      maxBytes: bounded.maxBytes,
+      readNow: async () => this.#readSelected(log, firstOffset, selection, await this.#acquire(selection.sizeBytes, signal)),
+      tryBegin: (offset) => this.#tryReadEarly(log, offset, bounded),
+    });
+  }
+
+  /** Half of the budget stays free for reads that somebody waits for. */
+  #tryReadEarly(log: StreamLog, fromOffset: number, limits: ReadLimits): EarlyRead | undefined {
+    const { index } = log;
+    const sequence = index.find(fromOffset);
+    if (!index.holds(sequence) || index.baseOffset(sequence) !== fromOffset) return undefined;
+    if (!this.wal.isOnDevice(index.lsn(sequence)) || this.wal.tryView(index.location(sequence)) !== undefined) return undefined;
+    const selection = selectOnDevice(log, sequence, fromOffset, limits);
+    const { sizeBytes, nextOffset } = selection;
+    const budget = this.#sliceBudget;
+    const hasRoom = sizeBytes > 0 && sizeBytes <= LARGE_BATCH_BYTES && 2 * (budget.usedBytes + sizeBytes) <= budget.capacityBytes;
+    const lease = hasRoom ? budget.tryAcquire(sizeBytes) : undefined;
+    return lease && { nextOffset, slice: this.#readSelected(log, fromOffset, selection, lease).catch(ignoreTrouble) };
+  }
+
+  /** Takes over the lease. */
+  async #readSelected(
+    log: StreamLog,
+    firstOffset: number,
+    selection: TailSelection,
+    lease: MemoryLease,
+  ): Promise<RecordsSlice | undefined> {
     try {
       const bytes = allocateUnfilled(selection.sizeBytes);
-      if (!(await this.copyTail(log, sequence, selection.endSequence, bytes))) {
+      if (!(await this.copyTail(log, selection.firstSequence, selection.endSequence, bytes))) {
         lease.release();
         return undefined;
       }
@@ -221,7 +278,10 @@ export class CatchUpReader implements TailSource {
     let lease: MemoryLease | undefined = await this.#acquire(maxBytes, signal);
     let selection: Selection | undefined;
     try {
+      if (fromOffset < cursor.aheadOffset && !objects.isNear(id, fromOffset)) readAhead.noteLoss(cursor);
+      const startMs = this.#clock.monotonicMs();
       selection = await objects.select(id, fromOffset, { ...limits, maxBytes, windowBytes: cursor.windowBytes });
+      const waitedMs = this.#clock.monotonicMs() - startMs;
       if (selection.sizeBytes === 0) {
         lease.release();
         return emptySlice(selection.nextOffset);
@@ -234,7 +294,7 @@ export class CatchUpReader implements TailSource {
         lease = await this.#acquire(sizeBytes, signal);
       }
       lease.shrinkTo(sizeBytes);
-      const fetchBytes = readAhead.advance(nextOffset, cursor, sizeBytes);
+      const fetchBytes = readAhead.advance(nextOffset, cursor, sizeBytes, waitedMs);
       if (fetchBytes > 0) this.objects.prefetch(id, cursor, aheadEndOffset ?? limits.endOffset, fetchBytes).catch(() => undefined);
       if (isSequential) this.objects.notePassed(selection);
       if (isWorthHolding) return new BlocksSlice(firstOffset, nextOffset, pieces, lease);
@@ -253,6 +313,7 @@ export class CatchUpReader implements TailSource {
     const budget = bytes > LARGE_BATCH_BYTES ? this.#largeSliceBudget : this.#sliceBudget;
     const lease = signal?.aborted ? undefined : budget.tryAcquire(bytes);
     if (lease !== undefined) return lease;
+    if (budget === this.#sliceBudget) this.#deviceAhead.dropAll();
     const timeout = new CallTimeout(this.#clock, BUDGET_WAIT_MS, signal, catchUpBusy);
     try {
       return await budget.acquire(bytes, timeout.signal);
@@ -305,6 +366,11 @@ function copySelection(selection: Selection, target: Uint8Array): void {
 function heldBytes(selection: Selection): number {
   const { pieces } = selection;
   return pieces.reduce((sum, { held }, at) => (held === pieces[at - 1]?.held ? sum : sum + held.block.bytes.length), 0);
+}
+
+function ignoreTrouble(error: unknown): undefined {
+  if (!(error instanceof Trouble)) throw error;
+  return undefined;
 }
 
 function catchUpBusy(): Trouble {

@@ -45,7 +45,7 @@ export class LocalStream implements Stream {
     this.#releases = options.releases;
     this.#reader = options.reader;
     this.#noteAppend = options.noteAppend;
-    this.#readAhead = new ReadAhead(options.reader.maxWindowBytes);
+    this.#readAhead = new ReadAhead(options.reader.windowLimits);
     this.#scratch = {
       stream: this.id,
       kind: BATCH_ENTRY_KIND,

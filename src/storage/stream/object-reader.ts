@@ -183,6 +183,13 @@ export class ObjectReader {
     }
   }
 
+  /** The block that holds `offset` is at hand or on its way. */
+  isNear(id: StreamId, offset: number): boolean {
+    const range = this.#ranges.findRange(id, offset);
+    const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
+    return range !== undefined && index !== undefined && this.cache.isNear(range.objectKey, locateIn(index, range, id, offset).blockNumber);
+  }
+
   #takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
     const range = this.#ranges.findRange(id, offset);
     const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);

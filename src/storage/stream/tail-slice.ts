@@ -1,5 +1,5 @@
 /**
- * A reference to batches of the tail: it holds no memory, so nothing a client does or omits can hold the ring. `tryCopy` resolves it in
+ * A reference to batches of the tail: it holds no memory, so nothing a client does or omits can hold the ring. `tryCopy` and `tryView` resolve it in
  * the ring at socket time; when the ring has moved on, `load` brings the bytes into private memory from wherever they lie by then.
  */
 import { assert } from "../../base/assert.ts";
@@ -48,29 +48,42 @@ export class TailSlice implements RecordsSlice {
       target.set(this.#loaded.subarray(from, from + length), targetOffset);
       return true;
     }
-    if (from < this.#cursorStart) {
-      this.#cursorSequence = this.#firstSequence;
-      this.#cursorStart = 0;
-    }
-    const index = this.#log.index;
     let position = from;
     const end = from + length;
     while (position < end) {
-      if (!index.holds(this.#cursorSequence)) return false;
-      const batchEnd = this.#cursorStart + index.lengthBytes(this.#cursorSequence);
-      if (batchEnd <= position) {
-        this.#cursorSequence += 1;
-        this.#cursorStart = batchEnd;
-        continue;
-      }
-      const view = this.#source.wal.tryView(index.location(this.#cursorSequence));
-      if (view === undefined) return false;
+      const batch = this.#tryViewBatchAt(position);
+      if (batch === undefined) return false;
+      const batchEnd = this.#cursorStart + batch.length;
       const copyEnd = Math.min(batchEnd, end);
       const isWhole = position === this.#cursorStart && copyEnd === batchEnd;
-      target.set(isWhole ? view : view.subarray(position - this.#cursorStart, copyEnd - this.#cursorStart), targetOffset + position - from);
+      target.set(
+        isWhole ? batch : batch.subarray(position - this.#cursorStart, copyEnd - this.#cursorStart),
+        targetOffset + position - from,
+      );
       position = copyEnd;
     }
     return true;
+  }
+
+  tryView(from: number): Uint8Array | undefined {
+    assert(!this.#isReleased, "a slice is not used after its release");
+    if (this.#loaded !== undefined) return this.#loaded.subarray(from);
+    return this.#tryViewBatchAt(from)?.subarray(from - this.#cursorStart);
+  }
+
+  /** Moves the cursor to the batch that has byte `position` of the slice. Undefined: the ring does not have it. */
+  #tryViewBatchAt(position: number): Uint8Array | undefined {
+    const { index } = this.#log;
+    if (position < this.#cursorStart) {
+      this.#cursorSequence = this.#firstSequence;
+      this.#cursorStart = 0;
+    }
+    for (; index.holds(this.#cursorSequence); this.#cursorSequence += 1) {
+      const batchEnd = this.#cursorStart + index.lengthBytes(this.#cursorSequence);
+      if (position < batchEnd) return this.#source.wal.tryView(index.location(this.#cursorSequence));
+      this.#cursorStart = batchEnd;
+    }
+    return undefined;
   }
 
   async load(): Promise<void> {

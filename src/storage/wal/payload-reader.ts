@@ -18,7 +18,7 @@ import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader }
 /** A span with several payloads is at most this long. Rounded to whole blocks, it is still one operation for EBS. */
 const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
 /** What is read needlessly between two payloads rather than with a read of its own. */
-const GAP_BYTES = 32 * 1024;
+export const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
 /** Of a sealed side, where a read may be a request to a bucket. */
 const SIDE_READ_DEPTH = 32;

@@ -135,7 +135,8 @@ describe("Fetch", () => {
     const { api, broker } = await setUp();
     const { sessionId } = (await api.call(fetchApi, 12, { ...fetchRequest("t", 0, 0), maxWaitMs: 0, sessionEpoch: 0 }))!;
     const goOn = async (sessionEpoch: number) =>
-      (await api.call(fetchApi, 12, { ...fetchRequest("t", 0, 0), maxWaitMs: 0, sessionId, sessionEpoch, topics: [] }))?.responses[0]?.partitions[0];
+      (await api.call(fetchApi, 12, { ...fetchRequest("t", 0, 0), maxWaitMs: 0, sessionId, sessionEpoch, topics: [] }))?.responses[0]
+        ?.partitions[0];
     expect(await goOn(1)).toBeUndefined();
     broker.hasLease = false;
     expect(await goOn(2)).toMatchObject({ errorCode: NOT_LEADER_OR_FOLLOWER });

@@ -1,5 +1,6 @@
 /** Reads of what lies in objects: how many requests they cost, what they hold, and what they do when the store answers strangely. */
 import { expect, spyOn, test } from "bun:test";
+import { Trouble } from "../../../../src/base/trouble.ts";
 import type { CommittedRange } from "../../../../src/storage/ports.ts";
 import type { Stream } from "../../../../src/storage/types.ts";
 import { WAL_BLOCK_BYTES } from "../../../../src/storage/wal/wal-device.ts";
@@ -278,6 +279,90 @@ test("N2: a batch that is damaged on the device is read from objects when it is 
   expect(world.logger.events.filter(({ event }) => event === "wal.copy-damaged")).toHaveLength(1);
   await expect(drive(world.clock, read(20))).rejects.toMatchObject({ code: "wal-damaged" });
   expect(world.storage.heldBytes).toBe(0);
+});
+
+/** 40 batches that only the device has, and a reader of two batches at a time. */
+async function openOnDevice(storage: WorldOptions["storage"] = {}) {
+  const world = await openWorld({
+    deviceBlocks: 256,
+    ringBlocks: 16,
+    storage: { uploadSizeBytes: 1 << 20, uploadIntervalMs: 1_000_000, ...storage },
+  });
+  const { stream, model, appendSome } = openAppended(world);
+  await appendSome(56);
+  const reads = spyOn(world.device, "read");
+  const read = async (offset: number, limits = {}): Promise<number> => {
+    const slice = await drive(world.clock, stream.read(offset, { ...NO_LIMIT, maxBytes: 6_000, ...limits }));
+    await settleTurns(world.clock);
+    return expectBatches(slice, model, offset);
+  };
+  return { world, stream, reads, read };
+}
+
+test("the device is read ahead of a sequential consumer, each batch once, and not ahead of one that jumps", async () => {
+  const { world, reads, read } = await openOnDevice();
+  for (const offset of [30, 10, 20]) await read(offset);
+  expect([reads.mock.calls.length, world.storage.heldBytes]).toEqual([3, 0]);
+  reads.mockClear();
+  for (const offset of [0, 2, 4, 6]) expect(await read(offset)).toBe(2);
+  expect(reads).toHaveBeenCalledTimes(5);
+  reads.mockRejectedValue(new Trouble({ code: "wal-device-io", message: "broken", retryable: true }));
+  expect(await read(8)).toBe(2);
+  await expect(read(10)).rejects.toMatchObject({ code: "wal-device-io" });
+  expect(world.storage.heldBytes).toBe(0);
+});
+
+test("what was read ahead from the device never passes the limits of the read that gets it", async () => {
+  const { read } = await openOnDevice();
+  for (const offset of [0, 2]) await read(offset);
+  expect(await read(4, { endOffset: 5 })).toBe(1);
+  for (const offset of [10, 12]) await read(offset);
+  expect(await read(14, { maxBytes: 3_000 })).toBe(1);
+});
+
+test("what was read ahead from the device is released when its consumer stays away, and when others need the memory", async () => {
+  const { world, stream, read } = await openOnDevice({ catchUpMemoryBytes: 60_000 });
+  for (const offset of [0, 2]) await read(offset);
+  expect(world.storage.heldBytes).toBe(6_000);
+  await world.clock.advance(4_000);
+  expect(world.storage.heldBytes).toBe(0);
+  for (const offset of [0, 2]) await read(offset);
+  const large = stream.read(20, { ...NO_LIMIT, maxBytes: 30_000 });
+  await settleTurns(world.clock);
+  expect(world.storage.heldBytes).toBe(30_000);
+  (await large).release();
+});
+
+test("more is read ahead from the device while the consumer has to wait", async () => {
+  const { world, stream, reads } = await openOnDevice();
+  reads.mockRestore();
+  const read = world.device.read.bind(world.device);
+  let running = 0;
+  let most = 0;
+  world.device.read = async (...parameters) => {
+    running += 1;
+    most = Math.max(most, running);
+    await world.clock.sleep(10);
+    running -= 1;
+    return read(...parameters);
+  };
+  for (let offset = 0; offset < 36; offset += 1) (await drive(world.clock, stream.read(offset, { ...NO_LIMIT, maxBytes: 1 }))).release();
+  expect(most).toBe(4);
+});
+
+test("a slice of the tail shows its batches where they lie in the ring, until the ring has moved on", async () => {
+  const world = await openWorld({ deviceBlocks: 256, ringBlocks: 16, storage: { uploadIntervalMs: 1_000_000 } });
+  const { stream, appendSome } = openAppended(world);
+  await appendSome(3);
+  const slice = stream.tryRead(0, NO_LIMIT)!;
+  const bytes = new Uint8Array(slice.sizeBytes);
+  slice.tryCopy(0, bytes.length, bytes, 0);
+  for (const from of [6_001, 0, 3_000, 2_999]) expect(slice.tryView?.(from)).toEqual(bytes.subarray(from, from - (from % 3_000) + 3_000));
+  await appendSome(16);
+  expect(slice.tryView?.(10)).toBeUndefined();
+  await drive(world.clock, slice.load());
+  expect(slice.tryView?.(10)).toEqual(bytes.subarray(10));
+  slice.release();
 });
 
 test("what recovery has read is read and uploaded from memory", async () => {

@@ -1,0 +1,129 @@
+/**
+ * Reads the WAL device ahead of sequential consumers, so that the device works while an answer is on its way. A read that begins where an
+ * earlier one ended, with the same limit, is taken to be followed by more of its kind. Whenever such a consumer still has to wait, one more
+ * read is kept ahead of it.
+ *
+ * Invariant: every slice that was read ahead is handed to one reader, or released. That happens when its consumer has not come for IDLE_MS,
+ * and at once when others need the memory.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { RecordsSlice } from "../types.ts";
+import type { StreamLog } from "./stream-log.ts";
+
+/** The device has few threads for reads, and uploads need them too. */
+const MAX_DEPTH = 4;
+const MAX_CONSUMERS_OF_A_STREAM = 16;
+const IDLE_MS = 2_000;
+
+export interface EarlyRead {
+  readonly nextOffset: number;
+  /** Undefined: it has failed. The consumer reads again, and meets the cause. */
+  readonly slice: Promise<RecordsSlice | undefined>;
+}
+
+interface Ahead extends EarlyRead {
+  isDone: boolean;
+}
+
+interface Consumer {
+  nextOffset: number;
+  readonly maxBytes: number;
+  depth: number;
+  /** The first begins at `nextOffset`, and each of the others where the one before it ends. */
+  readonly ahead: Ahead[];
+  isIdle: boolean;
+}
+
+export interface DeviceRead {
+  readonly log: StreamLog;
+  readonly fromOffset: number;
+  /** The read may end earlier, but not later. */
+  readonly nextOffset: number;
+  readonly maxBytes: number;
+  /** Undefined: the batches are not on the device any more. */
+  readonly readNow: () => Promise<RecordsSlice | undefined>;
+  /** Begins the same read at another offset. Undefined: the device is not needed there, or no memory is free. */
+  readonly tryBegin: (fromOffset: number) => EarlyRead | undefined;
+}
+
+export class DeviceReadAhead {
+  readonly #clock: Clock;
+  /** Oldest first. A consumer is taken out while it reads. */
+  readonly #consumers = new Map<StreamLog, Consumer[]>();
+  #timer: TimerHandle | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  async read(read: DeviceRead): Promise<RecordsSlice | undefined> {
+    const known = this.#take(read);
+    const consumer = known ?? { nextOffset: read.fromOffset, maxBytes: read.maxBytes, depth: 0, ahead: [], isIdle: false };
+    const early = consumer.ahead.shift();
+    if (known !== undefined && early?.isDone !== true) consumer.depth = Math.min(consumer.depth + 1, MAX_DEPTH);
+    let slice = early && (await early.slice);
+    if (slice === undefined) {
+      drop(consumer);
+      slice = await read.readNow();
+    }
+    if (slice === undefined) return undefined;
+    consumer.nextOffset = slice.nextOffset;
+    consumer.isIdle = false;
+    while (consumer.ahead.length < consumer.depth) {
+      const begun = read.tryBegin(consumer.ahead.at(-1)?.nextOffset ?? consumer.nextOffset);
+      if (begun === undefined) break;
+      consumer.ahead.push(watch(begun));
+    }
+    this.#keep(read.log, consumer);
+    return slice;
+  }
+
+  dropAll(): void {
+    for (const consumers of this.#consumers.values()) consumers.forEach(drop);
+    this.#consumers.clear();
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #take({ log, fromOffset, nextOffset, maxBytes }: DeviceRead): Consumer | undefined {
+    const consumers = this.#consumers.get(log) ?? [];
+    const at = consumers.findIndex((one) => one.nextOffset === fromOffset);
+    const [consumer] = at < 0 ? [] : consumers.splice(at, 1);
+    if (consumer === undefined) return undefined;
+    if (consumer.maxBytes === maxBytes && (consumer.ahead[0]?.nextOffset ?? 0) <= nextOffset) return consumer;
+    drop(consumer);
+    return undefined;
+  }
+
+  #keep(log: StreamLog, consumer: Consumer): void {
+    const consumers = this.#consumers.get(log) ?? [];
+    this.#consumers.set(log, consumers);
+    if (consumers.push(consumer) > MAX_CONSUMERS_OF_A_STREAM) drop(consumers.shift() as Consumer);
+    this.#timer ??= this.#clock.schedule(IDLE_MS, () => this.#dropIdle());
+  }
+
+  #dropIdle(): void {
+    for (const [log, consumers] of this.#consumers) {
+      const active = consumers.filter(({ isIdle }) => !isIdle);
+      for (const consumer of consumers) {
+        if (consumer.isIdle) drop(consumer);
+        consumer.isIdle = true;
+      }
+      if (active.length === 0) this.#consumers.delete(log);
+      else this.#consumers.set(log, active);
+    }
+    this.#timer = this.#consumers.size === 0 ? undefined : this.#clock.schedule(IDLE_MS, () => this.#dropIdle());
+  }
+}
+
+function watch(read: EarlyRead): Ahead {
+  const ahead = { ...read, isDone: false };
+  void read.slice.then(() => {
+    ahead.isDone = true;
+  });
+  return ahead;
+}
+
+function drop({ ahead }: Consumer): void {
+  for (const { slice } of ahead.splice(0)) void slice.then((read) => read?.release());
+}
