@@ -4,16 +4,17 @@
  *
  *   bun scripts/build.ts [--target linux-x64|linux-arm64]
  *
- * The source map is inside the executable; the copy that Bun writes beside it stays in build/executable/.
+ * The source maps are inside the executable; the copies that Bun writes beside it stay in build/executable/.
  */
-import { existsSync, mkdirSync, renameSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { localBinary, mustRun, runMain, ScriptFailure } from "./lib/process.ts";
 
 const targets: Readonly<Record<string, string>> = { "linux-x64": "bun-linux-x64", "linux-arm64": "bun-linux-arm64" };
 
 /**
  * `--bytecode` alone would emit CommonJS, in which `import.meta.url` is the path at build time; the two autoload flags keep a `.env` or
- * bunfig.toml in the directory where the broker happens to be started from changing it.
+ * bunfig.toml in the directory where the broker happens to be started from changing it. With `--splitting`, a module behind `import()` or
+ * `require()` costs neither time nor memory until that call.
  */
 const flags = [
   "--compile",
@@ -21,6 +22,7 @@ const flags = [
   "--sourcemap",
   "--bytecode",
   "--format=esm",
+  "--splitting",
   "--no-compile-autoload-dotenv",
   "--no-compile-autoload-bunfig",
 ];
@@ -40,6 +42,7 @@ await runMain(() => {
     if (!existsSync(input)) throw new ScriptFailure(`${input} is missing; it is part of dist/weir`);
   }
   mkdirSync("dist", { recursive: true });
+  rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });
   const targetFlags = target === undefined ? [] : [`--target=${target}`];
   mustRun(localBinary("bun"), ["build", ...flags, ...targetFlags, "src/main.ts", "--outfile", "build/executable/weir"], {

@@ -10,7 +10,7 @@
  *
  * Neighbours: the transaction room (ListTransactions), the group room (subscriptions by pattern).
  */
-import { RE2JS, RE2JSException, RE2JSSyntaxException } from "re2js";
+import type { RE2JS } from "re2js";
 
 /** Characters times repetitions: at most some tens of milliseconds to make. */
 const MAX_PROGRAM_ESTIMATE = 100_000;
@@ -39,6 +39,7 @@ export class LinearPattern {
 
 export function compilePattern(pattern: string): LinearPattern | InvalidPattern {
   if (estimateProgram(pattern) > MAX_PROGRAM_ESTIMATE) return { kind: "invalid-pattern", reason: "expression is too large" };
+  const { RE2JS, RE2JSException, RE2JSSyntaxException }: typeof import("re2js") = require("re2js");
   try {
     return new LinearPattern(RE2JS.compile(pattern));
   } catch (error) {

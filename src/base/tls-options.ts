@@ -1,6 +1,5 @@
 /** TLS settings as the runtime's sockets and its `fetch` take them. Each check is stated, so that no environment variable decides it. */
 import { constants } from "node:crypto";
-import { createSecureContext } from "node:tls";
 import type { TLSOptions } from "bun";
 import type { ClientTls, TlsSettings, TlsVersion } from "./transport.ts";
 import { messageOf } from "./trouble.ts";
@@ -39,6 +38,7 @@ export function toClientOptions(host: string, { ca, identity, verify, version, c
 
 /** Whether the runtime can read this list in OpenSSL's syntax, and has a suite of it. */
 export function isUsableCipherList(ciphers: string): boolean {
+  const { createSecureContext }: typeof import("node:tls") = require("node:tls");
   try {
     createSecureContext({ ciphers });
     return true;

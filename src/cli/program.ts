@@ -8,6 +8,7 @@ import { SystemClock } from "../base/system/system-clock.ts";
 import { describeVersion } from "../broker/version.ts";
 import { refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
 import { hideNoCheckVariable } from "../config/sources/environment.ts";
+import { deferCompiling } from "../machine/compiler.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import type { WalCommandArguments } from "./offline/wal-command.ts";
 import { parseOutput, usage } from "./output.ts";
@@ -153,6 +154,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .addHelpText("after", START_EXAMPLES)
     .action(async (file: string | undefined, flags: StartFlags) => {
       if (file !== undefined && flags.config !== undefined) throw usage(`two properties files: ${flags.config} and ${file}`, "name one");
+      deferCompiling();
       const { runStart } = await import("./start-command.ts");
       const parent = flags.childOf === undefined ? {} : { parentId: flags.childOf };
       finish(

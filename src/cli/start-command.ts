@@ -8,6 +8,7 @@ import { stackOf } from "../base/trouble.ts";
 import { beginLife } from "../broker/life/life.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
+import { resumeCompiling } from "../machine/compiler.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
 import { Supervisor } from "../machine/supervisor.ts";
 import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
@@ -74,6 +75,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   if (isAfterNotice) releaseSignals();
   const world = makeSystemWorld(config, logger, endWithBug, listConfigArguments(options));
   const life = await beginLife(config, world, { startedMs: PROCESS_STARTED_MS, firstUsers, isAfterNotice, onNodeId });
+  resumeCompiling();
   signals.onFirst((signal) => life.stop(signal));
   const end = await life.whenEnded;
   if (end.kind === "fenced") writeLine(2, renderTrouble(end.trouble));

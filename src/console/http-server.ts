@@ -14,7 +14,7 @@ import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";
 import type { HttpServer } from "./http-listener.ts";
-import { type HttpWorld, serveHttps } from "./https-server.ts";
+import type { HttpWorld } from "./https-server.ts";
 
 export interface HttpSources {
   /** Why the process should be restarted; empty when it is healthy. */
@@ -78,6 +78,7 @@ async function answer({ method, url }: Pick<Request, "method" | "url">, caller: 
 export function startHttpServer(place: HttpPlace, sources: HttpSources, world: HttpWorld): HttpServer {
   try {
     if (place.tls !== undefined) {
+      const { serveHttps }: typeof import("./https-server.ts") = require("./https-server.ts");
       return serveHttps({ ...place, tls: place.tls }, world, (request, caller) => answer(request, caller, sources));
     }
     const server = listenOn("http.listener", place, ({ hostname, port }) =>

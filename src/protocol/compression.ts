@@ -5,7 +5,6 @@
  * Snappy payloads use snappy-java's framing: an 8-byte magic, two int32 versions, then blocks of int32 length and raw snappy. A payload
  * without the magic is one raw block, which librdkafka-based clients of old sent and Kafka accepts.
  */
-import { constants, gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { messageOf } from "../base/trouble.ts";
 import { getInt32, getUint32, setInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
@@ -47,20 +46,24 @@ export const GZIP_DEFAULT_LEVEL = -1;
 export const LZ4_DEFAULT_LEVEL = 9;
 export const ZSTD_DEFAULT_LEVEL = 3;
 
+const loadZlib = (): typeof import("node:zlib") => require("node:zlib");
+
 /** `level` is the codec's own; snappy has none. Undefined: Kafka's default. */
 export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, level?: number): Uint8Array {
   switch (codec) {
     case Codec.none:
       return bytes;
     case Codec.gzip:
-      return level === undefined || level === GZIP_DEFAULT_LEVEL ? gzipSync(bytes) : gzipSync(bytes, { level });
+      return level === undefined || level === GZIP_DEFAULT_LEVEL ? loadZlib().gzipSync(bytes) : loadZlib().gzipSync(bytes, { level });
     case Codec.snappy:
       return snappyXerialCompress(bytes, blocks);
     case Codec.lz4:
       return level === undefined || level === LZ4_DEFAULT_LEVEL ? blocks.lz4FrameCompress(bytes) : blocks.lz4HighCompress(bytes, level);
     case Codec.zstd:
       // The runtime's own call takes no negative levels.
-      return zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level ?? ZSTD_DEFAULT_LEVEL } });
+      return loadZlib().zstdCompressSync(bytes, {
+        params: { [loadZlib().constants.ZSTD_c_compressionLevel]: level ?? ZSTD_DEFAULT_LEVEL },
+      });
     default:
       throw new DecodeError(`unknown compression codec ${codec}`);
   }
@@ -73,14 +76,17 @@ export function decompress(codec: number, bytes: Uint8Array, maxBytes: number, b
       case Codec.none:
         return bytes;
       case Codec.gzip:
-        return gunzipSync(bytes, { maxOutputLength: maxBytes });
+        return loadZlib().gunzipSync(bytes, { maxOutputLength: maxBytes });
       case Codec.snappy:
         return snappyXerialDecompress(bytes, maxBytes, blocks);
       case Codec.lz4:
         return blocks.lz4FrameDecompress(bytes, maxBytes);
       case Codec.zstd:
         expectWholeZstdFrames(bytes);
-        return zstdDecompressSync(bytes, { maxOutputLength: maxBytes, params: { [constants.ZSTD_d_windowLogMax]: ZSTD_WINDOW_LOG_MAX } });
+        return loadZlib().zstdDecompressSync(bytes, {
+          maxOutputLength: maxBytes,
+          params: { [loadZlib().constants.ZSTD_d_windowLogMax]: ZSTD_WINDOW_LOG_MAX },
+        });
     }
   } catch (error) {
     if (error instanceof DecodeError) throw error;

@@ -3,7 +3,6 @@
  * `RULE:PATTERN/REPLACEMENT/` with `L` or `U` behind it for lower or upper case, and `DEFAULT` for the subject itself. The first whose pattern matches all of the
  * subject counts. Patterns have RE2's syntax (`base/linear-pattern.ts`): clients choose the text.
  */
-import { RE2JS } from "re2js";
 import { compilePattern } from "../base/linear-pattern.ts";
 import { Trouble } from "../base/trouble.ts";
 
@@ -34,6 +33,7 @@ export function parsePrincipalRules(text: string): PrincipalMapping {
 function makeRule(pattern: string, replacement: string, letterCase: string, whole: string): PrincipalMapping {
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(whole, `its pattern is wrong: ${compiled.reason}`);
+  const { RE2JS }: typeof import("re2js") = require("re2js");
   const expression = RE2JS.compile(pattern);
   const groups = expression.groupCount();
   // A group that the pattern lacks stands for itself. `$12` is the first group and a 2 where there are fewer than twelve.

@@ -2,11 +2,19 @@
  * The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
  * same one.
  */
-import * as client from "prom-client";
+import type * as client from "prom-client";
 import { assert } from "../base/assert.ts";
 import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
+
+/** The library's index would also load its push gateway, with the runtime's modules for HTTP, TLS and zlib. */
+const library: Pick<typeof client, "Counter" | "Gauge" | "Histogram" | "Registry"> = {
+  Counter: require("prom-client/lib/counter"),
+  Gauge: require("prom-client/lib/gauge"),
+  Histogram: require("prom-client/lib/histogram"),
+  Registry: require("prom-client/lib/registry"),
+};
 
 type Labels = Readonly<Record<string, string>>;
 type Family = client.Counter | client.Gauge | HistogramFamily;
@@ -35,7 +43,7 @@ class GatheringCounter implements Counter {
 }
 
 export class PrometheusMetrics implements Metrics {
-  readonly #registry = new client.Registry();
+  readonly #registry = new library.Registry();
   readonly #families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
   readonly #readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
   readonly #counters = new Map<string, GatheringCounter>();
@@ -48,16 +56,16 @@ export class PrometheusMetrics implements Metrics {
     for (const counter of this.#counters.values()) counter.flush();
     const declared = `${await this.#registry.metrics()}${await this.#renderOlderNames()}`;
     if (this.#familyReaders.length === 0) return declared;
-    const registry = new client.Registry();
+    const registry = new library.Registry();
     for (const { name, type, help, labelNames, series } of this.#familyReaders.flatMap((read) => [...read()])) {
       // Names may be the clients' own.
       if (this.#families.has(name)) continue;
       const options = { name, help, labelNames: [...labelNames], registers: [registry] };
       if (type === "gauge") {
-        const gauge = new client.Gauge(options);
+        const gauge = new library.Gauge(options);
         for (const { labels, value } of series) gauge.labels(labels).set(value);
       } else {
-        const counter = new client.Counter(options);
+        const counter = new library.Counter(options);
         for (const { labels, value } of series) counter.labels(labels).inc(value);
       }
     }
@@ -80,7 +88,7 @@ export class PrometheusMetrics implements Metrics {
   }
 
   counter(name: string, help: string, labels: Labels = {}): Counter {
-    const family = this.#family(name, labels, (labelNames) => new client.Counter({ name, help, labelNames, registers: [this.#registry] }));
+    const family = this.#family(name, labels, (labelNames) => new library.Counter({ name, help, labelNames, registers: [this.#registry] }));
     const series = (family as client.Counter).labels(labels);
     series.inc(0);
     const key = `${name}${JSON.stringify(labels)}`;
@@ -90,7 +98,7 @@ export class PrometheusMetrics implements Metrics {
   }
 
   gauge(name: string, help: string, labels: Labels = {}): Gauge {
-    const family = this.#family(name, labels, (labelNames) => new client.Gauge({ name, help, labelNames, registers: [this.#registry] }));
+    const family = this.#family(name, labels, (labelNames) => new library.Gauge({ name, help, labelNames, registers: [this.#registry] }));
     const series = (family as client.Gauge).labels(labels);
     return { set: (value) => series.set(value) };
   }
@@ -103,7 +111,7 @@ export class PrometheusMetrics implements Metrics {
       name,
       labels,
       (labelNames) =>
-        new client.Gauge({
+        new library.Gauge({
           name,
           help,
           labelNames,
@@ -128,12 +136,12 @@ export class PrometheusMetrics implements Metrics {
         // Without labels, the library begins with a sample of 0.
         if (labelNames.length === 0) this.remove({});
         for (const { labels, value } of read()) {
-          if (this instanceof client.Gauge) this.labels(labels).set(value);
+          if (this instanceof library.Gauge) this.labels(labels).set(value);
           else this.labels(labels).inc(value);
         }
       },
     };
-    const family = name.endsWith("_total") ? new client.Counter(options) : new client.Gauge(options);
+    const family = name.endsWith("_total") ? new library.Counter(options) : new library.Gauge(options);
     this.#families.set(name, { family, labelNames: [...labelNames].sort().join(), series: new Set() });
   }
 

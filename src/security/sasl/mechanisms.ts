@@ -14,8 +14,8 @@ import { OAuthExchange } from "./oauth-exchange.ts";
 import { PasswordHasher } from "./password-hasher.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import { ScramExchange } from "./scram-exchange.ts";
-import { SigningKeys } from "./signing-keys.ts";
-import { TokenChecker } from "./token-checker.ts";
+import type { SigningKeys } from "./signing-keys.ts";
+import type { TokenChecker } from "./token-checker.ts";
 
 export interface MechanismWorld {
   readonly clock: Clock;
@@ -56,6 +56,8 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
   for (const { name, security } of config.listeners) {
     const oauth = security?.sasl?.oauth;
     if (oauth === undefined) continue;
+    const { SigningKeys }: typeof import("./signing-keys.ts") = require("./signing-keys.ts");
+    const { TokenChecker }: typeof import("./token-checker.ts") = require("./token-checker.ts");
     const keys = new SigningKeys({ ...world, listener: name, config: oauth });
     all.push(keys);
     checkers.set(name, new TokenChecker({ ...world, config: oauth, keys }));

@@ -128,3 +128,21 @@ describe("dist/weir alone", () => {
 test("the glibc check refuses what is newer", () => {
   expect(compareVersions("2.35", glibcLimit)).toBeGreaterThan(0);
 });
+
+testIf(hasWeir, weirMissing)("a start loads only its own parts of the program, and defers compiling until it serves", async () => {
+  using folder = new TemporaryFolder("runtime-options");
+  const probe = join(folder.path, "probe.js");
+  await Bun.write(
+    probe,
+    `const { setJITPolicy } = Bun.unsafe;
+    Bun.unsafe.setJITPolicy = (scale) => {
+      setJITPolicy(scale);
+      console.log("probe", scale, Object.keys(require.cache).join(" "), "probed" + scale);
+    };`,
+  );
+  await using weir = await WeirProcess.start({ folder: folder.path, environment: { BUN_OPTIONS: `--preload=${probe}` } });
+  await weir.waitForLog("probed1");
+  expect(weir.log().match(/^probe \d+|broker\.started/gm)).toEqual(["probe 8", "broker.started", "probe 1"]);
+  expect(weir.log()).toContain("/start-command-");
+  expect(weir.log()).not.toMatch(/\/(s3-store|https-server|token-checker|doctor-command)-/);
+});
