@@ -226,21 +226,23 @@ export class Evaluation implements DraftEditor {
     const accepted: boolean[] = [];
     const records: CommittedRangeRecord[] = [];
     /** Committed ends as this object raises them: an object may hold several ranges of one partition. */
-    const ends = new Map<string, number>();
+    const ends = new Map<PartitionState, number>();
     for (const range of ranges) {
       const { topicId, partition: index } = range.stream;
       const partition = this.draft.getTopic(topicId)?.partitions[index];
       const isOwned = partition !== undefined && partition.term === range.term && partition.ownerWalId === walId;
       accepted.push(isOwned);
       if (!isOwned) continue;
-      const id = `${topicId}-${index}`;
-      const end = ends.get(id) ?? partition.committedEndOffset;
+      const end = ends.get(partition) ?? partition.committedEndOffset;
       if (range.baseOffset !== end || range.endOffset <= end) {
-        return refused("commit-base-mismatch", `${objectKey}: [${range.baseOffset}, ${range.endOffset}) of ${id}, committed up to ${end}`);
+        return refused(
+          "commit-base-mismatch",
+          `${objectKey}: [${range.baseOffset}, ${range.endOffset}) of ${topicId}-${index}, committed up to ${end}`,
+        );
       }
-      ends.set(id, range.endOffset);
-      const { stream: _, ...rest } = range;
-      records.push({ topicId, partition: index, ...rest });
+      ends.set(partition, range.endOffset);
+      const { term, baseOffset, endOffset, maxTimestampMs, hasCheckpoint } = range;
+      records.push({ topicId, partition: index, term, baseOffset, endOffset, maxTimestampMs, sizeBytes: range.sizeBytes, hasCheckpoint });
     }
     this.add({ type: "object-committed", objectKey, sizeBytes, nodeId: asker.nodeId, walId, walCommitted, ranges: records });
     return { kind: "ranges", accepted };

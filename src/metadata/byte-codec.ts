@@ -9,6 +9,8 @@ export class DamagedBytes extends Error {
 }
 
 const TWO_32 = 0x1_0000_0000;
+const MAX_VARINT_BYTES = 8;
+const KEPT_VIEWS = 128;
 const UUID_TEXT = { alphabet: "base64url", omitPadding: true } as const;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -17,6 +19,8 @@ export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;
   #length = 0;
+  /** By length. A commit hashes three short entities for each partition, and a new view costs more than its hash. */
+  #shortViews: (Uint8Array | undefined)[] = [];
   /** The entities of a topic, which come one after another, all name it. */
   #lastUuid = "";
   #lastUuidBytes: Uint8Array = new Uint8Array(0);
@@ -37,7 +41,10 @@ export class ByteWriter {
 
   /** What was written, valid until the next write. */
   view(): Uint8Array {
-    return this.#bytes.subarray(0, this.#length);
+    const length = this.#length;
+    if (length >= KEPT_VIEWS) return this.#bytes.subarray(0, length);
+    this.#shortViews[length] ??= this.#bytes.subarray(0, length);
+    return this.#shortViews[length];
   }
 
   clear(): void {
@@ -70,11 +77,11 @@ export class ByteWriter {
 
   varint(value: number): void {
     let rest = assertSafe(value, "varint");
-    while (rest >= 0x80) {
-      this.u8((rest & 0x7f) | 0x80);
-      rest = Math.floor(rest / 0x80);
-    }
-    this.u8(rest);
+    let at = this.#grow(MAX_VARINT_BYTES);
+    const bytes = this.#bytes;
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[at] = rest;
+    this.#length = at + 1;
   }
 
   boolean(value: boolean): void {
@@ -120,7 +127,8 @@ export class ByteWriter {
       this.#lastUuid = value;
       this.#lastUuidBytes = bytes;
     }
-    this.raw(this.#lastUuidBytes);
+    const at = this.#grow(16);
+    for (let index = 0; index < 16; index++) this.#bytes[at + index] = this.#lastUuidBytes[index]!;
   }
 
   setU32(at: number, value: number): void {
@@ -135,6 +143,7 @@ export class ByteWriter {
       const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
       larger.set(this.#bytes);
       this.#bytes = larger;
+      this.#shortViews = [];
       this.#view = new DataView(larger.buffer);
     }
     this.#length = needed;

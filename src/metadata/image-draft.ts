@@ -404,25 +404,28 @@ export class ImageDraft {
   #commitObject(record: RecordBodies["object-committed"]): void {
     const { objectKey, sizeBytes, nodeId, walId, walCommitted, ranges } = record;
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
+    // The older checkpoints of many partitions lie in one object: its entry is written once.
+    const released = new Map<SegmentObject, number>();
     let references = 0;
-    for (const range of ranges) references += this.#commitRange(object, range);
+    for (const range of ranges) references += this.#commitRange(object, range, released);
     this.#objects.refer(object, references);
+    for (const [old, count] of released) this.#objects.refer(old, -count);
     if (walCommitted !== undefined) this.#wals.commit(walId, walCommitted);
   }
 
-  /** How many references to the object it made. */
-  #commitRange(object: SegmentObject, record: CommittedRangeRecord): number {
+  /** Answers how many references to the object it made, and adds that of the older checkpoint to `released`. */
+  #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, term, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
     const partition = this.#requirePartition(topicId, index);
-    assert(term === partition.term, `commit under term ${term} to ${topicId}-${index} at term ${partition.term}`);
+    assert(term === partition.term, "a commit has the term of its partition", topicId, index);
     const end = partition.committedEndOffset;
-    assert(baseOffset === end && endOffset > end, `commit [${baseOffset}, ${endOffset}) to ${topicId}-${index} committed up to ${end}`);
+    assert(baseOffset === end && endOffset > end, "a commit begins at the committed end of its partition", topicId, index);
     const range = { baseOffset, endOffset, maxTimestampMs, sizeBytes, object };
     this.#hash.replace(ENTITY.range, undefined, rangeBody(topicId, index, range));
     let references = 1;
     let { checkpoint } = partition;
     if (record.hasCheckpoint) {
-      if (checkpoint !== undefined) this.#objects.refer(checkpoint.object, -1);
+      if (checkpoint !== undefined) released.set(checkpoint.object, (released.get(checkpoint.object) ?? 0) + 1);
       checkpoint = { object, endOffset };
       references++;
     }
@@ -588,13 +591,13 @@ export class ImageDraft {
 
   #requireTopic(topicId: string): TopicState {
     const topic = this.#topics.get(topicId);
-    assert(topic !== undefined, `no topic ${topicId}`);
+    assert(topic !== undefined, "no topic", topicId);
     return topic;
   }
 
   #requirePartition(topicId: string, index: number): PartitionState {
     const partition = this.#requireTopic(topicId).partitions[index];
-    assert(partition !== undefined, `no partition ${topicId}-${index}`);
+    assert(partition !== undefined, "no partition", topicId, index);
     return partition;
   }
 }

@@ -69,16 +69,19 @@ function hasTransactions(entry: ProducerEntry): boolean {
   return entry.coordinatorEpoch !== -1 || entry.transactionFirstOffset !== NO_OFFSET || entry.count === 0;
 }
 
+/** A cut encodes a checkpoint for each partition. A view of each new array would cost more than the encoding. Bytes 6 and 7 stay zero. */
+const scratch = new Uint8Array(4096);
+const scratchView = viewOf(scratch);
+
 export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8Array {
   const { leaderEpochs, aborted } = input;
   const entries = [...input.producers];
   const isPlain = aborted.length === 0 && !entries.some(hasTransactions);
   const batches = entries.reduce((sum, entry) => sum + entry.count, 0);
   const common = HEADER_BYTES + leaderEpochs.length * EPOCH_BYTES + entries.length * PRODUCER_BYTES + batches * BATCH_BYTES + CRC_BYTES;
-  const bytes = new Uint8Array(
-    isPlain ? common : common + 4 + entries.length * PRODUCER_TRANSACTION_BYTES + aborted.length * ABORTED_BYTES,
-  );
-  const view = viewOf(bytes);
+  const length = isPlain ? common : common + 4 + entries.length * PRODUCER_TRANSACTION_BYTES + aborted.length * ABORTED_BYTES;
+  const bytes = length <= scratch.length ? scratch : new Uint8Array(length);
+  const view = bytes === scratch ? scratchView : viewOf(bytes);
   view.setUint32(0, MAGIC);
   view.setUint16(4, isPlain ? PLAIN_VERSION : TRANSACTIONS_VERSION);
   writeInt64(view, 8, input.endOffset);
@@ -97,7 +100,7 @@ export function encodeCheckpoint(input: CheckpointInput, crc32c: Crc32c): Uint8A
   for (const entry of entries) at = encodeProducer(view, at, entry, isPlain);
   if (!isPlain) for (const transaction of aborted) at = encodeAborted(view, at, transaction);
   view.setUint32(at, crc32c(bytes, 0, at));
-  return bytes;
+  return bytes === scratch ? scratch.slice(0, length) : bytes;
 }
 
 function encodeProducer(view: DataView, start: number, entry: ProducerEntry, isPlain: boolean): number {

@@ -526,7 +526,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       this.#batchesSinceCheckpoint >= this.#checkpointBatches ||
       this.#bytesSinceCheckpoint >= CHECKPOINT_BYTES ||
       this.#newProducersSinceCheckpoint >= CHECKPOINT_NEW_PRODUCERS;
-    const isWanted = force || this.#isCheckpointRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
+    const isWanted = force || isDue || this.#isCheckpointRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
     if (!isDue && !(isWanted && this.#batchesSinceCheckpoint > 0)) return undefined;
     this.#batchesSinceCheckpoint = 0;
     this.#bytesSinceCheckpoint = 0;
