@@ -13,7 +13,10 @@
 //! | `key_table` | log compaction: the newest offset of each key, and what is left of a batch    |
 //! | `record_bindings` | the face of these three                                               |
 //! | `zstd_task` | zstd decompression on pool threads into the caller's memory, with its face         |
+//! | `zstd_blocks` | zstd compression of many blocks in the caller's memory, with its face |
+//! | `background` | threads of a lower priority for that compression |
 
+mod background;
 pub mod bindings;
 pub mod certificate;
 mod checksum;
@@ -24,4 +27,5 @@ mod lz4_high;
 pub mod record_bindings;
 mod records;
 mod ring;
+pub mod zstd_blocks;
 pub mod zstd_task;

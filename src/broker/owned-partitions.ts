@@ -136,9 +136,15 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
     uploadIntervalMs: config.uploadIntervalMs,
     segmentZstdLevel: config.segmentZstdLevel,
+    yieldsTo: isYielding(config) ? world.processor : undefined,
   });
   const topicRules = new TopicRulesCache(config);
   const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, hasClients });
   const handOver = new HandOver({ ...world, partitions, storage, metadata });
   return { wal, storage, ownership, topicRules, partitions, handOver };
+}
+
+/** Who sets a level expects it, unless they say otherwise. */
+function isYielding(config: Config): boolean {
+  return config.isSet("segment.zstd.yield") ? config.get("segment.zstd.yield") === "true" : !config.isSet("segment.zstd.level");
 }

@@ -2,7 +2,6 @@
 
 import { existsSync } from "node:fs";
 import { SystemClock } from "../base/system/system-clock.ts";
-import { SystemJobs } from "../base/system/system-jobs.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { askWeb } from "../base/system/system-web.ts";
 import { tryFindCloud } from "../cloud/find-cloud.ts";
@@ -69,7 +68,7 @@ export function makeSystemWorld(
     metrics,
     storeUsage,
     logger,
-    jobs: new SystemJobs(addon.zstdDecompressInto),
+    jobs: addon,
     transport,
     askWeb,
     crc32c: addon.crc32c,

@@ -20,7 +20,9 @@ import type { World } from "./world.ts";
 
 export interface BalanceInputs {
   readonly config: Config;
-  readonly world: Pick<World, "clock" | "logger" | "metrics" | "processor" | "onBug">;
+  readonly world: Pick<World, "clock" | "logger" | "metrics" | "onBug"> & {
+    readonly processor: Pick<World["processor"], "readCores" | "readBusyMs">;
+  };
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly owned: OwnedPartitions;

@@ -205,6 +205,12 @@ export const WEIR_SETTINGS = [
     },
   ),
   ours(
+    "segment.zstd.yield",
+    "boolean",
+    null,
+    "Whether uploads use level 1, and then store blocks uncompressed, while processors are scarce. Merging compresses those blocks later. Default: true, unless `segment.zstd.level` is set.",
+  ),
+  ours(
     "cost.write.requests",
     "double",
     "0.005",

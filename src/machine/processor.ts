@@ -1,13 +1,20 @@
-/** How much processor time this process may use, and how busy its event loop is. */
+/** How much processor time this process may use, how much is left, and how busy its event loop is. */
 import { availableParallelism } from "node:os";
 import { readCoreLimit } from "../config/memory-limit.ts";
 import { readText } from "./process-place.ts";
+
+/** The unit of /proc/stat on every architecture that Weir runs on. */
+const TICK_MS = 10;
 
 export interface Processor {
   /** It may be a fraction. */
   readCores(): number;
   /** For how long the event loop has run, or has waited for a core. NaN: the kernel does not say it. */
   readBusyMs(): number;
+  /** Processor time of all threads of this process. */
+  readUsedMs(): number;
+  /** For how long the cores that this process may run on have been idle, summed. NaN: the kernel does not say it. */
+  readIdleMs(): number;
 }
 
 export class SystemProcessor implements Processor {
@@ -20,4 +27,28 @@ export class SystemProcessor implements Processor {
     const [runningNs = Number.NaN, waitingNs = Number.NaN] = readText("/proc/thread-self/schedstat")?.split(" ").map(Number) ?? [];
     return (runningNs + waitingNs) / 1e6;
   }
+
+  readUsedMs(): number {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  }
+
+  readIdleMs(): number {
+    return sumIdleMs(readText("/proc/stat") ?? "", readText("/proc/self/status") ?? "");
+  }
+}
+
+/** Of the texts of /proc/stat and /proc/self/status. A core that waits for a device is idle too. */
+export function sumIdleMs(stat: string, status: string): number {
+  const allowed =
+    /^Cpus_allowed_list:\s*(\S+)/m
+      .exec(status)?.[1]
+      ?.split(",")
+      .map((range) => range.split("-").map(Number)) ?? [];
+  let ticks = 0;
+  for (const [, core, idle, waiting] of stat.matchAll(/^cpu(\d+) \d+ \d+ \d+ (\d+) (\d+)/gm)) {
+    if (allowed.some((range) => Number(core) >= range[0]! && Number(core) <= range.at(-1)!)) ticks += Number(idle) + Number(waiting);
+  }
+  // Some sandboxes show only zeros.
+  return ticks === 0 ? Number.NaN : ticks * TICK_MS;
 }

@@ -1,9 +1,10 @@
 /**
- * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does three things:
+ * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does four things:
  *
  * 1. It merges the small objects of its uploads. That happens earlier when many have gathered.
  * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
  * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
+ * 4. While processors are spare, it compresses what uploads left uncompressed for lack of them.
  *
  * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds its
  * ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
@@ -34,6 +35,9 @@ const CHECKS_PER_INTERVAL = 60;
 const RETENTION_SHARE = 1 / 8;
 /** Merging again and reclaiming each pause after about this time, so that new uploads are merged in between. */
 const STEP_SECONDS = 120;
+
+/** Compressed in one pass. Between passes the processors are looked at again. */
+const YIELDED_INPUTS = 8;
 
 /** What one range of a topic may span. */
 export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: TopicRules): RangeLimits {
@@ -107,7 +111,8 @@ export class Merging {
     await this.#attempt(() => this.#mergeUploads(isDue ? 2 : MANY_INPUTS));
     const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
     const hasMoreDead = isThorough && (await this.#attempt(() => this.#reclaimer.run(listStreams, stepBytes, signal)));
-    this.#isBehind = hasMoreTiers === true || hasMoreDead === true;
+    const hasMoreYielded = isThorough && (await this.#attempt(() => this.#compressYielded(stepBytes)));
+    this.#isBehind = hasMoreTiers === true || hasMoreDead === true || hasMoreYielded === true;
   }
 
   async #attempt<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
@@ -168,6 +173,28 @@ export class Merging {
     if (result.outputCount === 0) return false;
     logger.info("merge.tiered", "ranges of segment objects were merged again", { ...result, partitions: chosen.length });
     return bytes >= maxBytes || result.inputCount < inputs.size;
+  }
+
+  /** Writes about `maxBytes` at most. Answers true when it has left work undone. */
+  async #compressYielded(maxBytes: number): Promise<boolean> {
+    const { merger, metadata, topicRules, config, logger } = this.#options;
+    if (!merger.hasSpareProcessors()) return false;
+    // A replaced object stays for a while. If retention deletes the records about as soon, a copy only adds bytes.
+    const isKeptLong = ({ topicId }: StreamId): boolean => {
+      const { isDeleted, retentionMs } = topicRules.get(metadata.image.getTopicById(topicId)!);
+      return !isDeleted || retentionMs < 0 || retentionMs > 2 * config.getNumber("replaced.object.retention.ms");
+    };
+    const keys = await merger.findYielded(this.#listStreams(findTierLimits, isKeptLong));
+    let bytes = 0;
+    for (let at = 0; at < keys.length; at += YIELDED_INPUTS) {
+      if (bytes >= maxBytes || !merger.hasSpareProcessors()) return bytes > 0;
+      const inputs = new Set(keys.slice(at, at + YIELDED_INPUTS));
+      const result = await merger.merge(this.#listStreams(findTierLimits), inputs, this.#tasks.signal, true);
+      if (result.outputCount > 0)
+        logger.info("merge.compressed", "blocks that uploads had left uncompressed were compressed", { ...result });
+      bytes += result.outputBytes;
+    }
+    return false;
   }
 
   #planTiers({ stream, keepFrom = 0, ...limits }: MergeStream): readonly (readonly CommittedRange[])[] {

@@ -41,6 +41,9 @@ export interface Addon {
    */
   zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number>;
 
+  /** As in `base/jobs.ts`. Until it settles nobody else reads, writes, transfers or frees the arrays. */
+  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number>;
+
   /**
    * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0, 1, 2, ..., more
    * content than `maxContentBytes`, or a timestamp beyond 2^53. Else greatest timestamp (-1: none is set), least one that is set (Infinity:

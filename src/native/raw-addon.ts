@@ -15,6 +15,7 @@ export interface RawAddon extends KeyTables {
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
   zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number>;
+  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number>;
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
 }
 

@@ -18,6 +18,8 @@ import { Rewriter } from "./compaction/rewriter.ts";
 import type { TrimBatch } from "./merge/block-joiner.ts";
 import { Merger } from "./merge/merger.ts";
 import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
+import { CompressionBudget, type ProcessorTimes } from "./segment/compression-budget.ts";
+import type { IsBatchCompressed } from "./segment/data-block.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged, segmentMissing } from "./segment/segment-format.ts";
 import type { MovableStorage, OpenStreamOptions, RangeReader, Storage, StorageState } from "./storage.ts";
 import { CatchUpReader } from "./stream/catch-up-reader.ts";
@@ -31,7 +33,7 @@ import type { StreamLog } from "./stream/stream-log.ts";
 import { type Lsn, type Reservation, type Stream, type StreamId, type StreamKey, streamKey, type WalPosition } from "./types.ts";
 import type { MakeObjectKey } from "./upload/object-keys.ts";
 import { ObjectWriter } from "./upload/object-writer.ts";
-import { type IsBatchCompressed, PartBuilder } from "./upload/part-builder.ts";
+import { PartBuilder } from "./upload/part-builder.ts";
 import { Uploader } from "./upload/uploader.ts";
 import type { DamageReport, RecoveredEntry, Wal } from "./wal/wal.ts";
 
@@ -64,6 +66,8 @@ export interface LocalStorageOptions {
   readonly keepsTailShort?: boolean;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;
+  /** Compression yields when these processors are scarce. Default: it never does. */
+  readonly yieldsTo?: ProcessorTimes | undefined;
   /** For tests: memory of uploads that is used again is filled with poison first. */
   readonly poisonReleased?: boolean;
   /** Default 4. */
@@ -89,6 +93,7 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #retry: EndlessRetry;
   readonly #walRetry: EndlessRetry;
   readonly #writer: ObjectWriter;
+  readonly #compression: CompressionBudget;
   readonly #uploader: Uploader;
   /** Private memory by purpose: each is 0 when nothing is under way. */
   readonly #sliceBudget: MemoryBudget;
@@ -149,10 +154,11 @@ export class LocalStorage implements Storage, MovableStorage {
     });
     this.#walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
     this.#writer = new ObjectWriter({ ...lasting, retry: this.#retry });
+    this.#compression = new CompressionBudget(lasting);
     this.#uploader = new Uploader({
       ...lasting,
       writer: this.#writer,
-      builder: new PartBuilder({ ...lasting, zstdLevel: options.segmentZstdLevel }),
+      builder: new PartBuilder({ ...lasting, compression: this.#compression }),
       retry: this.#retry,
       walRetry: this.#walRetry,
       budget: this.#uploadBudget,
@@ -400,7 +406,7 @@ export class LocalStorage implements Storage, MovableStorage {
 
   get #rewriting() {
     const { segmentZstdLevel: zstdLevel, uploadSizeBytes: objectBytes } = this.#lasting;
-    return { ...this.#lasting, zstdLevel, objectBytes, writer: this.#writer, budget: this.#uploadBudget };
+    return { ...this.#lasting, zstdLevel, objectBytes, compression: this.#compression, writer: this.#writer, budget: this.#uploadBudget };
   }
 
   noteCompacted(id: StreamId, endOffset: number): void {

@@ -1,7 +1,6 @@
 /** What the verbs get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to read. */
 import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
-import { SystemJobs } from "../../base/system/system-jobs.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { parseObjectStore } from "../../config/places.ts";
@@ -32,11 +31,12 @@ export async function withBucket<T>(options: StartOptions, body: (session: Bucke
       exitCode: 2,
     });
   }
-  const { crc32c, zstdDecompressInto } = loadAddon();
+  const addon = loadAddon();
+  const { crc32c } = addon;
   // A pause between two tries must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
-  const world = { clock, random: new SystemRandom(), logger, crc32c, jobs: new SystemJobs(zstdDecompressInto) };
+  const world = { clock, random: new SystemRandom(), logger, crc32c, jobs: addon };
   const parts = { ...world, metrics: new PrometheusMetrics(), isReadOnly: true };
   const bucket = await openObjectStore(objectStore, parts);
   try {

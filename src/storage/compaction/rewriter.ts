@@ -12,11 +12,12 @@ import { Turns } from "../../base/turns.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import { type RangeLimits, RangeSpan } from "../merge/merge-plan.ts";
 import type { CommittedRange, ObjectReplacementPort, RangeCompaction } from "../ports.ts";
-import { DataBlock } from "../segment/data-block.ts";
+import { DataBlock, type IsBatchCompressed } from "../segment/data-block.ts";
 import { repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
 import { type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
+import { isYieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { BlockScanner, type BlockScannerOptions, SCAN_BYTES, type ScannedBlock } from "./block-scanner.ts";
 
@@ -25,6 +26,7 @@ export interface RewriterOptions extends BlockScannerOptions {
   readonly writer: ObjectWriter;
   readonly clock: Clock;
   readonly zstdLevel: number;
+  readonly isBatchCompressed: IsBatchCompressed;
   readonly objectBytes: number;
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
@@ -214,8 +216,9 @@ class Output {
     return this.storedBytes + leftShare * next.sizeBytes <= this.#options.objectBytes && this.span.hasRoom(next, limits);
   }
 
-  async add({ block, batchCount, entry }: ScannedBlock, rules: RewriteRules): Promise<void> {
+  async add({ block, batchCount, entry, range }: ScannedBlock, rules: RewriteRules): Promise<void> {
     const { term } = entry;
+    const hasYielded = isYieldedKey(range.objectKey) && this.#options.zstdLevel > 0;
     if (term !== this.#term) await this.#closeBlock();
     this.#term = term;
     for (let batch = 0; batch < batchCount; batch += 1) {
@@ -228,7 +231,7 @@ class Output {
       if (this.#pending.length > 0 && this.#pendingBytes + kept.bytes.length > BLOCK_TARGET_BYTES) await this.#closeBlock();
       this.#pending.push({ ...kept, ...offsets });
       this.#pendingBytes += kept.bytes.length;
-      this.#isCompressed ||= entry.codec === CODEC_ZSTD;
+      this.#isCompressed ||= entry.codec === CODEC_ZSTD || (hasYielded && !this.#options.isBatchCompressed(old, 0));
     }
   }
 

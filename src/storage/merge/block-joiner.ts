@@ -1,5 +1,6 @@
 /**
- * Makes one block of several: the same batches, byte for byte, in one directory. Only what was compressed by us is compressed again.
+ * Makes one block of several: the same batches, byte for byte, in one directory. What we had compressed is compressed again. So is
+ * what an upload left uncompressed for lack of processor time, if the caller has that time now.
  *
  * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
  */
@@ -7,12 +8,13 @@ import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { DataBlock } from "../segment/data-block.ts";
+import { DataBlock, type IsBatchCompressed } from "../segment/data-block.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { repackBlock } from "../segment/repack-block.ts";
 import { type BlockCodec, CODEC_ZSTD, segmentDamaged } from "../segment/segment-format.ts";
 import type { FinishedBlock } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
+import { isYieldedKey } from "../upload/object-keys.ts";
 import type { PlannedJoin, SourceBlock } from "./merge-plan.ts";
 
 /** The batch without its records below `offset`. It still covers the same offsets. */
@@ -20,6 +22,7 @@ export type TrimBatch = (batch: Uint8Array, offset: number) => Uint8Array;
 
 export interface BlockJoinerOptions {
   readonly trimBatch: TrimBatch;
+  readonly isBatchCompressed: IsBatchCompressed;
   readonly jobs: Jobs;
   readonly crc32c: Crc32c;
   readonly zstdLevel: number;
@@ -46,17 +49,24 @@ interface Batch {
   readonly maxTimestampMs: number;
 }
 
-/** Checks every block that it takes, and rejects with DamagedSource. */
+/** Whether the join may stay uncompressed only because an upload had no processor time for it. */
+export function hasYielded(join: PlannedJoin): boolean {
+  return join.every(({ entry }) => entry.codec !== CODEC_ZSTD) && join.some(({ index }) => isYieldedKey(index.objectKey));
+}
+
+/** Checks every block that it takes, and rejects with DamagedSource. `catchesUp`: a join that has yielded is compressed. */
 export async function joinBlocks(
   stream: StreamId,
   join: PlannedJoin,
   getStored: GetStored,
+  catchesUp: boolean,
   options: BlockJoinerOptions,
 ): Promise<FinishedBlock> {
-  const { jobs, crc32c, zstdLevel, trimBatch } = options;
+  const { jobs, crc32c, zstdLevel, trimBatch, isBatchCompressed } = options;
   const [first] = join;
   assert(first !== undefined, "a block is made of at least one");
-  const isCopied = join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
+  const isOwed = catchesUp && hasYielded(join);
+  const isCopied = !isOwed && join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
   const batches: Batch[] = [];
   for (const source of join) {
     const { index, entry } = source;
@@ -75,7 +85,8 @@ export async function joinBlocks(
     const { index, entry } = first;
     throw new DamagedSource(index.objectKey, `${index.describeBlock(stream, entry)} has no batch that the metadata log names`);
   }
-  const isCompressed = join.some(({ entry }) => entry.codec === CODEC_ZSTD);
+  const plainLead = batches.reduce((sum, { bytes }) => sum + (isBatchCompressed(bytes, 0) ? -bytes.length : bytes.length), 0);
+  const isCompressed = isOwed ? plainLead > 0 : join.some(({ entry }) => entry.codec === CODEC_ZSTD);
   const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
   return {
     ...(await repackBlock(makeBlock(batches), isCompressed, jobs, zstdLevel)),

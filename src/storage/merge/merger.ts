@@ -18,15 +18,16 @@ import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacementPort, Replacement } from "../ports.ts";
-import { rawBlockBytes } from "../segment/data-block.ts";
+import type { CompressionBudget } from "../segment/compression-budget.ts";
+import { type IsBatchCompressed, rawBlockBytes } from "../segment/data-block.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
 import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
-import { isMergedKey, mergedKey } from "../upload/object-keys.ts";
+import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
-import { DamagedSource, joinBlocks, type TrimBatch } from "./block-joiner.ts";
+import { DamagedSource, hasYielded, joinBlocks, type TrimBatch } from "./block-joiner.ts";
 import { InputBytes } from "./input-bytes.ts";
 import { findRuns, type MergeLimits, type MergeRun, OUTPUT_MEMORY_SHARE, type PlannedRun, packRuns, planRun } from "./merge-plan.ts";
 
@@ -42,6 +43,8 @@ export interface MergerOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly zstdLevel: number;
+  readonly compression: Pick<CompressionBudget, "hasRoom">;
+  readonly isBatchCompressed: IsBatchCompressed;
   readonly trimBatch: TrimBatch;
   /** Of a merged object, about. */
   readonly objectBytes: number;
@@ -75,11 +78,15 @@ export interface MergeResult {
 interface Output {
   readonly bytes: Uint8Array;
   readonly replacements: readonly Replacement[];
+  /** Some blocks still wait for their compression. */
+  readonly hasYielded: boolean;
 }
 
 interface Pass {
   readonly indexes: ReadonlyMap<string, SegmentIndex>;
   readonly signal: AbortSignal;
+  /** Blocks that uploads left uncompressed are compressed, even if processors become scarce. */
+  readonly mustCompress: boolean;
   outputCount: number;
   outputBytes: number;
 }
@@ -144,6 +151,23 @@ export class Merger {
     return keys;
   }
 
+  hasSpareProcessors(): boolean {
+    return this.#options.compression.hasRoom();
+  }
+
+  /** Keys of the objects in which these streams have blocks that wait for their compression. */
+  async findYielded(streams: readonly MergeStream[]): Promise<readonly string[]> {
+    const keys = new Set<string>();
+    const turns = new Turns(this.#options.clock);
+    for (const { stream, keepFrom = 0 } of streams) {
+      for (const { objectKey, endOffset } of this.#options.ranges.getRanges(stream)) {
+        if (isYieldedKey(objectKey) && endOffset > keepFrom && this.canCopy(stream, objectKey)) keys.add(objectKey);
+      }
+      if (turns.isOver) await turns.next();
+    }
+    return [...keys];
+  }
+
   #forgetOldDamage(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#damaged.size > 0 && nowMs - this.#damageClearedMs < DAMAGE_RETRY_MS) return;
@@ -171,15 +195,20 @@ export class Merger {
 
   /**
    * One pass over the oldest `inputs`, as many as their indexes fit in memory. Rejects with a Trouble when the store or the log do not
-   * answer, or with `signal.reason`.
+   * answer, or with `signal.reason`. `mustCompress`: as in `Pass`.
    */
-  async merge(streams: readonly MergeStream[], inputs: ReadonlySet<string>, signal: AbortSignal): Promise<MergeResult> {
+  async merge(
+    streams: readonly MergeStream[],
+    inputs: ReadonlySet<string>,
+    signal: AbortSignal,
+    mustCompress = false,
+  ): Promise<MergeResult> {
     const { objectBytes, budget } = this.#options;
     const { keys, indexBytes } = this.#chooseInputs(inputs);
     const lease = await budget.acquire(OUTPUT_MEMORY_SHARE * objectBytes + indexBytes, signal);
     try {
       const indexes = await this.#readIndexes(keys, indexBytes + DEAD_INDEX_SHARE * objectBytes, signal);
-      const pass: Pass = { indexes, signal, outputCount: 0, outputBytes: 0 };
+      const pass: Pass = { indexes, signal, mustCompress, outputCount: 0, outputBytes: 0 };
       const runs = this.#plan(streams, indexes);
       for await (const packed of packRuns(runs, objectBytes)) await this.#mergeRuns(packed, pass);
       return { inputCount: indexes.size, outputCount: pass.outputCount, outputBytes: pass.outputBytes };
@@ -293,7 +322,7 @@ export class Merger {
       const built = await this.#build(runs, pass);
       if ("bytes" in built) {
         const sizeBytes = built.bytes.length;
-        const objectKey = await writer.write(built.bytes, pass.signal, mergedKey);
+        const objectKey = await writer.write(built.bytes, pass.signal, (key) => mergedKey(built.hasYielded ? yieldedKey(key) : key));
         await replacements.replaceRanges({ objectKey, objectSizeBytes: sizeBytes, replacements: built.replacements });
         pass.outputCount += 1;
         pass.outputBytes += sizeBytes;
@@ -315,21 +344,25 @@ export class Merger {
     return port.findRange(stream, first.baseOffset)?.objectKey === first.objectKey;
   }
 
-  async #build(runs: readonly PlannedRun[], { indexes, signal }: Pass): Promise<Output | { readonly damaged: PlannedRun }> {
+  async #build(runs: readonly PlannedRun[], { indexes, signal, mustCompress }: Pass): Promise<Output | { readonly damaged: PlannedRun }> {
     const { store, cache, crc32c, clock } = this.#options;
+    const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
+    const catchesUp = isOwed && (mustCompress || this.hasSpareProcessors());
     const input = await InputBytes.read(store, runs, signal);
     const incomplete = runs.find((run) => run.ranges.some(({ objectKey }) => input.missing.has(objectKey)));
     if (incomplete !== undefined) {
       for (const objectKey of input.missing) this.#noteDamage(incomplete.stream, objectKey, `segment object ${objectKey} is missing`);
       return { damaged: incomplete };
     }
+    const turns = new Turns(clock);
     const sections: { readonly run: PlannedRun; readonly blocks: readonly FinishedBlock[]; readonly checkpoint: Uint8Array | undefined }[] =
       [];
     for (const run of runs) {
       try {
         const blocks: FinishedBlock[] = [];
         for (const join of run.joins) {
-          blocks.push(await joinBlocks(run.stream, join, input.get, this.#options));
+          blocks.push(await joinBlocks(run.stream, join, input.get, catchesUp, this.#options));
+          if (turns.isOver) await turns.next();
         }
         const index = run.checkpoint && indexes.get(run.checkpoint.objectKey);
         const entry = index?.findStream(run.stream);
@@ -347,7 +380,6 @@ export class Merger {
     const storedBytes = blocks.reduce((sum, { stored }) => sum + stored.length, 0);
     const checkpointBytes = sections.reduce((sum, { checkpoint }) => sum + (checkpoint?.length ?? 0), 0);
     const writer = new SegmentWriter(allocateUnfilled(segmentBytes(runs.length, blocks.length, storedBytes, checkpointBytes)), crc32c);
-    const turns = new Turns(clock);
     for (const { run, blocks: own, checkpoint } of sections) {
       assert((checkpoint === undefined) === (run.checkpoint === undefined), "a checkpoint was read where one moves");
       writer.beginStream(run.stream, checkpoint && { bytes: checkpoint, endOffset: run.checkpoint!.endOffset });
@@ -356,7 +388,11 @@ export class Merger {
         if (turns.isOver) await turns.next();
       }
     }
-    return { bytes: writer.finish(), replacements: sections.map((section) => toReplacement(section.run, section.blocks)) };
+    return {
+      bytes: writer.finish(),
+      replacements: sections.map((section) => toReplacement(section.run, section.blocks)),
+      hasYielded: isOwed && !catchesUp,
+    };
   }
 
   /** Without a stream, nothing in the object can be read. */

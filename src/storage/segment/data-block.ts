@@ -1,6 +1,6 @@
 /**
- * The raw content of one block: a directory of batches, then the batches (drawn in `segment-format.ts`). One class serves both sides: the
- * uploader fills a new one in place, a reader opens one over decompressed bytes.
+ * The raw content of one block: a directory of batches, then the batches (drawn in `segment-format.ts`). One class serves both sides:
+ * merging fills a new one, a reader opens one over decompressed bytes. Uploads write the directory straight into their object.
  */
 import { assert } from "../../base/assert.ts";
 import { getInt64, getUint64, setInt64, setUint64 } from "./integers.ts";
@@ -9,6 +9,33 @@ import { BATCH_ENTRY_BYTES, BLOCK_HEADER_BYTES, segmentDamaged } from "./segment
 /** Raw bytes of a block with `batchCount` batches of `payloadBytes` together. */
 export function rawBlockBytes(batchCount: number, payloadBytes: number): number {
   return BLOCK_HEADER_BYTES + BATCH_ENTRY_BYTES * batchCount + payloadBytes;
+}
+
+/** Whether the batch at bytes[start] was compressed by its producer. The layer above knows the batch header. */
+export type IsBatchCompressed = (bytes: Uint8Array, start: number) => boolean;
+
+/** Of the block that begins at `start`. */
+export function writeBatchCount(view: DataView, start: number, batchCount: number): void {
+  view.setUint32(start, batchCount);
+}
+
+/** Enters batch `i` of `n` in the directory of the block that begins at `start`. */
+export function writeBatchEntry(
+  view: DataView,
+  start: number,
+  n: number,
+  i: number,
+  baseOffset: number,
+  lastOffset: number,
+  maxTimestampMs: number,
+  length: number,
+): void {
+  assert(i < n && lastOffset >= baseOffset && length > 0, "a batch fits its block");
+  const columns = start + BLOCK_HEADER_BYTES;
+  setUint64(view, columns + 8 * i, baseOffset);
+  setUint64(view, columns + 8 * (n + i), lastOffset);
+  setInt64(view, columns + 8 * (2 * n + i), maxTimestampMs);
+  view.setUint32(columns + 24 * n + 4 * i, length);
 }
 
 export class DataBlock {
@@ -37,18 +64,13 @@ export class DataBlock {
   ): DataBlock {
     assert(batchCount > 0, "a block holds at least one batch");
     const block = new DataBlock(memory.subarray(0, rawBlockBytes(batchCount, payloadBytes)), batchCount);
-    block.#view.setUint32(0, batchCount);
+    writeBatchCount(block.#view, 0, batchCount);
     return block;
   }
 
   /** Enters batch `i` in the directory; returns where its `length` bytes belong in `bytes`. */
   addBatch(i: number, baseOffset: number, lastOffset: number, maxTimestampMs: number, length: number): number {
-    const n = this.batchCount;
-    assert(i < n && lastOffset >= baseOffset && length > 0, "a batch fits its block");
-    setUint64(this.#view, BLOCK_HEADER_BYTES + 8 * i, baseOffset);
-    setUint64(this.#view, BLOCK_HEADER_BYTES + 8 * (n + i), lastOffset);
-    setInt64(this.#view, BLOCK_HEADER_BYTES + 8 * (2 * n + i), maxTimestampMs);
-    this.#view.setUint32(BLOCK_HEADER_BYTES + 24 * n + 4 * i, length);
+    writeBatchEntry(this.#view, 0, this.batchCount, i, baseOffset, lastOffset, maxTimestampMs, length);
     const start = this.#starts[i] ?? 0;
     assert(start + length <= this.bytes.length, "the batches fit the block's size");
     this.#starts[i + 1] = start + length;

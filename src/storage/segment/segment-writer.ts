@@ -1,5 +1,5 @@
 /** Puts finished blocks and checkpoints together into one segment object (format: `segment-format.ts`). Pure; does no IO. */
-import { assert } from "../../base/assert.ts";
+import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { setInt64, setUint64 } from "./integers.ts";
@@ -34,10 +34,15 @@ export function segmentBytes(streamCount: number, blockCount: number, storedByte
   return format.HEADER_BYTES + storedBytes + checkpointBytes + indexBytes(streamCount, blockCount) + format.FOOTER_BYTES;
 }
 
+const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
 /** Streams in the order in which an object holds them. */
 export function compareStreams(a: StreamId, b: StreamId): number {
   if (a.topicId === b.topicId) return a.partition - b.partition;
-  return Buffer.compare(format.topicIdBytes(a.topicId), format.topicIdBytes(b.topicId)) || a.partition - b.partition;
+  // The order of the ids' bytes, without decoding them.
+  let at = 0;
+  while (a.topicId.charCodeAt(at) === b.topicId.charCodeAt(at)) at += 1;
+  return BASE64URL_DIGITS.indexOf(a.topicId.charAt(at)) - BASE64URL_DIGITS.indexOf(b.topicId.charAt(at));
 }
 
 export function writeSegment(sections: readonly StreamSection[], crc32c: Crc32c): Uint8Array {
@@ -54,8 +59,11 @@ export function writeSegment(sections: readonly StreamSection[], crc32c: Crc32c)
   return writer.finish();
 }
 
+type BlockFacts = Omit<FinishedBlock, "stored">;
+
 /** A block of which the object has the bytes. */
-interface PlacedBlock extends Omit<FinishedBlock, "stored"> {
+interface PlacedBlock {
+  readonly facts: BlockFacts;
   readonly position: number;
   readonly storedBytes: number;
   readonly checksum: number;
@@ -83,25 +91,38 @@ export class SegmentWriter {
     this.#position = format.HEADER_BYTES;
   }
 
+  /** Where the next block goes. */
+  get position(): number {
+    return this.#position;
+  }
+
   /** In the order of `compareStreams`. */
   beginStream(stream: StreamId, checkpoint: StreamSection["checkpoint"]): void {
     const last = this.#streams.at(-1);
-    assert(last === undefined || compareStreams(last.stream, stream) < 0, `stream ${streamKey(stream)} has one section, in order`);
-    this.#streams.push({ stream, checkpoint, topicId: format.topicIdBytes(stream.topicId), blocks: [] });
+    if (last !== undefined && compareStreams(last.stream, stream) >= 0)
+      throw new AssertionFailure(`stream ${streamKey(stream)} has one section, in order`);
+    const topicId = last?.stream.topicId === stream.topicId ? last.topicId : format.topicIdBytes(stream.topicId);
+    if (topicId.length !== 16) throw new AssertionFailure(`topic id ${stream.topicId} is 16 bytes of base64url`);
+    this.#streams.push({ stream, checkpoint, topicId, blocks: [] });
   }
 
-  /** Of the stream that was begun last, in offset order. `block.stored` is copied. */
-  addBlock(block: FinishedBlock): void {
+  /** Of the stream that was begun last, in offset order. `stored` is copied. */
+  addBlock({ stored, ...facts }: FinishedBlock): void {
+    this.#object.set(stored, this.#position);
+    this.takeBlock(this.#position, stored.length, facts);
+  }
+
+  /** As `addBlock`, for a block that lies in the target already, at `position` or behind it. */
+  takeBlock(start: number, storedBytes: number, facts: BlockFacts): void {
     const blocks = this.#streams.at(-1)?.blocks;
     assert(blocks !== undefined, "a block belongs to a stream");
-    const next = blocks.at(-1)?.endOffset ?? -1;
-    assert(block.baseOffset >= next && block.endOffset > block.baseOffset && block.batchCount > 0, "blocks of a stream ascend");
-    const { stored, ...entry } = block;
+    const next = blocks.at(-1)?.facts.endOffset ?? -1;
+    assert(facts.baseOffset >= next && facts.endOffset > facts.baseOffset && facts.batchCount > 0, "blocks of a stream ascend");
     const position = this.#position;
-    this.#object.set(stored, position);
-    this.#position += stored.length;
-    const checksum = this.#crc32c(this.#object, position, this.#position);
-    blocks.push({ ...entry, position, storedBytes: stored.length, checksum });
+    assert(start >= position && start + storedBytes <= this.#object.length, "a block lies behind those that the object has");
+    if (start > position) this.#object.copyWithin(position, start, start + storedBytes);
+    this.#position += storedBytes;
+    blocks.push({ facts, position, storedBytes, checksum: this.#crc32c(this.#object, position, this.#position) });
   }
 
   /** Checkpoints, index and footer; answers the object, a view of the target. */
@@ -132,11 +153,11 @@ function writeHeader(object: Uint8Array, view: DataView, crc32c: Crc32c): void {
 function writeBlockEntries(view: DataView, streams: readonly WrittenStream[], indexPosition: number): void {
   let entry = indexPosition + format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * streams.length;
   for (const { blocks } of streams) {
-    for (const block of blocks) {
-      setUint64(view, entry, block.position);
-      view.setUint32(entry + 8, block.storedBytes);
+    for (const { facts: block, position, storedBytes, checksum } of blocks) {
+      setUint64(view, entry, position);
+      view.setUint32(entry + 8, storedBytes);
       view.setUint32(entry + 12, block.rawBytes);
-      view.setUint32(entry + 16, block.checksum);
+      view.setUint32(entry + 16, checksum);
       view.setInt32(entry + 20, block.term);
       setUint64(view, entry + 24, block.baseOffset);
       setUint64(view, entry + 32, block.endOffset);
@@ -166,7 +187,6 @@ function writeStreams(
   let position = places.checkpointPosition;
   let firstBlock = 0;
   for (const { stream, checkpoint, topicId, blocks } of streams) {
-    assert(topicId.length === 16, `topic id ${stream.topicId} is 16 bytes of base64url`);
     object.set(topicId, entry);
     view.setInt32(entry + 16, stream.partition);
     view.setUint32(entry + 20, firstBlock);

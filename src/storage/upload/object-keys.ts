@@ -7,6 +7,19 @@ import type { Random } from "../../base/random.ts";
 export type MakeObjectKey = () => string;
 
 const MERGED_SUFFIX = "-merged";
+const YIELDED_SUFFIX = "-raw";
+
+/**
+ * The name of an object with blocks that were left uncompressed for lack of processor time. The name is all that records it, so releases
+ * that do not know it read the object like any other. `mergedKey` comes after it.
+ */
+export function yieldedKey(key: string): string {
+  return key + YIELDED_SUFFIX;
+}
+
+export function isYieldedKey(key: string): boolean {
+  return key.endsWith(YIELDED_SUFFIX) || key.endsWith(YIELDED_SUFFIX + MERGED_SUFFIX);
+}
 
 /** The name of an object that is made of others. */
 export function mergedKey(key: string): string {

@@ -1,28 +1,29 @@
 /**
- * Reads a planned part's batches from ring or device into private memory, compresses them off the event loop and puts the object
- * together. Never keeps a view of the ring.
+ * Makes the object of a planned part, a group of blocks at a time. Batches are copied once, from ring or device to the end of the object.
+ * One job compresses the group's blocks where they lie, and the blocks then move together. Never keeps a view of the ring.
  */
-import { BufferPool, freeNow } from "../../base/buffer-pool.ts";
+import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
-import { DataBlock, rawBlockBytes } from "../segment/data-block.ts";
-import { type BlockCodec, CODEC_NONE, CODEC_ZSTD } from "../segment/segment-format.ts";
-import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
+import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
+import type { CompressionBudget } from "../segment/compression-budget.ts";
+import { type IsBatchCompressed, rawBlockBytes } from "../segment/data-block.ts";
+import { compareStreams, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
-import type { PayloadPlace, Wal } from "../wal/wal.ts";
-import type { PlannedBlock, PlannedPart } from "./upload-plan.ts";
-
-/** Whether the batch at bytes[start] was compressed by its producer. The layer above knows the batch header. */
-export type IsBatchCompressed = (bytes: Uint8Array, start: number) => boolean;
+import type { Wal } from "../wal/wal.ts";
+import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
+import { GatheredBlock } from "./gathered-block.ts";
+import type { PlannedPart } from "./upload-plan.ts";
 
 export interface PartBuilderOptions {
   readonly wal: Wal;
   readonly jobs: Jobs;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
-  readonly zstdLevel: number;
+  readonly metrics: Metrics;
+  readonly compression: CompressionBudget;
   readonly isBatchCompressed: IsBatchCompressed;
   /** Memory for about two objects of this payload is kept for the next ones. */
   readonly uploadSizeBytes: number;
@@ -33,177 +34,150 @@ export interface PartBuilderOptions {
 /** An object ready to be written. */
 export interface BuiltObject {
   readonly bytes: Uint8Array;
+  /** Some blocks were left uncompressed for lack of processor time. */
+  readonly hasYielded: boolean;
   /** The memory may be used for another object: nobody reads `bytes` any more. Without it the garbage collector takes it. */
   reuse(): void;
 }
 
-interface WaitingBlock {
-  readonly run: PlannedPart["runs"][number];
-  readonly planned: PlannedBlock;
+/** How much of an upload is done at once. */
+interface Pace {
+  /** Copied in one turn of the event loop. */
+  readonly groupBytes: number;
+  /** Blocks that are read from the device side by side. */
+  readonly reads: number;
+  readonly jobs: number;
 }
 
-/** Of one stream. */
-const PARALLEL_BLOCKS = 2;
-/**
- * Of any streams, while somebody waits. Each group waits for a turn of the event loop, and hundreds of partitions have a small block each.
- */
-const URGENT_PARALLEL_BLOCKS = 128;
+const USUAL: Pace = { groupBytes: 1024 * 1024, reads: 2, jobs: 1 };
+/** While somebody waits for the upload. */
+const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, reads: 128, jobs: 4 };
+const MAX_GROUP_BYTES = 8 * 1024 * 1024;
+/** The bookkeeping for a batch takes as long as copying this much. */
+const BATCH_WORK_BYTES = 512;
 /** Index, directories, checkpoints. */
 const OVERHEAD_BYTES = 64 * 1024;
-/** Blocks under way. */
-const RETAINED_BLOCK_BYTES = 8 * 1024 * 1024;
 /** A compressed block larger than this part of the raw one is not worth its decompressions. */
 const WORTHWHILE_RATIO = 0.95;
 /** Blocks of a stream stored without trying after one that was not worthwhile. */
 const BLOCKS_NOT_TRIED = 15;
 const MEMORY_IDLE_MS = 5_000;
-/**
- * Copied in one turn of the event loop: nothing interrupts it where nothing is compressed, and a whole object takes hundreds of
- * milliseconds.
- */
-const TURN_BYTES = 512 * 1024;
-/** The same while somebody waits for the upload: producers write on meanwhile, and each turn of a busy event loop is long. */
-const URGENT_TURN_BYTES = 4 * TURN_BYTES;
+/** The pool rounds lengths up by a quarter at most. */
+const RETAINED_OBJECTS = 2.5;
 
 export class PartBuilder {
   readonly #options: PartBuilderOptions;
   readonly #buffers: BufferPool;
   /** How many of a stream's next blocks are stored without trying to compress them. */
   readonly #untriedBlocks = new WeakMap<StreamLog, number>();
+  readonly #yieldedBytes: Counter;
 
   constructor(options: PartBuilderOptions) {
     this.#options = options;
-    const retainedBytes = 2 * options.uploadSizeBytes + RETAINED_BLOCK_BYTES;
     this.#buffers = new BufferPool({
       clock: options.clock,
-      retainedBytes,
+      retainedBytes: RETAINED_OBJECTS * options.uploadSizeBytes,
       idleMs: MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
     });
+    this.#yieldedBytes = options.metrics.counter(
+      "weir_upload_yielded_bytes_total",
+      "Bytes of record batches that uploads left uncompressed because processors were scarce. Merging compresses them later.",
+    );
   }
 
   /**
-   * Private memory that a build needs at most: the object with all blocks stored as they are, and as much again for blocks under way.
-   * `largestBlockBytes`: a large batch is a block by itself, and lies there compressed too.
+   * Private memory that a build needs at most: the object with all blocks stored as they are, and as much again for reads and for the
+   * store's copy. `largestBlockBytes`: a large batch is a block by itself, and lies there compressed too.
    */
   static memoryBytes(payloadBytes: number, largestBlockBytes = 0): number {
     return 2 * payloadBytes + OVERHEAD_BYTES + (largestBlockBytes > LARGE_BATCH_BYTES ? largestBlockBytes : 0);
   }
 
-  /** `isUrgent`: somebody waits for the upload now. */
+  /** `isUrgent`: somebody waits for the upload now. After a rejection jobs may still use the memory, so it is not used again. */
   async build(part: PlannedPart, isUrgent: () => boolean = () => false): Promise<BuiltObject> {
-    const runs = [...part.runs].sort((a, b) => compareStreams(a.log.id, b.log.id));
-    const buffer = this.#buffers.take(objectBytesAtMost(part));
-    const writer = new SegmentWriter(buffer, this.#options.crc32c);
-    const waiting = runs.flatMap((run) => run.blocks.map((planned) => ({ run, planned })));
-    let turnBytes = 0;
-    for (let next = 0; next < waiting.length; ) {
-      const together = takeGroup(waiting, next, isUrgent());
-      next += together.length;
-      const built = await Promise.all(together.map(({ run, planned }) => this.#buildBlock(run.log, planned)));
-      for (const [at, { block, release }] of built.entries()) {
-        const { run, planned } = together[at]!;
-        if (planned === run.blocks[0])
-          writer.beginStream(run.log.id, run.checkpoint && { bytes: run.checkpoint, endOffset: run.endOffset });
-        writer.addBlock(block);
-        turnBytes += block.rawBytes;
-        release();
+    const { wal, clock, crc32c, compression, isBatchCompressed } = this.#options;
+    const object = this.#buffers.take(objectBytesAtMost(part));
+    const view = new DataView(object.buffer, object.byteOffset, object.length);
+    const writer = new SegmentWriter(object, crc32c);
+    const blocks = listBlocks(part);
+    let hasYielded = false;
+    let seenLsn = wal.headLsn;
+    for (let next = 0; next < blocks.length; ) {
+      const pace = isUrgent() ? URGENT : USUAL;
+      // A busy event loop has few turns. Uploads stay ahead if each turn takes more than producers have added since the last one.
+      const addedBytes = (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
+      seenLsn = wal.headLsn;
+      const group = takeGroup(blocks, next, Math.min(Math.max(pace.groupBytes, 2 * addedBytes), MAX_GROUP_BYTES));
+      next += group.length;
+      let position = writer.position;
+      for (const block of group) position = block.copyFromRing(object, view, position, wal, isBatchCompressed);
+      const unread = group.filter((block) => !block.isWhole);
+      for (const some of divide(unread, pace.reads)) await Promise.all(some.map((block) => block.readRest(object, wal, isBatchCompressed)));
+
+      const wanted = compression.level === 0 ? [] : group.filter((block) => this.#shouldTry(block));
+      const level = wanted.length === 0 ? 0 : compression.chooseLevel();
+      if (level > 0)
+        await Promise.all(divide(wanted, Math.ceil(wanted.length / pace.jobs)).map((some) => this.#compress(object, some, level)));
+      else if (wanted.length > 0) {
+        hasYielded = true;
+        this.#yieldedBytes.add(wanted.reduce((sum, { planned }) => sum + planned.payloadBytes, 0));
       }
-      // Waiting for the compression has ended the turn. One more for each group would halve the speed of uploads on a busy broker.
-      if (built.some(({ block }) => block.codec === CODEC_ZSTD)) turnBytes = 0;
-      if (turnBytes < (isUrgent() ? URGENT_TURN_BYTES : TURN_BYTES)) continue;
-      turnBytes = 0;
-      await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
+      for (const block of group) block.addTo(writer);
+      // Waiting for the compression has ended the turn already.
+      if (level === 0 && next < blocks.length) await new Promise<void>((resolve) => clock.defer(resolve));
     }
-    return { bytes: writer.finish(), reuse: () => this.#buffers.give(buffer) };
+    return { bytes: writer.finish(), hasYielded, reuse: () => this.#buffers.give(object) };
   }
 
-  /** `release`: the block's bytes have been copied. A block that is never released is garbage. */
-  async #buildBlock(log: StreamLog, planned: PlannedBlock): Promise<{ block: FinishedBlock; release: () => void }> {
-    const { wal, isBatchCompressed } = this.#options;
-    const index = log.index;
-    const batchCount = planned.endSequence - planned.firstSequence;
-    const memory = this.#buffers.take(rawBlockBytes(batchCount, planned.payloadBytes));
-    const block = DataBlock.create(batchCount, planned.payloadBytes, memory);
-    let compressedBytes = 0;
-    let maxTimestampMs = index.maxTimestampMs(planned.firstSequence);
-    let maxTimestampBaseOffset = index.baseOffset(planned.firstSequence);
-    /** What the ring has no more, and where it belongs in the block. */
-    const places: PayloadPlace[] = [];
-    const starts: number[] = [];
-    const fill = (bytes: Uint8Array, start: number): void => {
-      block.bytes.set(bytes, start);
-      if (isBatchCompressed(block.bytes, start)) compressedBytes += bytes.length;
-    };
-    for (let sequence = planned.firstSequence; sequence < planned.endSequence; sequence += 1) {
-      const location = index.location(sequence);
-      const baseOffset = index.baseOffset(sequence);
-      const timestampMs = index.maxTimestampMs(sequence);
-      const start = block.addBatch(sequence - planned.firstSequence, baseOffset, index.lastOffset(sequence), timestampMs, location.length);
-      const view = wal.tryView(location);
-      if (view !== undefined) fill(view, start);
-      else {
-        places.push({ location, stream: log.id, term: index.term(sequence), baseOffset });
-        starts.push(start);
-      }
-      if (timestampMs > maxTimestampMs) {
-        maxTimestampMs = timestampMs;
-        maxTimestampBaseOffset = baseOffset;
-      }
-    }
-    if (places.length > 0) await wal.readAll(places, (i, bytes) => fill(bytes, starts[i] as number), "upload");
-    const { stored, codec } = await this.#encode(log, block.bytes, compressedBytes * 2 >= planned.payloadBytes);
-    const finished = {
-      stored,
-      codec,
-      rawBytes: block.bytes.length,
-      term: planned.term,
-      baseOffset: index.baseOffset(planned.firstSequence),
-      endOffset: index.lastOffset(planned.endSequence - 1) + 1,
-      maxTimestampMs,
-      maxTimestampBaseOffset,
-      batchCount,
-    };
-    const release = (): void => {
-      if (codec === CODEC_ZSTD) freeNow(stored);
-      this.#buffers.give(memory);
-    };
-    return { block: finished, release };
+  /** Not what producers have mostly compressed. After a block that zstd could not make much smaller, only one now and then. */
+  #shouldTry({ run, isCompressedByProducer }: GatheredBlock): boolean {
+    if (isCompressedByProducer) return false;
+    const untried = this.#untriedBlocks.get(run.log) ?? 0;
+    if (untried > 0) this.#untriedBlocks.set(run.log, untried - 1);
+    return untried === 0;
   }
 
-  /**
-   * Blocks that producers have mostly compressed are stored as they are (all are at level 0), and so is what zstd cannot make much smaller.
-   * After such a block the next ones of the stream are not even tried, except one now and then.
-   */
-  async #encode(log: StreamLog, raw: Uint8Array, isCompressed: boolean): Promise<{ stored: Uint8Array; codec: BlockCodec }> {
-    if (isCompressed || this.#options.zstdLevel === 0) return { stored: raw, codec: CODEC_NONE };
-    const untried = this.#untriedBlocks.get(log) ?? 0;
-    if (untried > 0) {
-      this.#untriedBlocks.set(log, untried - 1);
-      return { stored: raw, codec: CODEC_NONE };
-    }
-    const stored = await this.#options.jobs.zstdCompress(raw, this.#options.zstdLevel);
-    if (stored.length <= raw.length * WORTHWHILE_RATIO) return { stored, codec: CODEC_ZSTD };
-    freeNow(stored);
-    this.#untriedBlocks.set(log, BLOCKS_NOT_TRIED);
-    return { stored: raw, codec: CODEC_NONE };
+  /** `blocks` ascend in `object`. The job gets only their part of it. */
+  async #compress(object: Uint8Array, blocks: readonly GatheredBlock[], level: number): Promise<void> {
+    const { jobs, compression } = this.#options;
+    const { start } = blocks[0]!;
+    const last = blocks.at(-1)!;
+    const spans = new Uint32Array(2 * blocks.length);
+    blocks.forEach((block, at) => {
+      spans[2 * at] = block.start - start;
+      spans[2 * at + 1] = block.rawBytes;
+    });
+    compression.spend(await jobs.zstdCompressBlocks(object.subarray(start, last.start + last.rawBytes), spans, level, WORTHWHILE_RATIO));
+    blocks.forEach((block, at) => {
+      block.storedBytes = spans[2 * at + 1]!;
+      if (block.storedBytes === block.rawBytes) this.#untriedBlocks.set(block.run.log, BLOCKS_NOT_TRIED);
+    });
   }
 }
 
-/** Blocks that are built at the same time, from `first` on. A large one is built alone, for its memory. */
-function takeGroup(waiting: readonly WaitingBlock[], first: number, isUrgent: boolean): readonly WaitingBlock[] {
-  const { run, planned } = waiting[first]!;
-  let bytes = planned.payloadBytes;
-  let end = first + 1;
-  for (; end < waiting.length; end += 1) {
-    const next = waiting[end]!;
-    bytes += next.planned.payloadBytes;
-    if (Math.max(planned.payloadBytes, next.planned.payloadBytes) > LARGE_BATCH_BYTES) break;
-    const fitsUsual = next.run === run && end - first < PARALLEL_BLOCKS;
-    const fitsUrgent = isUrgent && end - first < URGENT_PARALLEL_BLOCKS && bytes <= URGENT_TURN_BYTES;
-    if (!fitsUsual && !fitsUrgent) break;
+/** In the order in which the object holds them. */
+function listBlocks(part: PlannedPart): readonly GatheredBlock[] {
+  const blocks: GatheredBlock[] = [];
+  for (const run of part.runs.toSorted((a, b) => compareStreams(a.log.id, b.log.id))) {
+    for (const planned of run.blocks) blocks.push(new GatheredBlock(run, planned));
   }
-  return waiting.slice(first, end);
+  return blocks;
+}
+
+/** Blocks from `first` on, until they have `groupBytes`. A large one is alone, for the memory of its read and its frame. */
+function takeGroup(blocks: readonly GatheredBlock[], first: number, groupBytes: number): readonly GatheredBlock[] {
+  let end = first;
+  for (let bytes = 0; end < blocks.length && bytes < groupBytes; end += 1) {
+    const { rawBytes, batchCount } = blocks[end]!;
+    if (rawBytes > LARGE_BATCH_BYTES) return blocks.slice(first, Math.max(end, first + 1));
+    bytes += rawBytes + BATCH_WORK_BYTES * batchCount;
+  }
+  return blocks.slice(first, end);
+}
+
+function divide<Item>(items: readonly Item[], length: number): readonly (readonly Item[])[] {
+  return Array.from({ length: Math.ceil(items.length / length) }, (_, at) => items.slice(at * length, (at + 1) * length));
 }
 
 /** With every block stored as it is. */

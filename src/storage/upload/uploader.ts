@@ -21,6 +21,7 @@ import type { CommittedRangesPort, ObjectCommit, ObjectCommitPort, RangeOutcome 
 import type { StreamLog } from "../stream/stream-log.ts";
 import type { WalPosition } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
+import { yieldedKey } from "./object-keys.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 import { PartBuilder } from "./part-builder.ts";
 import { type CutRun, type PlannedPart, planParts } from "./upload-plan.ts";
@@ -263,13 +264,13 @@ export class Uploader {
     const { payloadBytes, largestBlockBytes } = part.plan;
     const lease = await budget.acquire(PartBuilder.memoryBytes(payloadBytes, largestBlockBytes), signal);
     try {
-      const { bytes, reuse } = await walRetry.run(
+      const { bytes, hasYielded, reuse } = await walRetry.run(
         "reading the WAL for an upload",
         signal,
         () => true,
         () => builder.build(part.plan, () => this.#flushWaiters.length > 0),
       );
-      const object = { key: await this.#options.writer.write(bytes, signal), sizeBytes: bytes.length };
+      const object = { key: await this.#options.writer.write(bytes, signal, hasYielded ? yieldedKey : undefined), sizeBytes: bytes.length };
       if (this.#options.store.keepsNoBytes === true) reuse();
       return object;
     } finally {

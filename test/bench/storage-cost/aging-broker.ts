@@ -1,4 +1,5 @@
 /** A simulated broker with a client and a view of its bucket, for what happens to stored data over days. */
+import type { World } from "../../../src/broker/world.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import type { ObjectInfo } from "../../../src/objectstore/object-store.ts";
 import { openBlock } from "../../../src/storage/segment/open-block.ts";
@@ -24,6 +25,8 @@ export class AgingBroker {
   readonly time = new SimulatedTime();
   readonly clock = this.time.process.clock;
   readonly store = new SparseStore(this.clock, () => false);
+  /** Replaces parts of the world from the next start on. */
+  world: Partial<World> = {};
   readonly #random = new SeededRandom(7);
   #broker: SimulatedBroker | undefined;
 
@@ -44,7 +47,7 @@ export class AgingBroker {
 
   async restart(settings: readonly string[]): Promise<void> {
     await this.#broker?.broker.drain("a restart", MINUTE_MS);
-    this.#broker = await startBroker(this.time, this.store, [...OWN_SETTINGS, ...settings]);
+    this.#broker = await startBroker(this.time, this.store, [...OWN_SETTINGS, ...settings], this.world);
   }
 
   async createTopic(name: string, configs: Record<string, string> = {}): Promise<void> {

@@ -103,7 +103,12 @@ export interface SimulatedBroker {
   readonly logger: RecordingLogger;
 }
 
-export async function startBroker({ process }: SimulatedTime, store: SparseStore, settings: readonly string[]): Promise<SimulatedBroker> {
+export async function startBroker(
+  { process }: SimulatedTime,
+  store: SparseStore,
+  settings: readonly string[],
+  own: Partial<World> = {},
+): Promise<SimulatedBroker> {
   const { clock, random } = process;
   const overrides = ["node.id=1", "listeners=PLAINTEXT://host:9092", "http.listener=", "wal=memory:", "object.store=memory:", ...settings];
   const { config } = loadConfig({ environment: {}, overrides, inMemory: false, memoryLimitBytes: MEMORY_BYTES, hostName: "host" });
@@ -128,7 +133,7 @@ export async function startBroker({ process }: SimulatedTime, store: SparseStore
     allocateRing: (capacityBytes) => new Uint8Array(capacityBytes),
     openObjectStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),
     openSideStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),
-    processor: { readCores: () => 1, readBusyMs: () => 0 },
+    processor: { readCores: () => 1, readBusyMs: () => 0, readUsedMs: () => 0, readIdleMs: () => Number.NaN },
     hasWal: () => false,
     openWalDevice: async () => new MemoryWalDevice(4 * config.ringCapacityBytes),
     describeProcess: () => ({ machineId: "host", walPlace: "memory:", processId: 1, processStart: "" }),
@@ -149,6 +154,7 @@ export async function startBroker({ process }: SimulatedTime, store: SparseStore
     renderMetrics: async () => "",
     metricsContentType: "text/plain",
     onBug: (error) => process.bug(error),
+    ...own,
   };
   const broker = await buildBroker(config, world);
   // Private, because nobody else has to look into a running broker.

@@ -20,6 +20,7 @@ import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
+import { compressBlocks } from "../../unit/support/compress-blocks.ts";
 import { NO_METRICS } from "../../unit/support/recording-telemetry.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
 import { useCrc } from "../workloads/sim-batch.ts";
@@ -32,6 +33,10 @@ import { SimPeerTransport } from "./sim-peer-transport.ts";
 import { SimStore } from "./sim-store.ts";
 
 const POISON = Buffer.alloc(64, POISON_BYTE);
+/** Compression is slow, and the processor is used up in every second period. So uploads yield, and merging catches up. */
+const JOB_CPU_MS = 400;
+const PERIOD_MS = 10_000;
+const getUsedMs = (nowMs: number): number => Math.floor(nowMs / (2 * PERIOD_MS)) * PERIOD_MS + Math.min(nowMs % (2 * PERIOD_MS), PERIOD_MS);
 
 /** How this run's brokers are sized: small, so that rings and volumes lap and snapshots are taken within minutes. */
 export interface Sizes {
@@ -184,7 +189,12 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     }),
     neighbours: machine?.neighbours ?? ALONE,
     evacuators: machine?.evacuators ?? NO_EVACUATORS,
-    processor: { readCores: () => 1, readBusyMs: () => 0 },
+    processor: {
+      readCores: () => 1,
+      readBusyMs: () => 0,
+      readUsedMs: () => getUsedMs(process.clock.monotonicMs()),
+      readIdleMs: () => Number.NaN,
+    },
     routes: NO_ROUTES,
     findCloud: () => undefined,
     findNetworkFileSystem: async () => undefined,
@@ -261,8 +271,11 @@ export class SimJobs implements Jobs {
     this.process = process;
   }
 
-  zstdCompress(bytes: Uint8Array, level: number): Promise<Uint8Array> {
-    return this.complete(() => Bun.zstdCompressSync(bytes, { level }));
+  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number> {
+    return this.complete(() => {
+      compressBlocks(bytes, spans, level, maxShare);
+      return JOB_CPU_MS;
+    });
   }
 
   zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number> {

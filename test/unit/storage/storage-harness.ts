@@ -22,6 +22,7 @@ import { makeObjectKeys } from "../../../src/storage/upload/object-keys.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import type { OpenedWal, OpenWalOptions } from "../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../../src/storage/wal/wal-device.ts";
+import { compressBlocks } from "../support/compress-blocks.ts";
 import type { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, type RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
@@ -34,7 +35,10 @@ export const NO_LIMIT = { endOffset: Number.MAX_SAFE_INTEGER, maxBytes: 1 << 30,
 
 /** zstd without threads: a run of the same seed is the same run. */
 export const syncJobs: Jobs = {
-  zstdCompress: async (bytes, level) => new Uint8Array(Bun.zstdCompressSync(bytes as Uint8Array<ArrayBuffer>, { level })),
+  zstdCompressBlocks: async (bytes, spans, level, maxShare) => {
+    compressBlocks(bytes, spans, level, maxShare);
+    return 0;
+  },
   zstdDecompressInto: async (bytes, target) => {
     const content = Bun.zstdDecompressSync(bytes as Uint8Array<ArrayBuffer>);
     if (content.length > target.length) throw new Error("larger than allowed");

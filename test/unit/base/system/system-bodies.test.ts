@@ -1,7 +1,7 @@
 /** The real clock, generator and codecs keep what their interfaces promise. */
 import { describe, expect, test } from "bun:test";
+import type { Jobs } from "../../../../src/base/jobs.ts";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
-import { SystemJobs } from "../../../../src/base/system/system-jobs.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 
@@ -52,12 +52,39 @@ describe("SystemRandom", () => {
   });
 });
 
-describe("SystemJobs", () => {
-  const jobs = new SystemJobs(loadAddon().zstdDecompressInto);
+describe("the addon's jobs", () => {
+  const jobs: Jobs = loadAddon();
   const bytes = Buffer.from("some words that repeat, some words that repeat. ".repeat(1000));
 
+  async function compress(): Promise<Uint8Array> {
+    const memory = new Uint8Array(bytes);
+    const span = Uint32Array.of(0, bytes.length);
+    await jobs.zstdCompressBlocks(memory, span, 1, 1);
+    return memory.subarray(0, span[1]);
+  }
+
+  test("jobs side by side compress their own blocks of one memory, and leave the rest alone", async () => {
+    const noise = new SystemRandom().fillBytes(new Uint8Array(1_000));
+    const part = Buffer.concat([noise, bytes, noise]);
+    const memory = Buffer.concat(new Array<Buffer>(9).fill(part));
+    const run = async (_: unknown, at: number): Promise<void> => {
+      const own = memory.subarray(at * part.length, (at + 1) * part.length);
+      const spans = Uint32Array.of(0, noise.length, noise.length, bytes.length);
+      expect(await jobs.zstdCompressBlocks(own, spans, 1, 0.95)).toBeGreaterThanOrEqual(0);
+      const end = noise.length + spans[3]!;
+      expect(spans[1]).toBe(noise.length);
+      expect(Bun.zstdDecompressSync(own.subarray(noise.length, end)).equals(bytes)).toBe(true);
+      expect([own.subarray(0, noise.length).equals(noise), own.subarray(end).equals(part.subarray(end))]).toEqual([true, true]);
+    };
+    await Promise.all(Array.from({ length: 9 }, run));
+  });
+
+  test("a block outside its memory is refused", async () => {
+    await expect(jobs.zstdCompressBlocks(new Uint8Array(10), Uint32Array.of(5, 6), 1, 1)).rejects.toThrow("outside its memory");
+  });
+
   test("zstd there and back", async () => {
-    const frame = await jobs.zstdCompress(bytes, 1);
+    const frame = await compress();
     expect(frame.length).toBeLessThan(bytes.length / 10);
     const content = new Uint8Array(bytes.length + 2).fill(7);
     expect(await jobs.zstdDecompressInto(frame, content)).toBe(bytes.length);
@@ -67,18 +94,18 @@ describe("SystemJobs", () => {
 
   test("a view is written within its bounds", async () => {
     const memory = new Uint8Array(bytes.length + 20).fill(7);
-    await jobs.zstdDecompressInto(await jobs.zstdCompress(bytes, 1), memory.subarray(10, 10 + bytes.length));
+    await jobs.zstdDecompressInto(await compress(), memory.subarray(10, 10 + bytes.length));
     expect(Buffer.from(memory.buffer, 10, bytes.length).equals(bytes)).toBe(true);
     expect([memory[9], memory[10 + bytes.length]]).toEqual([7, 7]);
   });
 
   test("what would be larger than its memory is refused", async () => {
-    const frame = await jobs.zstdCompress(bytes, 1);
+    const frame = await compress();
     await expect(jobs.zstdDecompressInto(frame, new Uint8Array(bytes.length - 1))).rejects.toThrow("too small");
   });
 
   test("damage is refused", async () => {
-    const frame = Buffer.from(await jobs.zstdCompress(bytes, 1));
+    const frame = Buffer.from(await compress());
     const content = new Uint8Array(bytes.length);
     await expect(jobs.zstdDecompressInto(frame.subarray(0, frame.length - 4), content)).rejects.toThrow();
     await expect(jobs.zstdDecompressInto(Buffer.from("not zstd at all"), content)).rejects.toThrow();

@@ -14,7 +14,7 @@ import {
   STREAM_ENTRY_BYTES,
 } from "../../../../src/storage/segment/segment-format.ts";
 import { SegmentIndex } from "../../../../src/storage/segment/segment-index.ts";
-import { writeSegment } from "../../../../src/storage/segment/segment-writer.ts";
+import { compareStreams, writeSegment } from "../../../../src/storage/segment/segment-writer.ts";
 import { verifySegment } from "../../../../src/storage/segment/verify-segment.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { batchBytes, crc32c, STREAM_A, STREAM_B, syncJobs } from "../storage-harness.ts";
@@ -201,4 +201,12 @@ test("an index that would outgrow the tail read is never written", () => {
   }));
   expect(() => writeSegment(sections, crc32c)).toThrow("the index fits the tail read");
   expect(sampleSections()).toHaveLength(3);
+});
+
+test("streams are ordered by the bytes of their topic ids", () => {
+  const ids = Array.from({ length: 512 }, (_, at) => Buffer.alloc(16, 0x7f).fill(at % 256, at < 256 ? 0 : 15));
+  const streams = ids.map((id) => ({ topicId: id.toString("base64url"), partition: 0 }));
+  expect(streams.sort(compareStreams).map(({ topicId }) => topicId)).toEqual(
+    ids.sort(Buffer.compare).map((id) => id.toString("base64url")),
+  );
 });

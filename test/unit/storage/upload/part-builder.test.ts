@@ -21,9 +21,10 @@ class SharingJobs implements Jobs {
   calls = 0;
   readonly zstdDecompressInto = syncJobs.zstdDecompressInto;
 
-  async zstdCompress(bytes: Uint8Array): Promise<Uint8Array> {
+  async zstdCompressBlocks(_bytes: Uint8Array, spans: Uint32Array, _level: number, maxShare: number): Promise<number> {
     this.calls += 1;
-    return new Uint8Array(Math.floor(bytes.length * this.share));
+    if (this.share < maxShare) spans[1] = Math.floor(spans[1]! * this.share);
+    return 0;
   }
 }
 
@@ -62,21 +63,18 @@ test("at level 0 nothing is compressed", async () => {
   expect(await upload(world, jobs, openStream(world, STREAM_A), 3)).toEqual([0, 0, 0]);
 });
 
-test("small blocks of many streams are compressed side by side only while somebody waits for the upload", async () => {
-  let running = 0;
-  let most = 0;
-  const zstdCompress: Jobs["zstdCompress"] = async (bytes, level) => {
-    most = Math.max(most, ++running);
-    await new Promise<void>((resolve) => world.clock.defer(resolve));
-    running -= 1;
-    return syncJobs.zstdCompress(bytes, level);
+test("small blocks of many streams share one job, and several jobs only while somebody waits for the upload", async () => {
+  const blockCounts: number[] = [];
+  const zstdCompressBlocks: Jobs["zstdCompressBlocks"] = (bytes, spans, ...rest) => {
+    blockCounts.push(spans.length / 2);
+    return syncJobs.zstdCompressBlocks(bytes, spans, ...rest);
   };
   const ids = Array.from({ length: 40 }, (_, partition) => ({ ...STREAM_A, partition }));
-  const world = await openWorld({ streams: ids, storage: { jobs: { ...syncJobs, zstdCompress }, isBatchCompressed: () => false } });
+  const world = await openWorld({ streams: ids, storage: { jobs: { ...syncJobs, zstdCompressBlocks }, isBatchCompressed: () => false } });
   for (const id of ids.slice(0, 20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
   await drive(world.clock, world.clock.sleep(3_000));
-  expect([most, world.metadata.commits.length]).toEqual([1, 1]);
+  expect([blockCounts.splice(0), world.metadata.commits.length]).toEqual([[20], 1]);
   for (const id of ids.slice(20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
   await drive(world.clock, world.storage.flushToObjects());
-  expect([most, world.metadata.commits.length]).toEqual([20, 2]);
+  expect([blockCounts, world.metadata.commits.length]).toEqual([[5, 5, 5, 5], 2]);
 });

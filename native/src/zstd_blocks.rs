@@ -1,0 +1,90 @@
+//! zstd compression of many blocks with one call, in the caller's memory, on a background thread.
+
+use std::cell::RefCell;
+
+use napi::bindgen_prelude::{Object, Uint8Array, Uint32Array};
+use napi::{Env, Error};
+use napi_derive::napi;
+use zstd_safe::{CCtx, compress_bound, get_error_name};
+
+use crate::background;
+
+/// A thread keeps so much room for frames. More is needed only for one large batch.
+const KEPT_BYTES: usize = 2 << 20;
+
+thread_local! {
+    static COMPRESSOR: RefCell<(CCtx<'static>, Vec<u8>)> = RefCell::new((CCtx::create(), Vec::new()));
+}
+
+/// `spans` has a start and a length for each block. A frame shorter than `max_share` of its block replaces the block's beginning and its length.
+fn compress(bytes: &mut [u8], spans: &mut [u32], level: i32, max_share: f64) -> Result<(), &'static str> {
+    COMPRESSOR.with_borrow_mut(|(context, frame)| {
+        for span in spans.chunks_exact_mut(2) {
+            let (start, length) = (span[0] as usize, span[1] as usize);
+            let block = bytes.get_mut(start..start + length).ok_or("a block lies outside its memory")?;
+            frame.clear();
+            frame.reserve(compress_bound(length));
+            context.compress(frame, block, level).map_err(get_error_name)?;
+            if (frame.len() as f64) < max_share.min(1.0) * length as f64 {
+                block[..frame.len()].copy_from_slice(frame);
+                span[1] = frame.len() as u32;
+            }
+        }
+        frame.clear();
+        frame.shrink_to(KEPT_BYTES);
+        Ok(())
+    })
+}
+
+/// Resolves to the processor time that it took, in milliseconds.
+#[napi(js_name = "zstdCompressBlocks")]
+pub fn zstd_compress_blocks(
+    env: &Env,
+    mut bytes: Uint8Array,
+    mut spans: Uint32Array,
+    level: i32,
+    max_share: f64,
+) -> napi::Result<Object<'_>> {
+    let (deferred, promise) = env.create_deferred()?;
+    background::run(move || {
+        let began = background::thread_time();
+        // SAFETY: JavaScript's promise (`Jobs.zstdCompressBlocks`): until the job settles nobody else reads, writes, moves or frees the arrays.
+        // The references in this closure keep them from being collected.
+        let result = unsafe { compress(bytes.as_mut(), spans.as_mut(), level, max_share) };
+        let took = background::thread_time().saturating_sub(began);
+        deferred.resolve(move |_| {
+            // On the event loop, where a reference is released without another hop.
+            drop((bytes, spans));
+            result.map(|()| took.as_secs_f64() * 1e3).map_err(Error::from_reason)
+        });
+    });
+    Ok(promise)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_blocks_that_shrink_enough_are_replaced() {
+        let words = b"some words that repeat. ".repeat(100);
+        let short = b"no byte twice".to_vec();
+        let before = [&short[..], &words, &short, &words].concat();
+        let mut bytes = before.clone();
+        let mut spans = [13, 2400, 2413, 13];
+        assert_eq!(compress(&mut bytes, &mut spans, 1, 0.001), Ok(()));
+        assert_eq!((&bytes, spans), (&before, [13, 2400, 2413, 13]));
+        assert_eq!(compress(&mut bytes, &mut spans, 1, 0.95), Ok(()));
+        let end = 13 + spans[1] as usize;
+        let mut content = Vec::with_capacity(2400);
+        zstd_safe::decompress(&mut content, &bytes[13..end]).expect("a frame");
+        assert_eq!((content, spans[3]), (words, 13));
+        assert_eq!((&bytes[..13], &bytes[end..]), (&before[..13], &before[end..]));
+    }
+
+    #[test]
+    fn a_block_outside_the_memory_is_an_error() {
+        assert!(compress(&mut [0; 10], &mut [5, 6], 1, 1.0).is_err());
+        assert!(compress(&mut [0; 10], &mut [u32::MAX, u32::MAX], 1, 1.0).is_err());
+    }
+}

@@ -1,0 +1,100 @@
+/** One block of an upload on its way into the object: its batches are copied from ring or device, and then it is entered in the index. */
+import { assert } from "../../base/assert.ts";
+import { type IsBatchCompressed, rawBlockBytes, writeBatchCount, writeBatchEntry } from "../segment/data-block.ts";
+import { CODEC_NONE, CODEC_ZSTD } from "../segment/segment-format.ts";
+import type { SegmentWriter } from "../segment/segment-writer.ts";
+import type { PayloadPlace, Wal } from "../wal/wal.ts";
+import type { PartRun, PlannedBlock } from "./upload-plan.ts";
+
+export class GatheredBlock {
+  readonly run: PartRun;
+  readonly planned: PlannedBlock;
+  readonly batchCount: number;
+  readonly rawBytes: number;
+  /** Less than `rawBytes`: a zstd frame has replaced the raw content. */
+  storedBytes: number;
+  /** In the object's memory, until `addTo`. */
+  start = 0;
+  #compressedBytes = 0;
+  #newestSequence: number;
+  /** What the ring has no more, and where it belongs in the object's memory. */
+  #unread: { readonly places: PayloadPlace[]; readonly starts: number[] } | undefined;
+
+  constructor(run: PartRun, planned: PlannedBlock) {
+    this.run = run;
+    this.planned = planned;
+    this.batchCount = planned.endSequence - planned.firstSequence;
+    this.rawBytes = rawBlockBytes(this.batchCount, planned.payloadBytes);
+    this.storedBytes = this.rawBytes;
+    this.#newestSequence = planned.firstSequence;
+  }
+
+  /** False: `readRest` is needed. */
+  get isWhole(): boolean {
+    return this.#unread === undefined;
+  }
+
+  get isCompressedByProducer(): boolean {
+    return this.#compressedBytes * 2 >= this.planned.payloadBytes;
+  }
+
+  /** Writes the raw content at object[start], except the batches that have left the ring. Returns where it ends. */
+  copyFromRing(object: Uint8Array, view: DataView, start: number, wal: Wal, isBatchCompressed: IsBatchCompressed): number {
+    const { batchCount } = this;
+    const { index, id } = this.run.log;
+    let position = start + rawBlockBytes(batchCount, 0);
+    let newestMs = Number.NEGATIVE_INFINITY;
+    this.start = start;
+    writeBatchCount(view, start, batchCount);
+    for (let at = 0; at < batchCount; at += 1) {
+      const sequence = this.planned.firstSequence + at;
+      const location = index.location(sequence);
+      const baseOffset = index.baseOffset(sequence);
+      const timestampMs = index.maxTimestampMs(sequence);
+      writeBatchEntry(view, start, batchCount, at, baseOffset, index.lastOffset(sequence), timestampMs, location.length);
+      const bytes = wal.tryView(location);
+      if (bytes !== undefined) this.#copy(bytes, object, position, isBatchCompressed);
+      else {
+        this.#unread ??= { places: [], starts: [] };
+        this.#unread.places.push({ location, stream: id, term: index.term(sequence), baseOffset });
+        this.#unread.starts.push(position);
+      }
+      position += location.length;
+      if (timestampMs <= newestMs) continue;
+      newestMs = timestampMs;
+      this.#newestSequence = sequence;
+    }
+    assert(position === start + this.rawBytes, "the batches fill their block");
+    return position;
+  }
+
+  /** Rejects with a Trouble of the device. */
+  async readRest(object: Uint8Array, wal: Wal, isBatchCompressed: IsBatchCompressed): Promise<void> {
+    if (this.#unread === undefined) return;
+    const { places, starts } = this.#unread;
+    await wal.readAll(places, (at, bytes) => this.#copy(bytes, object, starts[at]!, isBatchCompressed), "upload");
+    this.#unread = undefined;
+  }
+
+  #copy(batch: Uint8Array, object: Uint8Array, position: number, isBatchCompressed: IsBatchCompressed): void {
+    object.set(batch, position);
+    if (isBatchCompressed(object, position)) this.#compressedBytes += batch.length;
+  }
+
+  /** `writer` writes to the memory that holds this block. */
+  addTo(writer: SegmentWriter): void {
+    const { run, planned, rawBytes, storedBytes } = this;
+    const { index, id } = run.log;
+    if (planned === run.blocks[0]) writer.beginStream(id, run.checkpoint && { bytes: run.checkpoint, endOffset: run.endOffset });
+    writer.takeBlock(this.start, storedBytes, {
+      codec: storedBytes < rawBytes ? CODEC_ZSTD : CODEC_NONE,
+      rawBytes,
+      term: planned.term,
+      baseOffset: index.baseOffset(planned.firstSequence),
+      endOffset: index.lastOffset(planned.endSequence - 1) + 1,
+      maxTimestampMs: index.maxTimestampMs(this.#newestSequence),
+      maxTimestampBaseOffset: index.baseOffset(this.#newestSequence),
+      batchCount: this.batchCount,
+    });
+  }
+}
