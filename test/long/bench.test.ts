@@ -13,7 +13,7 @@ import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
 import { encodeRequest, frame, KafkaConnection } from "../support/kafka-connection.ts";
 import { encodeBatch } from "../support/record-batch.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
-import { mustRunTool, repositoryRoot, runTool, testIf } from "../support/tools.ts";
+import { hasTool, mustRunTool, repositoryRoot, runTool, testIf } from "../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../support/weir-process.ts";
 
 describe("the server that discards", () => {
@@ -118,3 +118,15 @@ testIf(hasWeir, weirMissing)("weir wal bench measures a file that it makes, and 
   const missing = await runTool([weirExecutable, "wal", "bench", join(path, "deeper")]);
   expect(missing).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("(wal-device-missing)") });
 });
+
+testIf(hasWeir && hasTool("go") && hasTool("cc"), hasWeir ? "Go or a C compiler is not installed" : weirMissing)(
+  "the light load is answered by the floor, and its consumers read what it has produced",
+  async () => {
+    const { summary } = await runBench(["--rows", "lz4,five-groups", "--servers", "weir,floor"]);
+    const spread = { count: 1, median: expect.any(Number) };
+    expect(summary.rows).toMatchObject([
+      { id: "lz4", figures: { weir: { storedShare: spread }, floor: { cpuSecondsPerGigabyte: spread } } },
+      { id: "five-groups", figures: { weir: { fetchesPerSecond: spread } } },
+    ]);
+  },
+);
