@@ -1,5 +1,5 @@
 /** Rows of what a server costs before anybody uses it: idling, connections that say nothing, starting, and a topic of a thousand partitions. */
-import { mkdirSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
 import { numberIn } from "../load-program.ts";
@@ -63,9 +63,12 @@ const idleRow: Row = {
   },
 };
 
+/** Resident memory depends on how a file got into the page cache, so each executable runs from a copy of the same kind. */
 function freshOptions(context: BenchContext, folder: string, name: WeirName = "weir") {
   mkdirSync(folder, { recursive: true });
-  return { ...weirOptions(folder), executable: (name === "weir-other" ? context.options.against : undefined) ?? weirExecutable };
+  const executable = join(context.folder, `${name}-copy`);
+  if (!existsSync(executable)) copyFileSync((name === "weir-other" ? context.options.against : undefined) ?? weirExecutable, executable);
+  return { ...weirOptions(folder), executable };
 }
 
 const connectionsRow: Row = {
