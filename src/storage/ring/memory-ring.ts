@@ -83,12 +83,16 @@ export class MemoryRing {
     this.#tail = block;
   }
 
+  /** The bytes from `offset` on, counted from the start of `block`, are not overwritten. */
+  holds(block: number, offset: number): boolean {
+    return block + Math.floor(offset / WAL_BLOCK_BYTES) >= this.#head - this.capacityBlocks;
+  }
+
   /**
    * Bytes [offset, offset + length) counted from the start of `block`; undefined when a part of them was overwritten. They must not wrap.
    */
   tryView(block: number, offset: number, length: number): Uint8Array | undefined {
-    const firstBlock = block + Math.floor(offset / WAL_BLOCK_BYTES);
-    if (firstBlock < this.#head - this.capacityBlocks) return undefined;
+    if (!this.holds(block, offset)) return undefined;
     const place = this.placeOf(block) + offset;
     return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + place, length);
   }

@@ -19,7 +19,7 @@ import type { MemoryBudget, MemoryLease } from "../cache/memory-budget.ts";
 import type { RangeReader } from "../storage.ts";
 import type { ReadLimits, RecordsSlice, StreamId } from "../types.ts";
 import { GAP_BYTES } from "../wal/payload-reader.ts";
-import type { PayloadPlace, Wal } from "../wal/wal.ts";
+import type { OwnPayload, PayloadPlace, Wal } from "../wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 import { BlocksSlice } from "./blocks-slice.ts";
 import { DeviceReadAhead, type EarlyRead } from "./device-read-ahead.ts";
@@ -204,7 +204,7 @@ export class CatchUpReader implements TailSource {
     const { index } = log;
     const sequence = index.find(fromOffset);
     if (!index.holds(sequence) || index.baseOffset(sequence) !== fromOffset) return undefined;
-    if (!this.wal.isOnDevice(index.lsn(sequence)) || this.wal.tryView(index.location(sequence)) !== undefined) return undefined;
+    if (!this.wal.isOnDevice(index.lsn(sequence)) || this.wal.isInRing(index.location(sequence))) return undefined;
     const selection = selectOnDevice(log, sequence, fromOffset, limits);
     const { sizeBytes, nextOffset } = selection;
     const budget = this.#sliceBudget;
@@ -220,15 +220,27 @@ export class CatchUpReader implements TailSource {
     selection: TailSelection,
     lease: MemoryLease,
   ): Promise<RecordsSlice | undefined> {
+    let slice: RecordsSlice | undefined;
     try {
-      const bytes = allocateUnfilled(selection.sizeBytes);
-      if (!(await this.copyTail(log, selection.firstSequence, selection.endSequence, bytes))) {
-        lease.release();
-        return undefined;
-      }
-      return new PrivateSlice(firstOffset, selection.nextOffset, bytes, lease);
+      const read = await this.#readBatches(log, selection);
+      slice = read && new PrivateSlice(firstOffset, selection.nextOffset, read.payload, lease, read.memory);
+      return slice;
+    } finally {
+      if (slice === undefined) lease.release();
+    }
+  }
+
+  /** One batch is sent from the memory that the device has filled. Several have entry headers between them, so they are gathered. */
+  async #readBatches(log: StreamLog, { firstSequence, endSequence, sizeBytes }: TailSelection): Promise<OwnPayload | undefined> {
+    const place = endSequence === firstSequence + 1 && log.index.holds(firstSequence) ? placeOf(log, firstSequence) : undefined;
+    if (place === undefined || this.wal.isInRing(place.location)) {
+      const memory = allocateUnfilled(sizeBytes);
+      return (await this.copyTail(log, firstSequence, endSequence, memory)) ? { payload: memory, memory } : undefined;
+    }
+    try {
+      return await this.wal.readOne(place);
     } catch (error) {
-      lease.release();
+      if (this.#isLeftToObjects(error, log, place)) return undefined;
       throw error;
     }
   }
@@ -248,22 +260,28 @@ export class CatchUpReader implements TailSource {
       const view = this.wal.tryView(location);
       if (view !== undefined) target.set(view, position);
       else {
-        places.push({ location, stream: log.id, term: index.term(sequence), baseOffset: index.baseOffset(sequence) });
+        places.push(placeOf(log, sequence));
         positions.push(position);
       }
       position += location.length;
     }
-    if (places.length === 0) return true;
+    const [first] = places;
+    if (first === undefined) return true;
     try {
       await this.wal.readAll(places, (i, bytes) => target.set(bytes, positions[i] as number));
       return true;
     } catch (error) {
-      if (!(error instanceof Trouble)) throw error;
-      if (error.code === "wal-range-gone") return false;
-      if (error.code !== "wal-damaged" || index.baseOffset(firstSequence) >= log.committedEndOffset) throw error;
-      this.#logger.warn("wal.copy-damaged", error.message);
-      return false;
+      if (this.#isLeftToObjects(error, log, first)) return false;
+      throw error;
     }
+  }
+
+  #isLeftToObjects(error: unknown, log: StreamLog, first: PayloadPlace): boolean {
+    if (!(error instanceof Trouble)) return false;
+    if (error.code === "wal-range-gone") return true;
+    if (error.code !== "wal-damaged" || first.baseOffset >= log.committedEndOffset) return false;
+    this.#logger.warn("wal.copy-damaged", error.message);
+    return true;
   }
 
   async #readObjects(
@@ -349,6 +367,10 @@ export class CatchUpReader implements TailSource {
     }
     if (position !== target.length) throw streamUnreadable(log.id, offset, log.committedEndOffset);
   };
+}
+
+function placeOf({ id, index }: StreamLog, sequence: number): PayloadPlace {
+  return { location: index.location(sequence), stream: id, term: index.term(sequence), baseOffset: index.baseOffset(sequence) };
 }
 
 function copySelection(selection: Selection, target: Uint8Array): void {

@@ -100,7 +100,7 @@ export class LocalStream implements Stream {
     if (fromOffset < log.tailStartOffset) return undefined;
     const sequence = log.index.find(fromOffset);
     if (!log.index.holds(sequence)) return emptySlice(fromOffset);
-    if (this.#wal.tryView(log.index.location(sequence)) === undefined) return undefined;
+    if (!this.#wal.isInRing(log.index.location(sequence))) return undefined;
     const bounded = endOffset === limits.endOffset ? limits : { ...limits, endOffset };
     const selection = selectTail(log, sequence, fromOffset, bounded, Number.MAX_SAFE_INTEGER - sequence);
     if (selection.sizeBytes === 0) return emptySlice(fromOffset);
@@ -135,7 +135,7 @@ export class LocalStream implements Stream {
     const { index, committedSequence } = this.log;
     while (index.headSequence < committedSequence) {
       const head = index.headSequence;
-      if (this.#wal.isOnDevice(index.lsn(head)) || this.#wal.tryView(index.location(head)) !== undefined) return;
+      if (this.#wal.isOnDevice(index.lsn(head)) || this.#wal.isInRing(index.location(head))) return;
       index.trimTo(head + 1);
     }
   }

@@ -9,14 +9,16 @@ export class PrivateSlice implements RecordsSlice {
   readonly nextOffset: number;
   readonly sizeBytes: number;
   #bytes: Uint8Array | undefined;
+  readonly #memory: Uint8Array;
   readonly #lease: MemoryLease | undefined;
 
-  /** `bytes` belong to the slice. */
-  constructor(firstOffset: number, nextOffset: number, bytes: Uint8Array, lease: MemoryLease | undefined) {
+  /** `bytes` lie in `memory`, which belongs to the slice. */
+  constructor(firstOffset: number, nextOffset: number, bytes: Uint8Array, lease: MemoryLease | undefined, memory = bytes) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;
     this.sizeBytes = bytes.length;
     this.#bytes = bytes;
+    this.#memory = memory;
     this.#lease = lease;
   }
 
@@ -38,7 +40,7 @@ export class PrivateSlice implements RecordsSlice {
 
   release(): void {
     assert(this.#bytes !== undefined, "a slice is released once");
-    if (this.sizeBytes > 0) freeNow(this.#bytes);
+    if (this.sizeBytes > 0) freeNow(this.#memory);
     this.#bytes = undefined;
     this.#lease?.release();
   }

@@ -37,7 +37,7 @@ import { Reservations } from "./reservations.ts";
 import { RemoteSides } from "./sides/remote-sides.ts";
 import type { WalSide } from "./sides/wal-side.ts";
 import { VolumeBudget } from "./volume/volume-budget.ts";
-import type { PayloadPlace, ReadPurpose, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
+import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
 import { WalCondition } from "./wal-condition.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import {
@@ -307,6 +307,14 @@ export class GroupCommitWal implements Wal {
 
   tryView(location: WalLocation): Uint8Array | undefined {
     return location.ringBlock < 0 ? undefined : this.#ring.tryView(location.ringBlock, location.offset, location.length);
+  }
+
+  isInRing({ ringBlock, offset }: WalLocation): boolean {
+    return ringBlock >= 0 && this.#ring.holds(ringBlock, offset);
+  }
+
+  readOne(place: PayloadPlace): Promise<OwnPayload> {
+    return this.#payloads.readOne(place);
   }
 
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose = "catch-up"): Promise<void> {

@@ -4,14 +4,14 @@
  * while it uploaded a backlog.
  *
  * Invariants: every payload is checked against its entry header before anybody sees it; at most READ_DEPTH spans of one call lie in memory,
- * and each is freed at once; all calls together read READING_BYTES at a time, however many partitions are opened or read at once; when a
+ * and each is freed at once, unless `readOne` hands it on; all calls together read READING_BYTES at a time, however many partitions are opened or read at once; when a
  * call has settled, nothing of it is under way.
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
-import type { PayloadPlace, ReadPurpose, TakePayload } from "./wal.ts";
+import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 
@@ -61,9 +61,7 @@ export class PayloadReader {
       for (let span = spans[next]; span !== undefined && !hasFailed; span = spans[next]) {
         next += 1;
         try {
-          // Before memory is claimed: catch-up reads that wait must not keep it from uploads.
-          await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
-          await this.#readSpan(span, places, take);
+          freeNow(await this.#readSpan(span, places, take, purpose));
         } catch (error) {
           hasFailed = true;
           throw error;
@@ -75,16 +73,26 @@ export class PayloadReader {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload): Promise<void> {
+  /** As `Wal.readOne`. */
+  async readOne(place: PayloadPlace): Promise<OwnPayload> {
+    const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES) as [Span];
+    const memory = await this.#readSpan(span, [place], () => {}, "catch-up");
+    return { payload: memory.subarray(ENTRY_HEADER_BYTES), memory };
+  }
+
+  /** Resolves to the checked bytes of the span, for the caller to free. */
+  async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
+    // Before memory is claimed: catch-up reads that wait must not keep it from uploads.
+    await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
     const lease = await this.#reading.acquire(Math.max(span.endAddress - span.startAddress, MIN_CLAIM_BYTES));
     try {
-      await this.#readClaimed(span, places, take);
+      return await this.#readClaimed(span, places, take);
     } finally {
       lease.release();
     }
   }
 
-  async #readClaimed(span: Span, places: readonly PayloadPlace[], take: TakePayload): Promise<void> {
+  async #readClaimed(span: Span, places: readonly PayloadPlace[], take: TakePayload): Promise<Uint8Array> {
     const { device, header, assertNotReused } = this.#options;
     const lsn = Math.floor(span.startAddress / WAL_BLOCK_BYTES);
     const deviceOffset = deviceOffsetOf(lsn, header) + (span.startAddress % WAL_BLOCK_BYTES);
@@ -98,8 +106,10 @@ export class PayloadReader {
         this.#check(place, bytes, start);
         take(index, bytes.subarray(start + ENTRY_HEADER_BYTES, start + ENTRY_HEADER_BYTES + place.location.length));
       }
-    } finally {
+      return bytes;
+    } catch (error) {
       freeNow(bytes);
+      throw error;
     }
   }
 

@@ -57,6 +57,12 @@ export interface PayloadPlace {
   readonly baseOffset: number;
 }
 
+/** `payload` is a view of `memory`, which belongs to the caller. */
+export interface OwnPayload {
+  readonly payload: Uint8Array;
+  readonly memory: Uint8Array;
+}
+
 /** `index`: of the place that was asked for. */
 export type TakePayload = (index: number, bytes: Uint8Array) => void;
 
@@ -160,6 +166,8 @@ export interface Wal {
   /** The payload in the ring, for this synchronous section only; undefined when it is not there (reused, or recovered). */
   tryView(location: WalLocation): Uint8Array | undefined;
 
+  isInRing(location: WalLocation): boolean;
+
   /**
    * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, term, base offset, payload CRC32C)
    * against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when
@@ -167,6 +175,9 @@ export interface Wal {
    * what is released: before that the ring has it.
    */
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
+
+  /** As `readAll` for one place of a catch-up, in the memory that the device has filled. */
+  readOne(place: PayloadPlace): Promise<OwnPayload>;
 
   /** The range that begins at `lsn` has not been reused (trimmed ranges stay readable until overwritten). */
   isOnDevice(lsn: Lsn): boolean;

@@ -278,6 +278,9 @@ test("N2: a batch that is damaged on the device is read from objects when it is 
   expect(await drive(world.clock, read(0))).toBe(20);
   expect(world.logger.events.filter(({ event }) => event === "wal.copy-damaged")).toHaveLength(1);
   await expect(drive(world.clock, read(20))).rejects.toMatchObject({ code: "wal-damaged" });
+  const readOne = async (offset: number) => expectBatches(await stream.read(offset, { ...NO_LIMIT, maxBytes: 1 }), model, offset);
+  expect(await drive(world.clock, readOne(5))).toBe(1);
+  await expect(drive(world.clock, readOne(20))).rejects.toMatchObject({ code: "wal-damaged" });
   expect(world.storage.heldBytes).toBe(0);
 });
 

@@ -95,6 +95,14 @@ describe("payloads from the device", () => {
     expect(device.lengths.length).toBeLessThan(wrong.length + 1);
   });
 
+  test("a payload that is read alone stays in the device's memory, and is checked too", async () => {
+    const { wal, places } = await fill(2, 3_000);
+    const { payload, memory } = await wal.readOne(places[1]!);
+    expect(payload).toEqual(makePayload(1, 3_000));
+    expect(payload.buffer).toBe(memory.buffer);
+    await expect(wal.readOne({ ...places[1]!, term: 4 })).rejects.toMatchObject({ code: "wal-damaged" });
+  });
+
   test("bytes hold during the call only", async () => {
     const { wal, places } = await fill(1, 3_000);
     let kept: Uint8Array | undefined;
