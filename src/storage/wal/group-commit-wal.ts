@@ -167,6 +167,7 @@ export class GroupCommitWal implements Wal {
       : undefined;
     this.#payloads = new PayloadReader({
       admit: (bytes, purpose) => this.#budget?.admitRead(bytes, purpose),
+      isShortRead: (bytes) => this.#budget?.isShortRead(bytes) ?? true,
       device: this.#reads,
       header: options.header,
       crc32c: options.crc32c,

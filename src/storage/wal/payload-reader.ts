@@ -17,6 +17,8 @@ import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader }
 
 /** A span with several payloads is at most this long. Rounded to whole blocks, it is still one operation for EBS. */
 const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
+/** For a catch-up on a volume that is fast or has no writes. A usual fetch of 1 MiB is then one read. */
+const LONG_SPAN_BYTES = 5 * 256 * 1024 - WAL_BLOCK_BYTES;
 /** What is read needlessly between two payloads rather than with a read of its own. */
 export const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
@@ -32,6 +34,7 @@ export interface PayloadReaderOptions {
   readonly crc32c: Crc32c;
   /** Resolves when the volume has room for the read. */
   readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
+  readonly isShortRead?: (bytes: number) => boolean;
   /** Throws Trouble "wal-range-gone" when the entry (its header included) is not on the device any more. */
   readonly assertNotReused: (place: PayloadPlace) => void;
 }
@@ -54,7 +57,8 @@ export class PayloadReader {
 
   /** As `Wal.readAll`. */
   async readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<void> {
-    const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES);
+    const isLong = purpose === "catch-up" && this.#options.isShortRead?.(LONG_SPAN_BYTES) === true;
+    const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, isLong ? LONG_SPAN_BYTES : SPAN_BYTES);
     let next = 0;
     let hasFailed = false;
     const work = async (): Promise<void> => {
@@ -75,7 +79,7 @@ export class PayloadReader {
 
   /** As `Wal.readOne`. */
   async readOne(place: PayloadPlace): Promise<OwnPayload> {
-    const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES) as [Span];
+    const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, SPAN_BYTES) as [Span];
     const memory = await this.#readSpan(span, [place], () => {}, "catch-up");
     return { payload: memory.subarray(ENTRY_HEADER_BYTES), memory };
   }
@@ -145,7 +149,7 @@ function addressOf({ location }: PayloadPlace): number {
   return location.lsn * WAL_BLOCK_BYTES + location.offset - ENTRY_HEADER_BYTES;
 }
 
-function planSpans(places: readonly PayloadPlace[], capacityBytes: number): Span[] {
+function planSpans(places: readonly PayloadPlace[], capacityBytes: number, maxSpanBytes: number): Span[] {
   const spans: Span[] = [];
   let span: Span | undefined;
   places.forEach((place, index) => {
@@ -155,7 +159,7 @@ function planSpans(places: readonly PayloadPlace[], capacityBytes: number): Span
       span !== undefined &&
       address >= span.endAddress &&
       address - span.endAddress <= GAP_BYTES &&
-      endAddress - span.startAddress <= SPAN_BYTES &&
+      endAddress - span.startAddress <= maxSpanBytes &&
       Math.floor(address / capacityBytes) === Math.floor(span.startAddress / capacityBytes);
     if (span === undefined || !isNear) {
       span = { first: index, end: index, startAddress: address, endAddress };

@@ -48,6 +48,8 @@ const REVIEW_MS = 250;
 const EXHAUSTED_REVIEWS = 4;
 /** Without a write for so long there is no acknowledgement to protect, and reads wait only for stated limits. */
 const QUIET_MS = 200;
+/** How long one read may occupy the volume, if it could also be split. */
+const READ_MS = 2;
 
 export interface VolumeBudgetOptions {
   readonly stated: StatedVolumeLimits;
@@ -150,6 +152,12 @@ export class VolumeBudget {
     this.#window.copyOperations += countOperations(bytes);
     this.#throttles.countUnwatchedWrite(bytes);
     this.#report.writes.count(bytes, 0);
+  }
+
+  /** One read of `bytes` would not hold up an acknowledgement for long. */
+  isShortRead(bytes: number): boolean {
+    const isQuiet = this.#bytes.known === undefined && this.#clock.monotonicMs() - this.#lastWriteMs >= QUIET_MS;
+    return isQuiet || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
   }
 
   /** Resolves when a read of `bytes` may begin. */

@@ -24,14 +24,15 @@ class CountingDevice extends MemoryWalDevice {
   }
 }
 
-async function fill(count: number, payloadBytes: number, capacityBlocks = 1024) {
+async function fill(count: number, payloadBytes: number, capacityBlocks = 1024, options: Parameters<typeof openTestWal>[1] = {}) {
   const device = new CountingDevice(deviceBytes(capacityBlocks));
-  const opened = await openTestWal(device);
+  const opened = await openTestWal(device, options);
   const places: PayloadPlace[] = [];
   for (let offset = 0; offset < count; offset++) {
     const location = appendOne(opened.wal, entryOf(STREAM, offset, makePayload(offset, payloadBytes)));
     places.push({ location, stream: STREAM, term: 3, baseOffset: offset });
     await opened.clock.endTurn();
+    if (options.volume !== undefined) await opened.clock.advance(10);
   }
   await opened.wal.cut().durable;
   device.lengths.length = 0;
@@ -47,6 +48,18 @@ describe("payloads from the device", () => {
     for (const [index, bytes] of seen) expect(bytes).toEqual(makePayload(index, 3_000));
     expect(device.lengths.length).toBeLessThan(5);
     expect(Math.max(...device.lengths)).toBeLessThanOrEqual(256 * 1024);
+  });
+
+  test("a catch-up reads more than one operation of a cloud volume at a time only while no write could be held up", async () => {
+    const { wal, device, places, clock } = await fill(100, 3_000, 1024, { volume: { iops: undefined, bytesPerSecond: undefined } });
+    const countReads = async (purpose: "upload" | "catch-up"): Promise<number> => {
+      device.lengths.length = 0;
+      await Promise.all([wal.readAll(places, () => {}, purpose), clock.advance(50)]);
+      return device.lengths.length;
+    };
+    expect(await countReads("catch-up")).toBe(2);
+    await clock.advance(1_000);
+    expect([await countReads("catch-up"), await countReads("upload")]).toEqual([1, 2]);
   });
 
   test("what lies far apart is read apart", async () => {
