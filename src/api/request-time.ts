@@ -43,18 +43,18 @@ function timePipelined<Request, Response>(
   handler: PipelinedHandler<Request, Response>,
 ): PipelinedHandler<Request, Response> {
   const { api, minVersion, maxVersion, isFrameFreeAfterAnswer = false } = handler;
+  const beginTimed: typeof handler.begin = (request, context) => {
+    const { result, throttleMs } = time(timing, context, () => handler.begin(request, context));
+    if (throttleMs === 0) return result;
+    return { admitted: result.admitted, answer: result.answer.then((response) => tell(response, throttleMs)) };
+  };
   return {
     kind: "pipelined",
     api,
     minVersion,
     maxVersion,
     isFrameFreeAfterAnswer,
-    begin(request, context) {
-      if (!timing.quotas.limitsRequestTime) return handler.begin(request, context);
-      const { result, throttleMs } = time(timing, context, () => handler.begin(request, context));
-      if (throttleMs === 0) return result;
-      return { admitted: result.admitted, answer: result.answer.then((response) => tell(response, throttleMs)) };
-    },
+    begin: (request, context) => (timing.quotas.limitsRequestTime ? beginTimed(request, context) : handler.begin(request, context)),
   };
 }
 

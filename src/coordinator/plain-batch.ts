@@ -1,6 +1,5 @@
 /** Batches that a broker writes itself: uncompressed, without a producer, with one timestamp. */
 import type { Crc32c } from "../base/crc32c.ts";
-import { viewOf } from "../partition/batch/batch-layout.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
 import { buildBatch, type RecordInput } from "../protocol/records.ts";
 
@@ -41,7 +40,6 @@ export function buildPlainBatch(records: readonly PlainRecord[], nowMs: number, 
   return {
     kind: "checked",
     bytes,
-    view: viewOf(bytes),
     recordCount: records.length,
     maxTimestampMs: nowMs,
     producerId: -1,

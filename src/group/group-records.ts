@@ -183,7 +183,6 @@ function buildOne(records: readonly GroupRecord[], nowMs: number, crc32c: Crc32c
   return {
     kind: "checked",
     bytes,
-    view: viewOf(bytes),
     recordCount: records.length,
     maxTimestampMs: nowMs,
     producerId: producer?.producerId ?? -1,

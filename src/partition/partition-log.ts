@@ -26,6 +26,7 @@ import { getLastOffset, NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type Produce
 import { Traffic } from "./traffic.ts";
 import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
+import { UnreleasedBatches } from "./unreleased-batches.ts";
 import { NO_GUARD, Verifications } from "./verification.ts";
 
 export type AppendOutcome =
@@ -112,10 +113,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #batchesSinceCheckpoint = 0;
   #bytesSinceCheckpoint = 0;
   #newProducersSinceCheckpoint = 0;
-  /** Appended, not yet released: end offsets and sizes, in order, from #pendingHead on. */
-  #pendingEnds: number[] = [];
-  #pendingSizes: number[] = [];
-  #pendingHead = 0;
+  readonly #unreleased = new UnreleasedBatches();
   /** The last stable offset of the last release, and whether it was below the high watermark then. */
   #toldStableEnd = 0;
   #isStableBehind = false;
@@ -285,18 +283,17 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     }
     const baseOffset = this.stream.nextOffset;
     const lastOffset = baseOffset + batch.recordCount - 1;
-    this.#write(batch.bytes, batch.view, lastOffset, batch.maxTimestampMs, reservation);
+    this.#write(batch.bytes, lastOffset, batch.maxTimestampMs, reservation);
     if (producerId >= 0) this.#noteProduced(batch, baseOffset, lastOffset, nowMs);
     return { kind: "appended", baseOffset };
   }
 
-  #write(bytes: Uint8Array, view: DataView, lastOffset: number, maxTimestampMs: number, reservation: Reservation): void {
+  #write(bytes: Uint8Array, lastOffset: number, maxTimestampMs: number, reservation: Reservation): void {
     const { stream, term } = this;
     const baseOffset = stream.nextOffset;
-    patchOffsetAndEpoch(view, 0, baseOffset, term);
+    patchOffsetAndEpoch(bytes, baseOffset, term);
     stream.append({ baseOffset, lastOffset, maxTimestampMs, term, source: bytes, start: 0, end: bytes.length }, reservation);
-    this.#pendingEnds.push(lastOffset + 1);
-    this.#pendingSizes.push(bytes.length);
+    this.#unreleased.add(lastOffset + 1, bytes.length);
     this.traffic.countAppend(bytes.length);
     this.#countTowardsCheckpoint(bytes.length);
   }
@@ -382,7 +379,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (entry !== undefined && entry.coordinatorEpoch > marker.coordinatorEpoch) return COORDINATOR_FENCED;
     const bytes = makeMarker(marker, nowMs, this.#isLogAppendTime(), this.#crc32c);
     const offset = this.stream.nextOffset;
-    this.#write(bytes, viewOf(bytes), offset, nowMs, reservation);
+    this.#write(bytes, offset, nowMs, reservation);
     this.#noteMarker(marker, offset, nowMs, nowMs);
     return { kind: "appended", offset };
   }
@@ -415,22 +412,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** The stream's durable end has risen: whoever waits learns how many bytes came. */
   onReleased(): void {
     const durableEnd = this.highWatermark;
-    let released = 0;
-    let head = this.#pendingHead;
-    while (head < this.#pendingEnds.length && (this.#pendingEnds[head] as number) <= durableEnd) {
-      released += this.#pendingSizes[head] as number;
-      head += 1;
-    }
-    if (head === this.#pendingEnds.length) {
-      this.#pendingEnds.length = 0;
-      this.#pendingSizes.length = 0;
-      head = 0;
-    } else if (head > 1024) {
-      this.#pendingEnds.splice(0, head);
-      this.#pendingSizes.splice(0, head);
-      head = 0;
-    }
-    this.#pendingHead = head;
+    const released = this.#unreleased.release(durableEnd);
     this.#transactions.onDurable(durableEnd, this.stream.committedEndOffset);
     const stableEnd = this.lastStableOffset;
     const hasMoved = stableEnd > this.#toldStableEnd;

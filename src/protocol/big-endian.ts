@@ -13,10 +13,8 @@ export function getUint32(bytes: Uint8Array, at: number): number {
 }
 
 export function getInt64(bytes: Uint8Array, at: number): bigint {
-  const high = getInt32(bytes, at);
-  const low = getUint32(bytes, at + 4);
-  const value = high * 0x1_0000_0000 + low;
-  return Number.isSafeInteger(value) ? BigInt(value) : (BigInt(high) << 32n) | BigInt(low);
+  const value = getInt64Number(bytes, at);
+  return Number.isSafeInteger(value) ? BigInt(value) : (BigInt(getInt32(bytes, at)) << 32n) | BigInt(getUint32(bytes, at + 4));
 }
 
 export function setInt16(bytes: Uint8Array, at: number, value: number): void {
@@ -38,4 +36,15 @@ export function setInt64(bytes: Uint8Array, at: number, value: bigint): void {
 
 export function getInt8(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) >> 24;
+}
+
+/** Exact within +-2^53, the nearest double outside (check with Number.isSafeInteger). */
+export function getInt64Number(bytes: Uint8Array, at: number): number {
+  return getInt32(bytes, at) * 0x1_0000_0000 + getUint32(bytes, at + 4);
+}
+
+/** `value` is a safe integer. */
+export function setInt64Number(bytes: Uint8Array, at: number, value: number): void {
+  setInt32(bytes, at, Math.floor(value / 0x1_0000_0000));
+  setInt32(bytes, at + 4, value | 0);
 }

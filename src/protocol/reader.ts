@@ -7,7 +7,7 @@
  * Wire types: https://kafka.apache.org/protocol#protocol_types; flexible versions and tagged fields: KIP-482.
  */
 
-import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
+import { getInt8, getInt16, getInt32, getInt64Number } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
@@ -93,7 +93,7 @@ export class Reader {
   /** An int64 whose sender must keep it within 53 bits; DecodeError otherwise. */
   readInt64Number(): number {
     const start = this.#take(8);
-    const value = getInt32(this.bytes, start) * 0x1_0000_0000 + (getInt32(this.bytes, start + 4) >>> 0);
+    const value = getInt64Number(this.bytes, start);
     if (!Number.isSafeInteger(value)) throw new DecodeError(`int64 at ${start} is beyond 53 bits`);
     return value;
   }

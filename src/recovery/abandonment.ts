@@ -23,7 +23,7 @@ import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
 import { findWalPlace } from "../metadata/wal-places.ts";
-import { patchOffsetAndEpoch, viewOf } from "../partition/batch/batch-layout.ts";
+import { patchOffsetAndEpoch } from "../partition/batch/batch-layout.ts";
 import { makeMarker } from "../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/batch/empty-batch.ts";
 import { BATCH_PARTITIONS } from "../partition/hand-over.ts";
@@ -222,7 +222,7 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const append = async (source: Uint8Array, offsets: number, maxTimestampMs: number): Promise<void> => {
     const reservation = await storage.reserve(source.length, 1);
     const baseOffset = stream.nextOffset;
-    patchOffsetAndEpoch(viewOf(source), 0, baseOffset, term);
+    patchOffsetAndEpoch(source, baseOffset, term);
     const place = { baseOffset, lastOffset: baseOffset + offsets - 1, maxTimestampMs, term };
     stream.append({ ...place, source, start: 0, end: source.length }, reservation);
     reservation.release();

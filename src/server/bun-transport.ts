@@ -75,6 +75,15 @@ export class BunTransport implements Transport {
     }
   }
 
+  /** `guard` for the most frequent event, without a closure. */
+  deliver(events: ConnectionEvents | undefined, chunk: Uint8Array): void {
+    try {
+      events?.data(chunk);
+    } catch (error) {
+      this.#onBug(error);
+    }
+  }
+
   async connect(host: string, port: number, events: ConnectionEvents, tls?: ClientTls): Promise<TransportConnection> {
     if (tls !== undefined) return this.#connectSecurely(host, port, events, tls);
     const socket = await Bun.connect<undefined>({
@@ -193,7 +202,7 @@ class BunListener implements TransportListener {
       socket: {
         open: (socket) => this.#transport.guard(() => this.#opened(socket)),
         ...(this.#tls === undefined ? {} : { handshake: this.#shaken }),
-        data: (socket, chunk) => this.#transport.guard(() => socket.data?.events.data(chunk)),
+        data: (socket, chunk) => this.#transport.deliver(socket.data?.events, chunk),
         drain: (socket) => this.#transport.guard(() => socket.data?.events.drained()),
         close: (socket) => this.#transport.guard(() => this.#closed(socket)),
         // A network error is followed by `close`; without a handler the runtime would print it.

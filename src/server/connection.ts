@@ -300,14 +300,16 @@ export class Connection implements ConnectionEvents, ConnectionView {
           this.leaveChunk();
           return false;
         }
-        return this.claim(step.bytes, (lease) => {
-          this.gatheringLease = lease;
-          this.cutter.beginGathering();
-        });
+        return this.claim(step.bytes, this.beginGathering);
       case "frame":
         return step.gatheredIn === undefined ? this.takeInPlace(chunk, step.frame) : this.takeGathered(step.frame, step.gatheredIn);
     }
   }
+
+  private readonly beginGathering = (lease: MemoryLease): void => {
+    this.gatheringLease = lease;
+    this.cutter.beginGathering();
+  };
 
   /** Frames of one chunk share one lease over the whole chunk, because each of them keeps all of it in memory. */
   private takeInPlace(chunk: Uint8Array, frame: Uint8Array): boolean {
@@ -334,7 +336,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.gate.isPressing) this.setPressure(true);
     if (this.throttledUntilMs > 0) this.setPause(PAUSE_QUOTA, true);
     const request = this.route(frame);
-    if (leavesNothing(request)) lease.onReleased(() => this.shared.frameBuffers.give(buffer));
+    if (leavesNothing(request)) lease.recycleAfterwards(buffer, this.recycleFrame);
     this.take(request, lease);
     return true;
   }
@@ -388,13 +390,16 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const chunk = this.chunks.shift();
     this.cutter.position = 0;
     if (chunk !== undefined && !this.isChunkKept) {
-      if (this.chunkLease === undefined) this.transport.recycle?.(chunk);
-      else this.chunkLease.onReleased(() => this.transport.recycle?.(chunk));
+      if (this.chunkLease === undefined) this.recycleChunk(chunk);
+      else this.chunkLease.recycleAfterwards(chunk, this.recycleChunk);
     }
     this.isChunkKept = false;
     this.chunkLease?.release();
     this.chunkLease = undefined;
   }
+
+  private readonly recycleChunk = (chunk: Uint8Array): void => this.transport.recycle?.(chunk);
+  private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 
   /** Parked: chunks are held that cannot be cut now. Those without a lease count as held memory, except for what a throttled client has begun to send. */
   private settleParking(): void {

@@ -55,7 +55,8 @@ export class MemoryLease {
   readonly #budget: ByteBudget;
   readonly #bytes: number;
   #references = 1;
-  #whenReleased: (() => void) | undefined;
+  #memory: Uint8Array | undefined;
+  #recycle: ((memory: Uint8Array) => void) | undefined;
 
   /** `bytes` are claimed already. */
   constructor(budget: ByteBudget, bytes: number) {
@@ -63,9 +64,10 @@ export class MemoryLease {
     this.#bytes = bytes;
   }
 
-  /** Called once, when the last reference is gone: nothing of the bytes is needed any more. */
-  onReleased(callback: () => void): void {
-    this.#whenReleased = callback;
+  /** `recycle` receives `memory` once, when the last reference is gone. */
+  recycleAfterwards(memory: Uint8Array, recycle: (memory: Uint8Array) => void): void {
+    this.#memory = memory;
+    this.#recycle = recycle;
   }
 
   retain(): this {
@@ -76,7 +78,7 @@ export class MemoryLease {
   release(): void {
     this.#references--;
     if (this.#references > 0) return;
-    this.#whenReleased?.();
+    if (this.#memory !== undefined) this.#recycle?.(this.#memory);
     this.#budget.release(this.#bytes);
   }
 }

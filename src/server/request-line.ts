@@ -135,17 +135,18 @@ export class RequestLine {
       const { admitted, answer } = handler.begin(message, context);
       if (admitted !== undefined) {
         this.#isAdmissionPending = true;
-        const goOn = (): void => {
-          this.#isAdmissionPending = false;
-          this.#advance();
-        };
-        admitted.then(goOn, goOn);
+        admitted.then(this.#admitted, this.#admitted);
       }
       this.#await(slot, request, answer);
     } catch (error) {
       this.#failed(slot, request, error);
     }
   }
+
+  readonly #admitted = (): void => {
+    this.#isAdmissionPending = false;
+    this.#advance();
+  };
 
   #await(slot: Slot, request: RoutedRequest, answer: Promise<unknown>): void {
     const fail = (error: unknown): void => this.#failed(slot, request, error);

@@ -18,6 +18,8 @@
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
  *   without its lease appends nothing.
  * - Quotas: a request above its client's quota is served. Its response carries the throttle time, and the connection is paused.
+ *
+ * A function with a closure allocates at every call, so the rare ways that need one have functions of their own.
  */
 
 import { CallTimeout } from "../../base/call-timeout.ts";
@@ -131,30 +133,40 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   begin(request: ProduceRequest, context: RequestContext): Begun {
-    const { metadata } = this.#services;
-    // Another broker may have created the topic a moment ago.
-    const reading = request.topicData.every((topic) => findProducedTopic(metadata.image, topic, context.apiVersion))
-      ? undefined
-      : metadata.readOn();
-    if (reading === undefined) return this.#begin(request, context);
-    return beginAfter(reading, () => this.#begin(request, context));
+    const { image } = this.#services.metadata;
+    for (const topic of request.topicData) {
+      if (findProducedTopic(image, topic, context.apiVersion) === undefined) return this.#beginAfterReading(request, context);
+    }
+    return this.#begin(request, context);
+  }
+
+  /** Another broker may have created a topic a moment ago. */
+  #beginAfterReading(request: ProduceRequest, context: RequestContext): Begun {
+    const reading = this.#services.metadata.readOn();
+    return reading === undefined ? this.#begin(request, context) : beginAfter(reading, () => this.#begin(request, context));
   }
 
   #begin(request: ProduceRequest, context: RequestContext): Begun {
     const produce = this.#prepare(request, context);
     const asked = listAsked(produce);
     if (asked.length === 0) return { admitted: undefined, answer: this.#finish(produce) };
-    if (hasSeveralProducers(asked)) return { admitted: undefined, answer: this.#finish(refuseSeveralProducers(produce)) };
-    const isOpen = produce.refused.length === 0 && produce.appends.every((append) => append.log !== undefined);
+    const isTransactional = asked.some(isTransactionalAppend);
+    if (isTransactional && hasSeveralProducers(asked))
+      return { admitted: undefined, answer: this.#finish(refuseSeveralProducers(produce)) };
+    const isOpen = produce.refused.length === 0 && produce.appends.every(hasLog);
     const reservation =
-      isOpen && this.#hasLease && !needsVerification(produce.appends)
+      isOpen && this.#hasLease && !(isTransactional && needsVerification(produce.appends))
         ? this.#services.storage.tryReserve(produce.bytes, produce.appends.length)
         : undefined;
     if (reservation !== undefined) {
-      this.#appendAll(produce, reservation);
+      this.#appendAll(produce, reservation, produce.arrivedMs);
       return { admitted: undefined, answer: this.#finish(produce) };
     }
-    const admitted = this.#appendWhenPossible(produce, request.timeoutMs);
+    return this.#beginWaiting(produce, request.timeoutMs);
+  }
+
+  #beginWaiting(produce: Produce, timeoutMs: number): Begun {
+    const admitted = this.#appendWhenPossible(produce, timeoutMs);
     return { admitted, answer: admitted.then(() => this.#finish(produce)) };
   }
 
@@ -262,8 +274,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   // --- append ---
 
   /** The synchronous section: no await between the first append and the last. Releases the reservation. */
-  #appendAll(produce: Produce, reservation: Reservation): void {
-    const nowMs = this.#services.clock.wallMs();
+  #appendAll(produce: Produce, reservation: Reservation, nowMs: number): void {
     for (const append of produce.appends) {
       const { log, batch, answer, guard } = append;
       if (log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
@@ -272,7 +283,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         produce.needsDurability = true;
         if (this.#refused.size > 0) this.#refused.clear(placeOf(append));
         answer.baseOffset = BigInt(outcome.baseOffset);
-        answer.logAppendTimeMs = BigInt(batch.logAppendTimeMs);
+        answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);
         this.#bytesIn.add(batch.bytes.length);
         this.#batchesIn.add(1);
@@ -318,9 +329,12 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       return false;
     const nowMs = this.#services.clock.monotonicMs();
     if (producerId >= 0 && !this.#early.admit(placeOf(append), append.topic.name, nowMs)) return true;
-    const mayOvertake = (): boolean =>
-      relayed?.mayOvertake === true || relay?.routes.hasChangedLately(append.topic, config.nodeId) === true;
-    if (baseSequence <= 0 || !(log.expectsFirstBatches(nowMs) || mayOvertake())) return this.#refused.isBehind(placeOf(append), nowMs);
+    const mayOvertake =
+      baseSequence > 0 &&
+      (log.expectsFirstBatches(nowMs) ||
+        relayed?.mayOvertake === true ||
+        relay?.routes.hasChangedLately(append.topic, config.nodeId) === true);
+    if (!mayOvertake) return this.#refused.isBehind(placeOf(append), nowMs);
     this.#refused.note(placeOf(append), nowMs);
     return true;
   }
@@ -367,7 +381,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     }
     if (ready.length === 0) return;
     const reservation = await this.#reserve(produce, ready, bytes, timeoutMs);
-    if (reservation !== undefined) this.#appendAll(produce, reservation);
+    if (reservation !== undefined) this.#appendAll(produce, reservation, this.#services.clock.wallMs());
   }
 
   async #openFor(produce: Produce, append: PendingAppend | RefusedAppend): Promise<void> {
@@ -454,6 +468,9 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     return produce.response;
   }
 }
+
+const hasLog = ({ log }: PendingAppend): boolean => log !== undefined;
+const isTransactionalAppend = ({ batch }: VerifiedAppend): boolean => batch.isTransactional;
 
 function noteFromMemory(produce: Produce, answer: PartitionProduceResponse): void {
   produce.fromMemory ??= [];

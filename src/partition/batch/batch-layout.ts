@@ -1,10 +1,11 @@
 /**
- * Record batches (magic 2) as the hot path reads and patches them in place: one DataView a batch, offsets and times as numbers. The format itself
+ * Record batches (magic 2) read and patched in place, with offsets and times as numbers. The format itself
  * is drawn in `protocol/record-batch.ts`, which also says where each field lies. Base offset and leader epoch lie outside the CRC, which covers
  * bytes [ATTRIBUTES_AT, end).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { getInt16, setInt16, setInt32, setInt64Number } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
   BASE_SEQUENCE_AT,
@@ -47,25 +48,17 @@ export function writeInt64(view: DataView, at: number, value: number): void {
 }
 
 /** What the broker decides at the append: both fields lie outside the CRC. */
-export function patchOffsetAndEpoch(view: DataView, start: number, baseOffset: number, leaderEpoch: number): void {
-  writeInt64(view, start, baseOffset);
-  view.setInt32(start + LEADER_EPOCH_AT, leaderEpoch);
+export function patchOffsetAndEpoch(batch: Uint8Array, baseOffset: number, leaderEpoch: number): void {
+  setInt64Number(batch, 0, baseOffset);
+  setInt32(batch, LEADER_EPOCH_AT, leaderEpoch);
 }
 
-/** Sets time type and max timestamp, and computes the new CRC. `end` is the batch's end. Attributes without a meaning go (DefaultRecordBatch.setMaxTimestamp). */
-export function patchTimestamp(
-  view: DataView,
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  maxTimestampMs: number,
-  isLogAppendTime: boolean,
-  crc32c: Crc32c,
-): void {
-  const attributes = view.getInt16(start + ATTRIBUTES_AT) & DEFINED_ATTRIBUTES;
-  view.setInt16(start + ATTRIBUTES_AT, isLogAppendTime ? attributes | LOG_APPEND_TIME_BIT : attributes & ~LOG_APPEND_TIME_BIT);
-  writeInt64(view, start + MAX_TIMESTAMP_AT, maxTimestampMs);
-  view.setUint32(start + CRC_AT, crc32c(bytes, start + ATTRIBUTES_AT, end));
+/** Sets time type and max timestamp, and computes the new CRC. Attributes without a meaning go (DefaultRecordBatch.setMaxTimestamp). */
+export function patchTimestamp(batch: Uint8Array, maxTimestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): void {
+  const attributes = getInt16(batch, ATTRIBUTES_AT) & DEFINED_ATTRIBUTES;
+  setInt16(batch, ATTRIBUTES_AT, isLogAppendTime ? attributes | LOG_APPEND_TIME_BIT : attributes & ~LOG_APPEND_TIME_BIT);
+  setInt64Number(batch, MAX_TIMESTAMP_AT, maxTimestampMs);
+  setInt32(batch, CRC_AT, crc32c(batch, ATTRIBUTES_AT, batch.length));
 }
 
 /** Header fields of a stored batch, for rebuilding state and for walking answers. */

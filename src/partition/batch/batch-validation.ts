@@ -12,7 +12,7 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf } from "../../base/trouble.ts";
-import { getInt8, getInt16, getInt32 } from "../../protocol/big-endian.ts";
+import { getInt8, getInt16, getInt32, getInt64, getInt64Number, getUint32 } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
   BASE_SEQUENCE_AT,
@@ -32,7 +32,7 @@ import {
   RECORD_COUNT_AT,
   TRANSACTIONAL_BIT,
 } from "../../protocol/record-batch.ts";
-import { addToSequence, CODEC_NONE, CODEC_ZSTD, patchTimestamp, readInt64, viewOf } from "./batch-layout.ts";
+import { addToSequence, CODEC_NONE, CODEC_ZSTD, patchTimestamp } from "./batch-layout.ts";
 import { recompressBatch } from "./recompression.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES, type ScanRecords } from "./record-content.ts";
 import { getWalkPosition, nextRecord, startWalk, type WalkedRecord } from "./record-walk.ts";
@@ -92,7 +92,6 @@ export interface BatchRefusal {
 export interface CheckedBatch {
   readonly kind: "checked";
   readonly bytes: Uint8Array;
-  readonly view: DataView;
   readonly recordCount: number;
   readonly maxTimestampMs: number;
   /** -1 without idempotence. */
@@ -123,12 +122,11 @@ export interface BatchProducer {
 
 /** `bytes` hold a whole batch of magic 2. */
 export function readBatchProducer(bytes: Uint8Array): BatchProducer {
-  const view = viewOf(bytes);
   return {
-    producerId: readInt64(view, PRODUCER_ID_AT),
-    producerEpoch: view.getInt16(PRODUCER_EPOCH_AT),
-    baseSequence: view.getInt32(BASE_SEQUENCE_AT),
-    isTransactional: (view.getInt16(ATTRIBUTES_AT) & TRANSACTIONAL_BIT) !== 0,
+    producerId: getInt64Number(bytes, PRODUCER_ID_AT),
+    producerEpoch: getInt16(bytes, PRODUCER_EPOCH_AT),
+    baseSequence: getInt32(bytes, BASE_SEQUENCE_AT),
+    isTransactional: (getInt16(bytes, ATTRIBUTES_AT) & TRANSACTIONAL_BIT) !== 0,
   };
 }
 
@@ -137,12 +135,9 @@ export function readBatchProducer(bytes: Uint8Array): BatchProducer {
  * does. `bytes` may be patched in place.
  */
 export function validateFramedBatch(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {
-  const whole = viewOf(bytes);
-  const sizeBytes = BATCH_LOG_OVERHEAD + whole.getInt32(LENGTH_AT);
-  const isAlone = sizeBytes === bytes.length;
-  const batch = isAlone ? bytes : bytes.subarray(0, sizeBytes);
-  const view = isAlone ? whole : viewOf(batch);
-  return checkHeader(view, batch, rules, context) ?? checkRecords(view, batch, rules, context);
+  const sizeBytes = BATCH_LOG_OVERHEAD + getInt32(bytes, LENGTH_AT);
+  const batch = sizeBytes === bytes.length ? bytes : bytes.subarray(0, sizeBytes);
+  return checkHeader(batch, rules, context) ?? checkRecords(batch, rules, context);
 }
 
 /** What is wrong with the bytes before any log is asked: these come before the check of acks. */
@@ -196,8 +191,8 @@ function measureBatch(bytes: Uint8Array, start: number): number | BatchRefusal {
   return remaining < length + BATCH_LOG_OVERHEAD ? 0 : length + BATCH_LOG_OVERHEAD;
 }
 
-function checkHeader(view: DataView, bytes: Uint8Array, rules: BatchRules, context: ValidationContext): BatchRefusal | undefined {
-  const baseOffset = readInt64(view, 0);
+function checkHeader(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): BatchRefusal | undefined {
+  const baseOffset = getInt64Number(bytes, 0);
   if (baseOffset !== 0) {
     return refuse(
       "invalid-record",
@@ -208,14 +203,14 @@ function checkHeader(view: DataView, bytes: Uint8Array, rules: BatchRules, conte
     const message = `The record batch size in the append to ${nameOf(context)} is ${bytes.length} bytes which exceeds the maximum configured value of ${rules.maxMessageBytes}.`;
     return refuse("too-large", message, "request");
   }
-  const storedCrc = view.getUint32(CRC_AT);
+  const storedCrc = getUint32(bytes, CRC_AT);
   if (context.crc32c(bytes, ATTRIBUTES_AT, bytes.length) !== storedCrc) {
     return refuse("corrupt", `Record is corrupt (stored crc = ${storedCrc}) in topic partition ${nameOf(context)}.`, "request");
   }
-  const codec = view.getInt16(ATTRIBUTES_AT) & COMPRESSION_MASK;
+  const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
   if (codec > CODEC_ZSTD) return refuse("unsupported-compression", `Unknown compression type id: ${codec}`);
-  const lastOffsetDelta = view.getInt32(LAST_OFFSET_DELTA_AT);
-  const count = view.getInt32(RECORD_COUNT_AT);
+  const lastOffsetDelta = getInt32(bytes, LAST_OFFSET_DELTA_AT);
+  const count = getInt32(bytes, RECORD_COUNT_AT);
   if (lastOffsetDelta < 0) {
     return refuse("invalid-record", `Batch has an invalid offset range: [0, ${lastOffsetDelta}] in topic partition ${nameOf(context)}`);
   }
@@ -227,19 +222,19 @@ function checkHeader(view: DataView, bytes: Uint8Array, rules: BatchRules, conte
       `Inconsistent batch offset range [0, ${lastOffsetDelta}] and count of records ${count} in topic partition ${nameOf(context)}`,
     );
   }
-  if ((view.getInt16(ATTRIBUTES_AT) & CONTROL_BIT) !== 0) {
+  if ((getInt16(bytes, ATTRIBUTES_AT) & CONTROL_BIT) !== 0) {
     return refuse("invalid-record", `Clients are not allowed to write control records in topic partition ${nameOf(context)}`);
   }
-  return checkProducer(view, context);
+  return checkProducer(bytes, context);
 }
 
-function checkProducer(view: DataView, context: ValidationContext): BatchRefusal | undefined {
-  const producerId = readInt64(view, PRODUCER_ID_AT);
+function checkProducer(bytes: Uint8Array, context: ValidationContext): BatchRefusal | undefined {
+  const producerId = getInt64Number(bytes, PRODUCER_ID_AT);
   if (producerId < 0) return undefined;
   if (!Number.isSafeInteger(producerId)) {
-    return refuse("invalid-record", `Producer id ${view.getBigInt64(PRODUCER_ID_AT)} was never given out (${nameOf(context)})`);
+    return refuse("invalid-record", `Producer id ${getInt64(bytes, PRODUCER_ID_AT)} was never given out (${nameOf(context)})`);
   }
-  const baseSequence = view.getInt32(BASE_SEQUENCE_AT);
+  const baseSequence = getInt32(bytes, BASE_SEQUENCE_AT);
   if (baseSequence < 0) {
     return refuse(
       "invalid-record",
@@ -249,42 +244,42 @@ function checkProducer(view: DataView, context: ValidationContext): BatchRefusal
   return undefined;
 }
 
-function checkRecords(view: DataView, bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {
-  const maxTimestampMs = scanRecords(view, bytes, rules, context) ?? walkContent(view, bytes, rules, context);
+function checkRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {
+  const maxTimestampMs = scanRecords(bytes, rules, context) ?? walkContent(bytes, rules, context);
   if (typeof maxTimestampMs !== "number") return maxTimestampMs;
   const { targetCodec } = rules;
   const { compress } = context;
-  if (targetCodec === undefined || compress === undefined || !isWrittenAnew(view, rules)) {
-    return finish(view, bytes, maxTimestampMs, rules, context);
+  if (targetCodec === undefined || compress === undefined || !isWrittenAnew(bytes, rules)) {
+    return finish(bytes, maxTimestampMs, rules, context);
   }
-  if (readInt64(view, PRODUCER_ID_AT) >= 0 && view.getInt16(PRODUCER_EPOCH_AT) < 0) {
+  if (getInt64Number(bytes, PRODUCER_ID_AT) >= 0 && getInt16(bytes, PRODUCER_EPOCH_AT) < 0) {
     return refuse("invalid-record", `A batch of a producer without an epoch cannot be rewritten (${nameOf(context)})`);
   }
-  const stored = recompressBatch(bytes, view, targetCodec, rules.compressionLevel, compress, context.decompress);
+  const stored = recompressBatch(bytes, targetCodec, rules.compressionLevel, compress, context.decompress);
   if (stored.length > rules.maxMessageBytes) {
     const message = `Message batch size is ${stored.length} bytes in append to partition ${nameOf(context)} which exceeds the maximum configured size of ${rules.maxMessageBytes}.`;
     return refuse("too-large", message, "request");
   }
-  return finish(viewOf(stored), stored, maxTimestampMs, rules, context, true);
+  return finish(stored, maxTimestampMs, rules, context, true);
 }
 
 /** Stored in another codec than the producer's. */
-function isWrittenAnew(view: DataView, rules: BatchRules): boolean {
-  return rules.targetCodec !== undefined && rules.targetCodec !== (view.getInt16(ATTRIBUTES_AT) & COMPRESSION_MASK);
+function isWrittenAnew(bytes: Uint8Array, rules: BatchRules): boolean {
+  return rules.targetCodec !== undefined && rules.targetCodec !== (getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK);
 }
 
 /** The greatest timestamp when all records are well at one look. */
-function scanRecords(view: DataView, bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | undefined {
-  const attributes = view.getInt16(ATTRIBUTES_AT);
+function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | undefined {
+  const attributes = getInt16(bytes, ATTRIBUTES_AT);
   const codec = attributes & COMPRESSION_MASK;
-  const baseTimestamp = readInt64(view, BASE_TIMESTAMP_AT);
+  const baseTimestamp = getInt64Number(bytes, BASE_TIMESTAMP_AT);
   if (context.scanRecords === undefined || (attributes & LOG_APPEND_TIME_BIT) !== 0 || !Number.isSafeInteger(baseTimestamp))
     return undefined;
-  const count = view.getInt32(RECORD_COUNT_AT);
+  const count = getInt32(bytes, RECORD_COUNT_AT);
   if (codec === CODEC_NONE && (bytes.length < SCANNED_FROM_BYTES || count < SCANNED_FROM_RECORDS)) return undefined;
   const scan = context.scanRecords(codec, bytes, BATCH_HEADER_BYTES, bytes.length, count, baseTimestamp, MAX_DECOMPRESSED_BATCH_BYTES);
   if (scan === undefined || (rules.isCompacted && scan.keyless > 0)) return undefined;
-  if (scan.minTimestampMs < 0 && isWrittenAnew(view, rules)) return undefined;
+  if (scan.minTimestampMs < 0 && isWrittenAnew(bytes, rules)) return undefined;
   if (codec !== CODEC_NONE && scan.longestRecordBytes > rules.maxDecompressedRecordBytes) return undefined;
   if (!rules.isLogAppendTime) {
     if (scan.minTimestampMs < context.nowMs - rules.timestampBeforeMaxMs) return undefined;
@@ -294,8 +289,8 @@ function scanRecords(view: DataView, bytes: Uint8Array, rules: BatchRules, conte
 }
 
 /** Record by record. */
-function walkContent(view: DataView, bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | BatchRefusal {
-  const codec = view.getInt16(ATTRIBUTES_AT) & COMPRESSION_MASK;
+function walkContent(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | BatchRefusal {
+  const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
   let records = bytes;
   let start = BATCH_HEADER_BYTES;
   if (codec !== CODEC_NONE) {
@@ -306,27 +301,27 @@ function walkContent(view: DataView, bytes: Uint8Array, rules: BatchRules, conte
     }
     start = 0;
   }
-  return walkRecords(view, records, start, rules, context);
+  return walkRecords(bytes, records, start, rules, context);
 }
 
 /** Answers the greatest record timestamp. */
 function walkRecords(
-  view: DataView,
+  bytes: Uint8Array,
   records: Uint8Array,
   start: number,
   rules: BatchRules,
   context: ValidationContext,
 ): number | BatchRefusal {
-  const count = view.getInt32(RECORD_COUNT_AT);
-  const codec = view.getInt16(ATTRIBUTES_AT) & COMPRESSION_MASK;
-  const isClientLogAppendTime = (view.getInt16(ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
-  const fixedTimestamp = isClientLogAppendTime ? readInt64(view, MAX_TIMESTAMP_AT) : undefined;
-  const baseTimestamp = readInt64(view, BASE_TIMESTAMP_AT);
+  const count = getInt32(bytes, RECORD_COUNT_AT);
+  const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
+  const isClientLogAppendTime = (getInt16(bytes, ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
+  const fixedTimestamp = isClientLogAppendTime ? getInt64Number(bytes, MAX_TIMESTAMP_AT) : undefined;
+  const baseTimestamp = getInt64Number(bytes, BASE_TIMESTAMP_AT);
   const earliest = context.nowMs - rules.timestampBeforeMaxMs;
   const latest = Math.min(context.nowMs + rules.timestampAfterMaxMs, Number.MAX_SAFE_INTEGER);
   const isCompressed = start === 0;
   const isExact = Number.isSafeInteger(baseTimestamp) || isClientLogAppendTime;
-  const isRewritten = isWrittenAnew(view, rules);
+  const isRewritten = isWrittenAnew(bytes, rules);
   let maxTimestamp = -1;
   let isBeforeEpoch = false;
   let errors: RecordErrors | undefined;
@@ -348,11 +343,11 @@ function walkRecords(
     } else if (!rules.isLogAppendTime && timestamp !== -1) {
       if (isExact && timestamp >= earliest && timestamp <= latest && timestamp >= Number.MIN_SAFE_INTEGER) continue;
       errors ??= new RecordErrors();
-      errors.add(index, describeTimestamp(view, index, record.timestampDelta, rules, context), true);
+      errors.add(index, describeTimestamp(bytes, index, record.timestampDelta, rules, context), true);
     } else if (isClientLogAppendTime) {
       errors ??= new RecordErrors();
       const isSkimmed = isCompressed && (rules.targetCodec ?? codec) === codec;
-      errors.add(index, describeTimeType(record, view.getBigInt64(MAX_TIMESTAMP_AT), isSkimmed), true);
+      errors.add(index, describeTimeType(record, getInt64(bytes, MAX_TIMESTAMP_AT), isSkimmed), true);
     }
   }
   // What does not parse comes before what may not be.
@@ -365,9 +360,9 @@ function walkRecords(
     : maxTimestamp;
 }
 
-function describeTimestamp(view: DataView, index: number, delta: number, rules: BatchRules, context: ValidationContext): string {
-  const isFixed = (view.getInt16(ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
-  const timestamp = isFixed ? view.getBigInt64(MAX_TIMESTAMP_AT) : BigInt.asIntN(64, view.getBigInt64(BASE_TIMESTAMP_AT) + BigInt(delta));
+function describeTimestamp(bytes: Uint8Array, index: number, delta: number, rules: BatchRules, context: ValidationContext): string {
+  const isFixed = (getInt16(bytes, ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
+  const timestamp = isFixed ? getInt64(bytes, MAX_TIMESTAMP_AT) : BigInt.asIntN(64, getInt64(bytes, BASE_TIMESTAMP_AT) + BigInt(delta));
   const now = BigInt(context.nowMs);
   const from = BigInt.asIntN(64, now - toJavaLong(rules.timestampBeforeMaxMs));
   const to = BigInt.asIntN(64, now + toJavaLong(rules.timestampAfterMaxMs));
@@ -416,30 +411,28 @@ class RecordErrors {
 }
 
 function finish(
-  view: DataView,
   bytes: Uint8Array,
   recordsMaxTimestampMs: number,
   rules: BatchRules,
   context: ValidationContext,
   isRewritten = false,
 ): CheckedBatch {
-  const attributes = view.getInt16(ATTRIBUTES_AT);
+  const attributes = getInt16(bytes, ATTRIBUTES_AT);
   const maxTimestampMs = rules.isLogAppendTime ? context.nowMs : recordsMaxTimestampMs;
   const hasLogAppendTime = (attributes & LOG_APPEND_TIME_BIT) !== 0;
-  if (isRewritten || hasLogAppendTime !== rules.isLogAppendTime || readInt64(view, MAX_TIMESTAMP_AT) !== maxTimestampMs) {
-    patchTimestamp(view, bytes, 0, bytes.length, maxTimestampMs, rules.isLogAppendTime, context.crc32c);
+  if (isRewritten || hasLogAppendTime !== rules.isLogAppendTime || getInt64Number(bytes, MAX_TIMESTAMP_AT) !== maxTimestampMs) {
+    patchTimestamp(bytes, maxTimestampMs, rules.isLogAppendTime, context.crc32c);
   }
-  const producerId = readInt64(view, PRODUCER_ID_AT);
-  const recordCount = view.getInt32(RECORD_COUNT_AT);
-  const baseSequence = view.getInt32(BASE_SEQUENCE_AT);
+  const producerId = getInt64Number(bytes, PRODUCER_ID_AT);
+  const recordCount = getInt32(bytes, RECORD_COUNT_AT);
+  const baseSequence = getInt32(bytes, BASE_SEQUENCE_AT);
   return {
     kind: "checked",
     bytes,
-    view,
     recordCount,
     maxTimestampMs,
     producerId: producerId < 0 ? -1 : producerId,
-    producerEpoch: view.getInt16(PRODUCER_EPOCH_AT),
+    producerEpoch: getInt16(bytes, PRODUCER_EPOCH_AT),
     baseSequence,
     lastSequence: producerId < 0 ? -1 : addToSequence(baseSequence, recordCount - 1),
     isTransactional: (attributes & TRANSACTIONAL_BIT) !== 0,

@@ -34,7 +34,7 @@ export interface EmptyBatch {
 export function makeEmptyBatch({ baseOffset, offsets, term }: EmptyBatch, crc32c: Crc32c): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES);
   const view = viewOf(bytes);
-  patchOffsetAndEpoch(view, 0, baseOffset, term);
+  patchOffsetAndEpoch(bytes, baseOffset, term);
   view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
   view.setInt8(MAGIC_AT, BATCH_MAGIC);
   view.setInt32(LAST_OFFSET_DELTA_AT, offsets - 1);

@@ -4,6 +4,7 @@
  *
  * Markers never come here: Kafka does not compress control batches either.
  */
+import { getInt16, setInt16, setInt32 } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
   BATCH_HEADER_BYTES,
@@ -12,19 +13,18 @@ import {
   LENGTH_AT,
   TRANSACTIONAL_BIT,
 } from "../../protocol/record-batch.ts";
-import { CODEC_NONE, viewOf } from "./batch-layout.ts";
+import { CODEC_NONE } from "./batch-layout.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./record-content.ts";
 
 /** A new batch; its CRC is still that of the old one. `bytes` have passed the checks. */
 export function recompressBatch(
   bytes: Uint8Array,
-  view: DataView,
   codec: number,
   level: number | undefined,
   compress: Compress,
   decompress: Decompress,
 ): Uint8Array {
-  const attributes = view.getInt16(ATTRIBUTES_AT);
+  const attributes = getInt16(bytes, ATTRIBUTES_AT);
   const source = attributes & COMPRESSION_MASK;
   const content =
     source === CODEC_NONE
@@ -34,8 +34,7 @@ export function recompressBatch(
   const stored = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
   stored.set(bytes.subarray(0, BATCH_HEADER_BYTES));
   stored.set(packed, BATCH_HEADER_BYTES);
-  const storedView = viewOf(stored);
-  storedView.setInt32(LENGTH_AT, stored.length - BATCH_LOG_OVERHEAD);
-  storedView.setInt16(ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
+  setInt32(stored, LENGTH_AT, stored.length - BATCH_LOG_OVERHEAD);
+  setInt16(stored, ATTRIBUTES_AT, (attributes & TRANSACTIONAL_BIT) | codec);
   return stored;
 }

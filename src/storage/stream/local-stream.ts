@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { AppendInput, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
-import { BATCH_ENTRY_KIND, type Wal, type WalEntryInput } from "../wal/wal.ts";
+import { BATCH_ENTRY_KIND, type Wal } from "../wal/wal.ts";
 import { type CatchUpReader, selectTail } from "./catch-up-reader.ts";
 import { emptySlice } from "./private-slice.ts";
 import { ReadAhead } from "./read-ahead.ts";
@@ -24,9 +24,6 @@ export interface LocalStreamOptions {
   readonly noteAppend: (log: StreamLog, bytes: number) => void;
 }
 
-/** One object for all appends: the WAL reads it before it returns. */
-type EntryScratch = { -readonly [Field in keyof WalEntryInput]: WalEntryInput[Field] };
-
 export class LocalStream implements Stream {
   readonly id: StreamId;
   readonly log: StreamLog;
@@ -35,7 +32,6 @@ export class LocalStream implements Stream {
   readonly #reader: CatchUpReader;
   readonly #noteAppend: (log: StreamLog, bytes: number) => void;
   readonly #readAhead: ReadAhead;
-  readonly #scratch: EntryScratch;
   #isClosed = false;
 
   constructor(options: LocalStreamOptions) {
@@ -46,17 +42,6 @@ export class LocalStream implements Stream {
     this.#reader = options.reader;
     this.#noteAppend = options.noteAppend;
     this.#readAhead = new ReadAhead(options.reader.windowLimits);
-    this.#scratch = {
-      stream: this.id,
-      kind: BATCH_ENTRY_KIND,
-      term: 0,
-      baseOffset: 0,
-      lastOffset: 0,
-      maxTimestampMs: 0,
-      source: new Uint8Array(0),
-      start: 0,
-      end: 0,
-    };
   }
 
   get nextOffset(): number {
@@ -75,22 +60,16 @@ export class LocalStream implements Stream {
 
   append(input: AppendInput, reservation: Reservation): void {
     const { log } = this;
-    const scratch = this.#scratch;
     assert(!this.#isClosed, "a closed stream takes no appends");
     assert(input.baseOffset === log.nextOffset, "an append begins at the next offset");
     assert(input.lastOffset >= input.baseOffset && input.end > input.start, "a batch covers offsets and has bytes");
-    scratch.term = input.term;
-    scratch.baseOffset = input.baseOffset;
-    scratch.lastOffset = input.lastOffset;
-    scratch.maxTimestampMs = input.maxTimestampMs;
-    scratch.source = input.source;
-    scratch.start = input.start;
-    scratch.end = input.end;
-    const location = this.#wal.append(scratch, reservation);
-    log.index.push(input.baseOffset, input.lastOffset, input.maxTimestampMs, input.term, location);
-    log.nextOffset = input.lastOffset + 1;
+    const { term, baseOffset, lastOffset, maxTimestampMs, source, start, end } = input;
+    const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, term, baseOffset, lastOffset, maxTimestampMs, source, start, end };
+    const location = this.#wal.append(entry, reservation);
+    log.index.push(baseOffset, lastOffset, maxTimestampMs, term, location);
+    log.nextOffset = lastOffset + 1;
     this.#releases.noteAppend(log, location.lsn, log.nextOffset);
-    this.#noteAppend(log, input.end - input.start);
+    this.#noteAppend(log, end - start);
   }
 
   tryRead(fromOffset: number, limits: ReadLimits): RecordsSlice | undefined {

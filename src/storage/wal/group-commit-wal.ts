@@ -4,7 +4,7 @@
  *
  * A commit is sealed:
  * - if no write is in progress: at the end of the event-loop turn that appended, so an idle broker acknowledges after one device write
- * - if fewer writes are in progress than the depth allows: when GATHER_BYTES are collected
+ * - if fewer writes are in progress than the depth allows: when GATHER_BYTES are collected, and before the turn ends if it is large
  * - otherwise: when a write completes, or when the next entry does not fit
  *
  * It stays open for longer while the volume has no room for another write (`volume/volume-budget.ts`), or a remote side would not send it
@@ -36,6 +36,7 @@ import { ReadWatch } from "./read-watch.ts";
 import { Reservations } from "./reservations.ts";
 import { RemoteSides } from "./sides/remote-sides.ts";
 import type { WalSide } from "./sides/wal-side.ts";
+import { OPERATION_BYTES } from "./volume/allowance.ts";
 import { VolumeBudget } from "./volume/volume-budget.ts";
 import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
 import { WalCondition } from "./wal-condition.ts";
@@ -134,6 +135,7 @@ export class GroupCommitWal implements Wal {
   /** End of the last submitted commit. */
   #submittedLsn: Lsn;
   #isPumpDeferred = false;
+  #isPumpQueued = false;
   #paceTimer: TimerHandle | undefined;
   #onCommitTime: ((tookMs: number) => void) | undefined;
   #failure: Trouble | undefined;
@@ -267,7 +269,7 @@ export class GroupCommitWal implements Wal {
     encodeEntryHeader(this.#ring.bytes, place - ENTRY_HEADER_BYTES, entry, payloadBytes, this.#options.crc32c);
     commit.entryCount += 1;
     this.#meters.appendedBytes.add(payloadBytes);
-    this.#deferPump();
+    this.#pumpAfterAppend(commit);
     return { lsn: commit.lsn, ringBlock: commit.ringBlock, offset, length: payloadBytes };
   }
 
@@ -426,6 +428,22 @@ export class GroupCommitWal implements Wal {
     const place = this.#ring.placeOf(commit.ringBlock);
     this.#ring.bytes.fill(0, place + commit.usedBytes, place + writtenBytesOf(commit));
     commit.isOpen = false;
+  }
+
+  #pumpAfterAppend(commit: Commit): void {
+    if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
+    // While the timer of the pace runs, the end of this turn would only find that the commit must wait.
+    if (this.#paceTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isPaced(commit)) this.#deferPump();
+  }
+
+  /** The device then writes while the rest of this turn's sockets are read. */
+  #pumpAfterEvent(): void {
+    if (this.#isPumpQueued) return;
+    this.#isPumpQueued = true;
+    void RESOLVED.then(() => {
+      this.#isPumpQueued = false;
+      this.#pump();
+    });
   }
 
   #deferPump(): void {

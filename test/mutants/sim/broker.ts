@@ -338,8 +338,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "ring-view-after-reuse",
     harm: "a reader is given memory that holds something else by now",
     file: "src/storage/ring/memory-ring.ts",
-    find: "    if (firstBlock < this.#head - this.capacityBlocks) return undefined;",
-    replace: "    if (firstBlock < this.#head - 2 * this.capacityBlocks) return undefined;",
+    find: "WAL_BLOCK_BYTES) >= this.#head - this.capacityBlocks;",
+    replace: "WAL_BLOCK_BYTES) >= this.#head - 2 * this.capacityBlocks;",
   },
   {
     name: "ring-reused-in-flight",

@@ -12,8 +12,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     minutes: 0.02,
     harm: "a broker refuses what is sent to a topic that another has just created, and takes what comes behind it",
     file: "src/api/handlers/00-produce.ts",
-    find: ": metadata.readOn();",
-    replace: ": (undefined as Promise<void> | undefined);",
+    find: "= this.#services.metadata.readOn();",
+    replace: "= undefined as Promise<void> | undefined;",
     also: [{ find: "if (answer.errorCode !== ErrorCodes.NONE) this.#early.note(", replace: "if (index < 0) this.#early.note(" }],
   },
   {

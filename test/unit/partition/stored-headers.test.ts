@@ -14,7 +14,7 @@ function makeBatch(baseOffset: number, extraBytes: number, attributes: number): 
   const view = viewOf(bytes);
   view.setInt32(8, bytes.length - 12);
   view.setInt16(21, attributes);
-  patchOffsetAndEpoch(view, 0, baseOffset, 6);
+  patchOffsetAndEpoch(bytes, baseOffset, 6);
   return bytes;
 }
 

@@ -13,7 +13,7 @@ const KAFKA_ABORT =
 function make(isCommit: boolean): Uint8Array {
   const marker = { producerId: 2 ** 40 + 7, producerEpoch: 3, isCommit, coordinatorEpoch: 41, transactionVersion: 2 } as const;
   const bytes = makeMarker(marker, 1_700_000_000_123, false, tableCrc32c);
-  patchOffsetAndEpoch(viewOf(bytes), 0, 2 ** 33 + 7, 6);
+  patchOffsetAndEpoch(bytes, 2 ** 33 + 7, 6);
   return bytes;
 }
 

@@ -91,7 +91,7 @@ describe("all records at once", () => {
 
 function withoutViews(result: ReturnType<typeof validateBatch>) {
   if (result.kind === "refused") return result;
-  const { bytes: _bytes, view: _view, ...rest } = result;
+  const { bytes: _bytes, ...rest } = result;
   return rest;
 }
 
@@ -112,7 +112,7 @@ describe("compression.type", () => {
       for (const sourceCodec of Object.values(Codec)) {
         const bytes = inCodec(plain, sourceCodec);
         const checked = store(bytes, { targetCodec });
-        const { view } = checked;
+        const view = viewOf(checked.bytes);
         const header = readStoredBatch(view, 0);
         expect(header.attributes).toBe(attributes | targetCodec);
         expect(header.end).toBe(checked.bytes.length);
@@ -174,10 +174,10 @@ describe("compression.type", () => {
 
   maybe("attributes that only brokers set, or that mean nothing, go when a batch is written anew, the latter also when its time is", () => {
     const odd = { ...made, attributes: attributes | 0x4080 | 0x40 };
-    expect(readStoredBatch(store(makeBatch(odd), { targetCodec: Codec.lz4 }).view, 0).attributes).toBe(attributes | Codec.lz4);
-    expect(readStoredBatch(store(makeBatch(odd), {}).view, 0).attributes).toBe(attributes | 0x40);
+    expect(readStoredBatch(viewOf(store(makeBatch(odd), { targetCodec: Codec.lz4 }).bytes), 0).attributes).toBe(attributes | Codec.lz4);
+    expect(readStoredBatch(viewOf(store(makeBatch(odd), {}).bytes), 0).attributes).toBe(attributes | 0x40);
     const timely = { ...odd, maxTimestamp: BigInt(BASE_TIME + 39) };
-    expect(readStoredBatch(store(makeBatch(timely), {}).view, 0).attributes).toBe(odd.attributes);
+    expect(readStoredBatch(viewOf(store(makeBatch(timely), {}).bytes), 0).attributes).toBe(odd.attributes);
   });
 
   maybe("a producer's LogAppendTime is refused in Kafka's words, which say how closely it has looked at the record", () => {
@@ -198,7 +198,10 @@ describe("compression.type", () => {
 
   maybe("LogAppendTime is stamped on what is stored", () => {
     const checked = store(makeBatch(made), { targetCodec: Codec.snappy, isLogAppendTime: true });
-    expect(readStoredBatch(checked.view, 0)).toMatchObject({ attributes: attributes | 0x08 | Codec.snappy, maxTimestampMs: BASE_TIME });
-    expect(checked.view.getUint32(17)).toBe(tableCrc32c(checked.bytes, 21, checked.bytes.length));
+    expect(readStoredBatch(viewOf(checked.bytes), 0)).toMatchObject({
+      attributes: attributes | 0x08 | Codec.snappy,
+      maxTimestampMs: BASE_TIME,
+    });
+    expect(viewOf(checked.bytes).getUint32(17)).toBe(tableCrc32c(checked.bytes, 21, checked.bytes.length));
   });
 });
