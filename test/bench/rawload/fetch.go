@@ -20,6 +20,7 @@ const (
 var (
 	groups         = flag.Int("groups", 0, "produce: groups that read every record at the tail")
 	members        = flag.Int("members", 1, "consumers in a group, and in a catch-up")
+	readMegabytes  = flag.Int64("read-megabytes", 0, "catch-up: at most so many a second; 0 is full speed")
 	partitionBytes = flag.Int("partition-bytes", 1<<20, "max.partition.fetch.bytes")
 
 	fetches, fetchedBatches, fetchedBytes atomic.Int64
@@ -142,6 +143,9 @@ func prepareCatchUp() func() figures {
 					for partition := c.first; partition < c.end; partition++ {
 						for c.offsets[partition] < ends[partition] {
 							c.fetch(maxWaitMs)
+							if *readMegabytes > 0 {
+								time.Sleep(time.Until(start.Add(time.Duration(fetchedBytes.Load() * 1000 / *readMegabytes))))
+							}
 						}
 					}
 				})
