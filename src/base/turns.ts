@@ -1,25 +1,33 @@
 /**
- * Long work in small parts, so that everybody else on the event loop waits about 2 ms at most: ask `isOver` after each part, and await `next` when it is.
+ * Long work in small parts: ask `isOver` after each part, and await `next` when it is.
+ *
+ * A request needs several turns of the event loop and waits for this work in each of them, so the turns are short. On a busy loop they
+ * grow with the time that everybody else takes, so that the work still advances.
  */
 import type { Clock } from "./clock.ts";
 
-const TURN_MS = 2;
+const MIN_TURN_MS = 0.2;
+const MAX_TURN_MS = 2;
+/** Of the others' time. Below 1, so that two such works do not lengthen each other's turns. */
+const SHARE = 1 / 2;
 
 export class Turns {
   readonly #clock: Clock;
-  #beganMs: number;
+  #endMs: number;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#beganMs = clock.monotonicMs();
+    this.#endMs = clock.monotonicMs() + MIN_TURN_MS;
   }
 
   get isOver(): boolean {
-    return this.#clock.monotonicMs() - this.#beganMs >= TURN_MS;
+    return this.#clock.monotonicMs() >= this.#endMs;
   }
 
   async next(): Promise<void> {
+    const pausedMs = this.#clock.monotonicMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
-    this.#beganMs = this.#clock.monotonicMs();
+    const nowMs = this.#clock.monotonicMs();
+    this.#endMs = nowMs + Math.min(Math.max(SHARE * (nowMs - pausedMs), MIN_TURN_MS), MAX_TURN_MS);
   }
 }

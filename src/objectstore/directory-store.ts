@@ -9,6 +9,7 @@ import { constants as fsConstants } from "node:fs";
 import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "../base/assert.ts";
+import { allocateUnfilled } from "../base/buffer-pool.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { listFiles } from "./directory-listing.ts";
@@ -114,7 +115,7 @@ export class DirectoryStore implements ObjectStore {
       }
       const { into } = options ?? {};
       assert(into === undefined || into.length === end - start, `memory of the range's length for ${key}`);
-      return readFully(file, start, into ?? new Uint8Array(end - start));
+      return readFully(file, start, into ?? allocateUnfilled(end - start));
     });
   }
 

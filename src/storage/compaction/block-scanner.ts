@@ -4,6 +4,7 @@
  * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would
  * take longer than its records took to arrive.
  */
+import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -65,13 +66,13 @@ export class BlockScanner {
    */
   async *scan(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal, isReused: boolean): AsyncGenerator<ScannedBlock> {
     const { crc32c, jobs } = this.#options;
-    let memory = new Uint8Array(0);
+    let memory: Uint8Array = new Uint8Array(0);
     for await (const { range, index, entries, isLast, stored } of this.#readAhead(stream, ranges, signal)) {
       const bytes = await stored;
       const start = entries[0]!.position;
       for (const entry of entries) {
         const own = bytes.subarray(entry.position - start, entry.position - start + entry.storedBytes);
-        if (!isReused || memory.length < entry.rawBytes) memory = new Uint8Array(entry.rawBytes);
+        if (!isReused || memory.length < entry.rawBytes) memory = allocateUnfilled(entry.rawBytes);
         const block = await openBlock(index, stream, entry, own, crc32c, jobs, memory);
         const batchCount = entry.endOffset <= range.endOffset ? block.batchCount : block.findBatch(range.endOffset);
         yield { range, entry, block, batchCount, isLast: isLast && entry === entries.at(-1) };

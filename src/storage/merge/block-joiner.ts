@@ -5,6 +5,7 @@
  * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
  */
 import { assert } from "../../base/assert.ts";
+import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -68,12 +69,15 @@ export async function joinBlocks(
   const isOwed = catchesUp && hasYielded(join);
   const isCopied = !isOwed && join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
   const batches: Batch[] = [];
+  const opened: DataBlock[] = [];
   for (const source of join) {
     const { index, entry } = source;
     const stored = getStored(source);
     try {
-      if (!isCopied) takeBatches(await openBlock(index, stream, entry, stored, crc32c, jobs), source, trimBatch, batches);
-      else if (crc32c(stored, 0, stored.length) !== entry.crc)
+      if (!isCopied) {
+        opened.push(await openBlock(index, stream, entry, stored, crc32c, jobs));
+        takeBatches(opened.at(-1)!, source, trimBatch, batches);
+      } else if (crc32c(stored, 0, stored.length) !== entry.crc)
         throw segmentDamaged(index.objectKey, index.describeBlock(stream, entry), "wrong CRC32C");
     } catch (error) {
       if (error instanceof Trouble && error.code === "segment-damaged") throw new DamagedSource(index.objectKey, error.message);
@@ -88,8 +92,11 @@ export async function joinBlocks(
   const plainLead = batches.reduce((sum, { bytes }) => sum + (isBatchCompressed(bytes, 0) ? -bytes.length : bytes.length), 0);
   const isCompressed = isOwed ? plainLead > 0 : join.some(({ entry }) => entry.codec === CODEC_ZSTD);
   const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
+  const joined = makeBlock(batches);
+  // The next join gets this memory without page faults, and without waiting for the garbage collector.
+  for (const { bytes } of opened) freeNow(bytes);
   return {
-    ...(await repackBlock(makeBlock(batches), isCompressed, jobs, zstdLevel)),
+    ...(await repackBlock(joined, isCompressed, jobs, zstdLevel)),
     term: first.entry.term,
     baseOffset: batches[0]!.baseOffset,
     endOffset: batches.at(-1)!.lastOffset + 1,

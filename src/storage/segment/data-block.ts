@@ -3,6 +3,7 @@
  * merging fills a new one, a reader opens one over decompressed bytes. Uploads write the directory straight into their object.
  */
 import { assert } from "../../base/assert.ts";
+import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import { getInt64, getUint64, setInt64, setUint64 } from "./integers.ts";
 import { BATCH_ENTRY_BYTES, BLOCK_HEADER_BYTES, segmentDamaged } from "./segment-format.ts";
 
@@ -60,7 +61,7 @@ export class DataBlock {
   static create(
     batchCount: number,
     payloadBytes: number,
-    memory: Uint8Array = new Uint8Array(rawBlockBytes(batchCount, payloadBytes)),
+    memory: Uint8Array = allocateUnfilled(rawBlockBytes(batchCount, payloadBytes)),
   ): DataBlock {
     assert(batchCount > 0, "a block holds at least one batch");
     const block = new DataBlock(memory.subarray(0, rawBlockBytes(batchCount, payloadBytes)), batchCount);

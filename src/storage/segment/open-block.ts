@@ -1,5 +1,6 @@
 /** Stored bytes of a block -> its checked, raw content. Every read of an object's block comes through here. */
 import { assert } from "../../base/assert.ts";
+import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
@@ -19,7 +20,7 @@ export async function openBlock(
   stored: Uint8Array,
   crc32c: Crc32c,
   jobs: Jobs,
-  memory: Uint8Array = new Uint8Array(entry.rawBytes),
+  memory: Uint8Array = allocateUnfilled(entry.rawBytes),
 ): Promise<DataBlock> {
   assert(memory.length >= entry.rawBytes, "a block fits its memory");
   const part = index.describeBlock(stream, entry);

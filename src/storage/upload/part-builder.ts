@@ -42,14 +42,14 @@ export interface BuiltObject {
 
 /** How much of an upload is done at once. */
 interface Pace {
-  /** Copied in one turn of the event loop. */
+  /** A group is copied in one turn of the event loop, and is closed when it has so much. */
   readonly groupBytes: number;
   /** Blocks that are read from the device side by side. */
   readonly reads: number;
   readonly jobs: number;
 }
 
-const USUAL: Pace = { groupBytes: 1024 * 1024, reads: 2, jobs: 1 };
+const USUAL: Pace = { groupBytes: 384 * 1024, reads: 2, jobs: 1 };
 /** While somebody waits for the upload. */
 const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, reads: 128, jobs: 4 };
 const MAX_GROUP_BYTES = 8 * 1024 * 1024;

@@ -1,0 +1,23 @@
+import { expect, test } from "bun:test";
+import type { Clock } from "../../../src/base/clock.ts";
+import { Turns } from "../../../src/base/turns.ts";
+
+const STEP_MS = 1 / 8;
+
+test("a turn is short on an idle event loop, grows with the others' time, and has a limit", async () => {
+  let nowMs = 0;
+  let othersMs = 0;
+  const defer = (callback: () => void): void => {
+    nowMs += othersMs;
+    callback();
+  };
+  const turns = new Turns({ monotonicMs: () => nowMs, defer } as Clock);
+  const lengthsMs: number[] = [];
+  for (othersMs of [0, 2, 50, 0]) {
+    await turns.next();
+    const beganMs = nowMs;
+    while (!turns.isOver) nowMs += STEP_MS;
+    lengthsMs.push(nowMs - beganMs);
+  }
+  expect(lengthsMs).toEqual([0.25, 1, 2, 0.25]);
+});
