@@ -94,8 +94,9 @@ export class CompressionBudget {
     const cores = processor.readCores();
     // A quota can be used up on an idle machine, and neighbours can use up the machine.
     const quotaLeft = cores - (now.usedMs - last.usedMs) / passedMs;
-    const machineLeft = (now.idleMs - last.idleMs) / passedMs;
-    const roomCores = (machineLeft >= 0 ? Math.min(quotaLeft, machineLeft) : quotaLeft) - Math.min(1, RESERVE_SHARE * cores);
+    // The kernel's count of idle time can step back.
+    const machineLeft = Math.max(now.idleMs - last.idleMs, 0) / passedMs;
+    const roomCores = (Number.isNaN(machineLeft) ? quotaLeft : Math.min(quotaLeft, machineLeft)) - Math.min(1, RESERVE_SHARE * cores);
     const grantedCores = Math.min(Math.max(roomCores + this.#spentMs / passedMs, MIN_CORES), MAX_CORES);
     this.#savedMs = Math.min(this.#savedMs + grantedCores * passedMs, this.#maxSavedMs);
     this.#spentMs = 0;

@@ -28,8 +28,8 @@ function runBusy(settings: readonly string[], work: (broker: AgingBroker, machin
   return broker.time.run(broker.restart([...SETTINGS, ...settings]).then(() => work(broker, machine)));
 }
 
-async function fill(broker: AgingBroker, values: readonly (string | Buffer)[] = VALUES): Promise<void> {
-  await broker.createTopic("orders");
+async function fill(broker: AgingBroker, values: readonly (string | Buffer)[] = VALUES, configs = {}): Promise<void> {
+  await broker.createTopic("orders", configs);
   for (const value of values) {
     await broker.produce("orders", { values: [value] });
     await broker.clock.sleep(1_100);
@@ -67,6 +67,15 @@ test("records that turn out not to compress are rewritten only once", () =>
     machine.isBusy = false;
     await broker.clock.sleep(10 * MINUTE_MS);
     expect(broker.running.logger.names().filter((name) => name === "merge.compressed")).toHaveLength(1);
+  }));
+
+test("no copy is made of records that retention deletes about as soon as their replaced object", () =>
+  runBusy([`replaced.object.retention.ms=${60 * MINUTE_MS}`], async (broker, machine) => {
+    await fill(broker, VALUES, { "retention.ms": String(100 * MINUTE_MS) });
+    await broker.clock.sleep(5 * MINUTE_MS);
+    machine.isBusy = false;
+    await broker.clock.sleep(10 * MINUTE_MS);
+    expect((await listKeys(broker)).filter(isMergedKey).map(isYieldedKey)).toEqual([true]);
   }));
 
 for (const [settings, yields] of [

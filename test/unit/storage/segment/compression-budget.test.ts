@@ -84,3 +84,15 @@ test("without processors to yield to, the level never changes", async () => {
   expect(new Set(await run({ own: 1.4, wanted: 0.6 }))).toEqual(new Set([5]));
   expect([budget.hasRoom(), makeMachine({ level: 0 }).budget.hasRoom()]).toEqual([true, false]);
 });
+
+test("idle time that steps back is no room, and without any count the quota decides", async () => {
+  const hasRoomWith = async (idleStepMs: number): Promise<boolean> => {
+    const clock = new ManualClock();
+    const yieldsTo = { readCores: () => 2, readUsedMs: () => 0, readIdleMs: () => (idleStepMs * clock.monotonicMs()) / 1_000 };
+    const budget = new CompressionBudget({ clock, yieldsTo, segmentZstdLevel: 1, uploadSizeBytes: 1 << 20 });
+    budget.hasRoom();
+    await clock.advance(1_000);
+    return budget.hasRoom();
+  };
+  expect([await hasRoomWith(-10), await hasRoomWith(Number.NaN)]).toEqual([false, true]);
+});
