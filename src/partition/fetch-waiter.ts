@@ -5,8 +5,8 @@ export interface FetchWaiter {
   readonly isReadCommitted: boolean;
   /** `sizeBytes` became readable in a partition it waits on. */
   addBytes(sizeBytes: number): void;
-  /** In place of `addBytes`: the high watermark has risen, and the last stable offset has not. */
-  noteRelease?(): void;
+  /** A change that ends no wait: only the high watermark has risen, or the log is being handed over. */
+  noteChange?(): void;
   /** Something else changed: look again. */
   wake(): void;
 }

@@ -422,7 +422,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     for (const waiter of this.waiters) {
       if (!waiter.isReadCommitted || followsReleases) waiter.addBytes(released);
       else if (hasMoved) waiter.wake();
-      else waiter.noteRelease?.();
+      else waiter.noteChange?.();
     }
   }
 
@@ -456,6 +456,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Another broker may own the partition by now: nothing is told of it either. */
   markHandedOver(): void {
     this.#isHandedOver = true;
+    for (const waiter of this.waiters) waiter.noteChange?.();
   }
 
   unfreeze(): void {

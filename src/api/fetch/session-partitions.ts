@@ -2,7 +2,7 @@
  * The partitions of one fetch session. A fetch looks only at those that are *awake*, so its cost follows the news and not the session's size.
  *
  * A partition *sleeps* when its reader is at the high watermark and knows both ends of the log. It wakes when its log releases records,
- * moves its start or closes, when a request names it, and when the client may no longer read its topic.
+ * moves its start, is handed over or closes, when a request names it, and when the client may no longer read its topic.
  *
  * Invariant: a partition that sleeps is among the waiters of its log.
  */
@@ -63,7 +63,7 @@ class Member implements FetchWaiter {
   }
 
   addBytes(sizeBytes: number): void {
-    this.noteRelease();
+    this.noteChange();
     if (this.#session.waiters.size > 0) for (const waiter of this.#session.waiters) waiter.addBytes(sizeBytes);
   }
 
@@ -73,7 +73,7 @@ class Member implements FetchWaiter {
     for (const waiter of this.#session.waiters) waiter.wake();
   }
 
-  noteRelease(): void {
+  noteChange(): void {
     if (!this.isAwake) this.#session.wakeMember(this);
     // The session of a client that has gone stays until it is evicted. It must not cost something at every release.
     else if (this.#session.waiters.size === 0) this.follow(undefined);

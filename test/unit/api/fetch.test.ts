@@ -437,6 +437,15 @@ describe("partitions of a session that have no news", () => {
     expect(rows(await next()).map(([, errorCode]) => errorCode)).toEqual([3, 3]);
   });
 
+  test("send their reader away when a hand-over gets no answer", async () => {
+    const { api, next, topicId } = await openIdle(2);
+    api.partitions.markHandedOver(api.partitions.freeze([{ topicId, partition: 1 }]));
+    const answer = next();
+    await settle();
+    await api.clock.advance(60_000);
+    expect(rows(await answer)).toEqual([[1, ErrorCodes.NOT_LEADER_OR_FOLLOWER, []]]);
+  });
+
   test("leave their logs when they are forgotten, when nobody fetches, and when the session ends", async () => {
     const { api, sessionId, next, logs } = await openIdle(3);
     const countWaiters = () => logs.map((log) => log.waiters.size);
