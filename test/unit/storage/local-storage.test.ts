@@ -140,14 +140,14 @@ test("streams that were uploaded one by one leave nothing for the next start to 
 });
 
 test.each([
-  ["nobody waits for it", false, 4],
+  ["nobody waits for it", false, 12],
   ["somebody waits", true, 1],
 ])("an upload that compresses nothing lets others run meanwhile; often when %s", async (_, isWaitedFor, turns) => {
   const storage = { uploadIntervalMs: 1_000_000, uploadSizeBytes: 8 << 20 };
   const world = await openWorld({ deviceBlocks: 4096, ringBlocks: 2048, storage });
   world.metadata.add(STREAM_A);
   const stream = openStream(world, STREAM_A);
-  for (let count = 0; count < 300; count++) {
+  for (let count = 0; count < 600; count++) {
     const batch = { ...makeBatch(stream.nextOffset, 1, 1, 10_000) };
     batch.bytes[0] = 1;
     expect(tryAppendBatch(world, stream, batch)).toBe(true);
