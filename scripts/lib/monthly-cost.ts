@@ -44,10 +44,10 @@ const RELAYED_CROSSING_SHARE = 0.005;
 
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };
-/** docs/performance.md: fetch from memory. */
-export const FETCH_CPU_SECONDS_PER_GB = { weir: 0.63, kafka: 1.1 };
-/** docs/performance.md: three replicas, with batches of 1 MiB. */
-export const KAFKA_CPU_SECONDS_PER_GB = 16;
+/** docs/performance.md: catch-up from the WAL. */
+export const FETCH_CPU_SECONDS_PER_GB = { weir: 0.55, kafka: 0.28 };
+/** docs/performance.md: three replicas, with batches of 1 MB. */
+export const KAFKA_CPU_SECONDS_PER_GB = 8.7;
 const KAFKA_REPLICAS = 3;
 const KAFKA_VOLUME_FILL = 0.8;
 
@@ -61,10 +61,10 @@ export interface WalKind {
 }
 
 export const WAL_KINDS = {
-  "device alone": { cpuSecondsPerGb: 6.3, putsPerGb: 31, getsPerGb: 61, deviceGib: 4, remoteSide: "none" },
-  "mirror with `peer:`": { cpuSecondsPerGb: 10.2, putsPerGb: 26, getsPerGb: 93, deviceGib: 16, remoteSide: "peer" },
-  "`s3:`": { cpuSecondsPerGb: 8.2, putsPerGb: 341, getsPerGb: 67, deviceGib: 0, remoteSide: "bucket" },
-  "mirror with `s3:`": { cpuSecondsPerGb: 9.2, putsPerGb: 354, getsPerGb: 73, deviceGib: 4, remoteSide: "bucket" },
+  "device alone": { cpuSecondsPerGb: 4.6, putsPerGb: 29, getsPerGb: 56, deviceGib: 4, remoteSide: "none" },
+  "mirror with `peer:`": { cpuSecondsPerGb: 8.2, putsPerGb: 30, getsPerGb: 75, deviceGib: 16, remoteSide: "peer" },
+  "`s3:`": { cpuSecondsPerGb: 6.8, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
+  "mirror with `s3:`": { cpuSecondsPerGb: 6, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
 } as const satisfies Record<string, WalKind>;
 
 /** What a cluster uses. */

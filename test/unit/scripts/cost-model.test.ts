@@ -35,7 +35,7 @@ describe("usage", () => {
     expect<object>(getWeirUsage(peer, 3000, inputs)).toEqual(
       about({
         ...{ machines: 40, volumeGb: 40 * 17.179869, volumeMbPerSecond: 6000, bucketGb: 100 * 10_800 },
-        ...{ putsPerSecond: 3 * 26, getsPerSecond: 3 * 93, crossingMbPerSecond: 2000 + 4000 + 3000 },
+        ...{ putsPerSecond: 3 * 30, getsPerSecond: 40 * 6.373, crossingMbPerSecond: 2000 + 4000 + 3000 },
       }),
     );
   });
@@ -46,22 +46,24 @@ describe("usage", () => {
     );
     // 6,000 MB/s of own work and 6,000 MB/s that are relayed. The copy of peer: still crosses.
     expect(getWeirUsage(peer, 3000, inputs, true)).toMatchObject(
-      about({ machines: 80, putsPerSecond: 3 * 26 + 800, crossingMbPerSecond: 3045 }),
+      about({ machines: 80, putsPerSecond: 3 * 30 + 800, crossingMbPerSecond: 3045 }),
     );
   });
 
   test("few cores or a slow network need more machines", () => {
-    // (8.2 + 2 * 0.63) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
-    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(16);
+    // (6.8 + 2 * 0.55) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
+    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(14);
+    // (8.7 + 2 * 0.28) cores / 0.6.
+    expect(getKafkaUsage(false, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(16);
     expect(getWeirUsage(s3, 1000, { ...inputs, "machine-network": 100 }).machines).toBe(84);
     expect(getKafkaUsage(false, 1000, { ...inputs, "machine-network": 100 }).machines).toBe(67);
   });
 
   test("Kafka keeps three copies, and its readers cross no zone", () => {
-    // 3 * (16 + 2 * 1.1) cores / 2.4.
+    // The network is the limit: (2 reads + 2 copies) * 3,000 MB/s / 900 MB/s.
     expect<object>(getKafkaUsage(false, 3000, inputs)).toEqual(
       about({
-        ...{ machines: 23, volumeGb: (3 * 76 * 10_800) / 0.8, volumeMbPerSecond: 9000, bucketGb: 0 },
+        ...{ machines: 14, volumeGb: (3 * 76 * 10_800) / 0.8, volumeMbPerSecond: 9000, bucketGb: 0 },
         ...{ putsPerSecond: 0, getsPerSecond: 0, crossingMbPerSecond: 2000 + 6000 },
       }),
     );
@@ -125,8 +127,9 @@ test("the constants are the figures of docs/performance.md and docs/cost.md", ()
     const cells = kinds.map((kind) => kind[key]);
     expect(performance).toContain(row(title, cells));
   }
-  expect(performance).toContain(row("fetch from memory", ["CPU s/GB", FETCH_CPU_SECONDS_PER_GB.weir, FETCH_CPU_SECONDS_PER_GB.kafka]));
-  expect(/three replicas\n[\s\S]*?1 MiB batches.*\n\| \| CPU s\/GB \| \S+ \| (\S+)/.exec(performance)?.[1]).toBe(
+  const fetched = /catch-up from the WAL.*\n\| \| CPU s\/GB \| (\S+) \| (\S+)/.exec(performance)?.slice(1);
+  expect(fetched?.map(Number)).toEqual([FETCH_CPU_SECONDS_PER_GB.weir, FETCH_CPU_SECONDS_PER_GB.kafka]);
+  expect(/three replicas\n[\s\S]*?batches of 1 MB.*\n\| \| CPU s\/GB \| \S+ \| (\S+)/.exec(performance)?.[1]).toBe(
     `${KAFKA_CPU_SECONDS_PER_GB}`,
   );
   const { writesPerGb, readsPerGb, sentPerUploadedByte } = QUIET_BROKER;
