@@ -33,7 +33,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
     broker,
     client: serving,
     server: ["console", ...server],
-    console: server,
+    console: ["client", ...server],
     api,
     group,
     transaction: group,

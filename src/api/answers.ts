@@ -1,8 +1,10 @@
 /** Small pieces that several handlers answer with. */
+
 import { Trouble } from "../base/trouble.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import { VISIT_LISTENER, visitPlaceOf } from "./visit-endpoint.ts";
 
 export interface ApiError {
   readonly code: number;
@@ -35,6 +37,7 @@ export interface Endpoint {
 
 /** Where clients of this listener reach a broker; undefined when the broker does not have the listener. */
 export function findEndpoint(broker: BrokerView, listenerName: string): Endpoint | undefined {
+  if (listenerName === VISIT_LISTENER) return visitPlaceOf(broker.nodeId);
   return broker.listeners.find((listener) => listener.name === listenerName);
 }
 

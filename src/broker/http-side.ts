@@ -4,6 +4,7 @@ import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpServer } from "../console/http-listener.ts";
+import type { HttpSources } from "../console/http-server.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { Authorizer } from "../security/authorizer.ts";
@@ -32,6 +33,7 @@ export function startHttp(
   { certificates, authenticator }: Pick<KafkaServer, "certificates"> & { readonly authenticator: HttpAuthenticator | undefined },
   getReadinessProblems: () => readonly string[],
   getWarnings: () => readonly string[],
+  getConsole: HttpSources["getConsole"] = () => undefined,
 ): HttpServer | undefined {
   if (httpListener === undefined) return undefined;
   const loaded = httpListener.tls && certificates.load(httpListener.tls);
@@ -42,6 +44,7 @@ export function startHttp(
       getHealthProblems: () => [],
       getReadinessProblems,
       getWarnings,
+      getConsole,
       renderMetrics: () => world.renderMetrics(),
       metricsContentType: world.metricsContentType,
     },

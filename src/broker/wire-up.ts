@@ -18,6 +18,7 @@ import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
+import type { ConsoleApp } from "../console/console-app.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
@@ -40,6 +41,7 @@ import { clearFormerWal, prepareEvacuator, refuseOldFormat, renewWal } from "./s
 import { StepTimes } from "./step-times.ts";
 import { Undo } from "./undo.ts";
 import { type Membership, wireCluster, wireMembership } from "./wire-cluster.ts";
+import { wireConsole } from "./wire-console.ts";
 import { wireCoordinators } from "./wire-coordinators.ts";
 import { wireCopies } from "./wire-copies.ts";
 import { wireFencing, wireLease } from "./wire-fencing.ts";
@@ -72,6 +74,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const isShared = config.get("cluster.brokers") === "many";
   let startRetry: StartRetry | undefined;
   let started: Broker | undefined;
+  let consoleApp: ConsoleApp | undefined;
   let asked: ObjectStore | undefined;
   const getStartProblems = (): readonly string[] => {
     const trouble = asked?.outage ?? startRetry?.trouble;
@@ -94,6 +97,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
       { certificates: server.certificates, authenticator },
       getProblems,
       () => started?.getWarnings() ?? [],
+      () => consoleApp,
     );
     if (http !== undefined) undo.push(() => http.close());
     const openOnce = async () => hangs.watch(await hangs.track("open", () => world.openWalDevice()));
@@ -193,6 +197,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const fencing = wireFencing({ config, world, metadata, peers, server, lease, wal, device });
     const shared = { config, world, metadata, peers, owned, server, fencing };
     const services = wireServices({ ...shared, isShared, membership, logins, authenticator, traffic, clusterStore, holder: copies.holder });
+    consoleApp = wireConsole({ ...shared, security: services.security });
     started = new Broker({ ...shared, ...services, store, http, lease, sides, mirror });
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
     await started.start({

@@ -25,7 +25,7 @@ export interface Place {
 }
 
 export interface ConnectionOptions {
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "connect">;
   readonly clock: Clock;
   readonly random: Random;
   /** Undefined: not encrypted. */

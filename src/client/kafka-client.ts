@@ -6,7 +6,6 @@
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
-import type { Transport } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../protocol/messages/find-coordinator.ts";
@@ -17,7 +16,6 @@ import { expectNone, isEndedByTakeover, kafkaTrouble, peerTrouble } from "./clie
 import { connectFirst } from "./connect-first.ts";
 
 export interface KafkaClientOptions extends ConnectionOptions {
-  readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
   readonly bootstrap: readonly Place[];
@@ -27,6 +25,8 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly takeoverWaitMs?: number;
   /** Before the second try; doubles up to `MAX_PAUSE_MS`. */
   readonly retryBackoffMs: number;
+  /** When it aborts, the connections are closed and nothing is tried again. */
+  readonly signal?: AbortSignal;
 }
 
 export interface TopicPartitionInfo {
@@ -64,6 +64,7 @@ export class KafkaClient {
 
   constructor(options: KafkaClientOptions) {
     this.options = options;
+    options.signal?.addEventListener("abort", () => this.close(), { once: true });
   }
 
   /** Runs `body` again while it rejects with a retryable Trouble; `metadata.refresh` in between is the body's own. */
@@ -75,7 +76,7 @@ export class KafkaClient {
       try {
         return await body();
       } catch (error) {
-        if (!(error instanceof Trouble) || !error.retryable) throw error;
+        if (!(error instanceof Trouble) || !error.retryable || this.options.signal?.aborted === true) throw error;
         firstFailureMs ??= clock.monotonicMs();
         const awaitsTakeover = isEndedByTakeover(error) && clock.monotonicMs() - firstFailureMs < takeoverWaitMs;
         if (tries > retries && !awaitsTakeover) throw error;

@@ -12,6 +12,7 @@ import { formatRemote } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
+import type { ConsoleApp } from "./console-app.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";
 import type { HttpServer } from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
@@ -25,6 +26,8 @@ export interface HttpSources {
   getWarnings(): readonly string[];
   renderMetrics(): Promise<string>;
   readonly metricsContentType: string;
+  /** All other paths. Undefined until the broker serves. */
+  getConsole(): ConsoleApp | undefined;
   /** Who may read what names topics and groups. Undefined: everybody. */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
@@ -36,6 +39,7 @@ export interface HttpPlace {
   readonly tls?: TlsSettings | undefined;
 }
 
+const OWN_PATHS = ["/healthz", "/readyz", "/metrics"];
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 const HIDDEN = "not ready; the log has the reasons, and so has this page for users who may describe the cluster";
 
@@ -86,8 +90,12 @@ export function startHttpServer(place: HttpPlace, sources: HttpSources, world: H
         hostname,
         port,
         reusePort: false,
-        fetch: (request: Request, server: Bun.Server<undefined>) =>
-          answer(request, describeCaller(request, server.requestIP(request)), sources),
+        fetch(request: Request, server: Bun.Server<undefined>) {
+          const caller = describeCaller(request, server.requestIP(request));
+          const app = OWN_PATHS.includes(new URL(request.url, "http://localhost").pathname) ? undefined : sources.getConsole();
+          server.timeout(request, 0);
+          return app === undefined ? answer(request, caller, sources) : app(request, caller);
+        },
         error: () => new Response("this request failed\n", { status: 500, headers: TEXT }),
         development: false,
       }),

@@ -45,6 +45,8 @@ export interface ListenerIdentity {
   readonly login?: ListenerLogin;
   readonly toName?: PrincipalMapping;
   readonly isTls?: boolean;
+  /** Of a visitor of the HTTP API, whose bytes do not cross the network here. */
+  readonly principal?: string;
 }
 
 export class Connection implements ConnectionEvents, ConnectionView {
@@ -110,7 +112,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.host = hostOf(transport.remoteAddress);
     this.transport = transport;
     this.shared = shared;
-    this.meter = shared.traffic?.meterClient(transport, this);
+    if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
+    else this.principal = identity.principal;
     const { logins, limits, clock } = shared;
     const place = { listener: listenerName, host: this.host, isTls: asked?.isTls === true };
     this.login =

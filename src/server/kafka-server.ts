@@ -3,6 +3,7 @@
  */
 
 import type { ApiHandler } from "../api/handler.ts";
+import { VISIT_LISTENER } from "../api/visit-endpoint.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
@@ -214,7 +215,9 @@ export class KafkaServer {
     this.accepting.setLimits(limits);
     const { excess } = this.accepting;
     if (excess === 0) return;
-    const bySilence = [...this.connections].sort((left, right) => left.lastActiveMs - right.lastActiveMs);
+    const bySilence = [...this.connections]
+      .filter(({ listenerName }) => listenerName !== VISIT_LISTENER)
+      .sort((left, right) => left.lastActiveMs - right.lastActiveMs);
     for (const connection of bySilence.slice(0, excess)) {
       this.closes.get("excess")?.add(1);
       connection.terminate();
@@ -235,6 +238,14 @@ export class KafkaServer {
     this.dispatcher.setHandlers(handlers);
     this.catchUp = catchUp;
     this.serve();
+  }
+
+  /** A connection of the HTTP API, whose visitor has logged in there. The HTTP listener bounds their number. */
+  acceptVisitor(socket: TransportConnection, principal: string): ConnectionEvents {
+    const connection = new Connection(this.nextConnectionId++, VISIT_LISTENER, socket, this.shared, { principal });
+    this.connections.add(connection);
+    if (this.isDraining) connection.drain();
+    return connection;
   }
 
   /** No more connections are accepted. */
@@ -417,7 +428,7 @@ export class KafkaServer {
 
   private forget(connection: Connection): void {
     this.connections.delete(connection);
-    this.accepting.closed(connection.listenerName, connection.remoteAddress);
+    if (connection.listenerName !== VISIT_LISTENER) this.accepting.closed(connection.listenerName, connection.remoteAddress);
     if (this.connections.size === 0) this.onEmpty?.();
   }
 

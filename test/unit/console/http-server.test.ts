@@ -24,6 +24,7 @@ const SOURCES: HttpSources = {
   getHealthProblems: () => [],
   getReadinessProblems: () => [],
   getWarnings: () => [],
+  getConsole: () => undefined,
   renderMetrics: async () => "weir_up 1\n",
   metricsContentType: "text/plain; version=0.0.4; charset=utf-8",
 };

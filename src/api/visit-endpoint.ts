@@ -1,0 +1,13 @@
+/** Visitors of the HTTP API reach brokers by node id, not through a listener. These are the addresses that their answers contain. */
+
+/** The names of configured listeners are in upper case. */
+export const VISIT_LISTENER = "http";
+const HOST_PREFIX = "broker-";
+
+export function visitPlaceOf(nodeId: number): { readonly host: string; readonly port: number } {
+  return { host: `${HOST_PREFIX}${nodeId}`, port: 0 };
+}
+
+export function readVisitedNode(host: string): number {
+  return Number(host.slice(HOST_PREFIX.length));
+}

@@ -1,0 +1,86 @@
+/**
+ * A connection inside this process. Each end gets copies of what the other writes, in a later turn of the event loop.
+ *
+ * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without an answer.
+ */
+import type { Clock } from "./clock.ts";
+import { copyBytes } from "./copy-bytes.ts";
+import type { ConnectionEvents, TransportConnection } from "./transport.ts";
+
+class PipeEnd implements TransportConnection {
+  readonly remoteAddress: string;
+  other!: PipeEnd;
+  events!: ConnectionEvents;
+  readonly #clock: Clock;
+  readonly #arrived: Uint8Array[] = [];
+  #state: "open" | "closing" | "ended" = "open";
+  #isPaused = false;
+  #isScheduled = false;
+
+  constructor(clock: Clock, remoteAddress: string) {
+    this.#clock = clock;
+    this.remoteAddress = remoteAddress;
+  }
+
+  write(bytes: Uint8Array): number {
+    if (this.#state !== "open") return 0;
+    this.other.#arrived.push(copyBytes(bytes));
+    this.other.#schedule();
+    return bytes.length;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#arrived.length = 0;
+    this.#beginClosing();
+    this.other.#beginClosing();
+  }
+
+  terminate(): void {
+    this.other.#arrived.length = 0;
+    this.close();
+  }
+
+  #beginClosing(): void {
+    if (this.#state === "open") this.#state = "closing";
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#state === "ended") return;
+    this.#isScheduled = true;
+    this.#clock.defer(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    this.#isScheduled = false;
+    while (!this.#isPaused && this.#arrived.length > 0) this.events.data(this.#arrived.shift()!);
+    if (this.#state !== "closing" || this.#arrived.length > 0) return;
+    this.#state = "ended";
+    this.events.ended();
+  }
+}
+
+/** `accept` receives the far end, whose `remoteAddress` is `fromAddress`. Returns the near end, whose events are `events`. */
+export function openPipe(
+  clock: Clock,
+  fromAddress: string,
+  events: ConnectionEvents,
+  accept: (connection: TransportConnection) => ConnectionEvents,
+): TransportConnection {
+  const near = new PipeEnd(clock, "memory");
+  const far = new PipeEnd(clock, fromAddress);
+  near.other = far;
+  far.other = near;
+  near.events = events;
+  far.events = accept(far);
+  return near;
+}

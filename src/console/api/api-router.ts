@@ -1,0 +1,78 @@
+/** What every part of the API is built from: its router, what a route knows of its request, and the schemas that all parts share. */
+import { OpenAPIHono, z } from "@hono/zod-openapi";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import type { HttpCaller } from "../http-authenticator.ts";
+import type { Visitor } from "../visits/visitor.ts";
+import { ApiProblem } from "./problems.ts";
+
+export interface ApiEnv {
+  readonly Bindings: { readonly caller: HttpCaller };
+  readonly Variables: {
+    readonly services: ConsoleServices;
+    readonly visitor: Visitor;
+    /** Acts as the visitor. It is closed when the route returns. */
+    readonly kafka: KafkaClient;
+    /** For an answer that is streamed after the route has returned. The client is closed when `signal` aborts. */
+    readonly openKafka: (signal: AbortSignal) => KafkaClient;
+  };
+}
+
+export type ApiRouter = OpenAPIHono<ApiEnv>;
+
+export function makeRouter(): ApiRouter {
+  return new OpenAPIHono<ApiEnv>({
+    defaultHook(result) {
+      if (result.success) return;
+      const reasons = result.error.issues.slice(0, 5).map(({ path, message }) => `${path.join(".") || result.target}: ${message}`);
+      throw new ApiProblem(400, "invalid-request", reasons.join("; "));
+    },
+  });
+}
+
+/** Offsets, lag and other 64-bit integers are decimal text, because JavaScript and many JSON parsers round large numbers. */
+export const Int64 = z
+  .string()
+  .regex(/^-?\d{1,19}$/)
+  .refine((text) => !/^-?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) === BigInt(text), "does not fit into 64 bits")
+  .openapi("Int64", { description: "A 64-bit integer as decimal text.", example: "9007199254740993" });
+
+export const TopicName = z
+  .string()
+  .regex(/^[\w.-]{1,249}$/, "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'")
+  .openapi({ example: "orders" });
+
+/** Of every list. */
+export const PageQuery = z.object({
+  search: z.string().max(1000).optional().openapi({ description: "A part of the name, in any case." }),
+  skip: z.coerce.number().int().min(0).max(1e9).default(0),
+  limit: z.coerce.number().int().min(1).max(1000).default(50),
+});
+
+export function pageOf<Item extends z.ZodType>(item: Item) {
+  return z.object({ items: z.array(item), total: z.number().int().openapi({ description: "Of all pages." }) });
+}
+
+export const Problem = z
+  .object({
+    code: z.string().openapi({ description: "Stable. For Kafka's errors, their name.", example: "unknown-topic-or-partition" }),
+    message: z.string(),
+    remedy: z.string().optional(),
+  })
+  .openapi("Problem");
+
+/** The JSON body of a request. */
+export function body<Schema extends z.ZodType>(schema: Schema, description: string) {
+  return { description, required: true, content: { "application/json": { schema } } } as const;
+}
+
+/** A JSON answer. */
+export function answers<Schema extends z.ZodType>(schema: Schema, description: string) {
+  return { description, content: { "application/json": { schema } } } as const;
+}
+
+/** Spread into the responses of every route. */
+export const PROBLEMS = {
+  "4XX": answers(Problem, "The request is wrong or not allowed, or its subject does not exist."),
+  503: answers(Problem, "A broker or the object store is unavailable. Try again."),
+} as const;

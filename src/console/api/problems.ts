@@ -1,0 +1,49 @@
+/** Turns what a route throws into an answer: a status, and JSON with a stable code, a message and perhaps a remedy. */
+import { HTTPException } from "hono/http-exception";
+import { AssertionFailure } from "../../base/assert.ts";
+import { stackOf, Trouble } from "../../base/trouble.ts";
+import type { ConsoleServices } from "../console-services.ts";
+
+export class ApiProblem extends Error {
+  override readonly name = "ApiProblem";
+  readonly status: number;
+  readonly code: string;
+  readonly remedy: string | undefined;
+  readonly headers: Readonly<Record<string, string>>;
+
+  constructor(status: number, code: string, message: string, more: { remedy?: string; headers?: Record<string, string> } = {}) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.remedy = more.remedy;
+    this.headers = more.headers ?? {};
+  }
+}
+
+/** By the code of a Trouble. The first match counts. */
+const STATUSES: readonly (readonly [RegExp, number])[] = [
+  [/authorization-failed$/, 403],
+  [/^unknown-topic|not-found$/, 404],
+  [/already-exists$|^non-empty-group$|^group-subscribed-to-topic$|^security-disabled$|in-progress$/, 409],
+  [/^offset-out-of-range$/, 410],
+  [/too-large$/, 413],
+  [/^throttling-quota-exceeded$/, 429],
+];
+
+function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
+  if (error instanceof ApiProblem) return error;
+  if (error instanceof HTTPException) return new ApiProblem(error.status, "invalid-request", error.message);
+  if (error instanceof Trouble) {
+    // The remedies of the client name options of the command line.
+    const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
+    return new ApiProblem(status, error.code, error.message);
+  }
+  if (error instanceof AssertionFailure) onBug(error);
+  else logger.error("request.failed", "an HTTP request failed", { error: stackOf(error) });
+  return new ApiProblem(500, "internal-error", "this request failed", { remedy: "the broker's log has the reason, at request.failed" });
+}
+
+export function answerProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">): Response {
+  const { status, code, message, remedy, headers } = toProblem(error, services);
+  return Response.json({ code, message, remedy }, { status, headers });
+}

@@ -1,0 +1,24 @@
+/** What the console and its API know of their broker. Whatever ACLs protect comes through `visits`, never from `metadata` alone. */
+import type { Clock } from "../base/clock.ts";
+import type { Crc32c } from "../base/crc32c.ts";
+import type { Random } from "../base/random.ts";
+import type { Config } from "../config/config.ts";
+import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import type { BlockCodecs } from "../protocol/compression.ts";
+import type { Authorizer } from "../security/authorizer.ts";
+import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { VisitsOptions } from "./visits/visits.ts";
+
+export interface ConsoleServices extends Pick<VisitsOptions, "version" | "peers" | "accept"> {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly crc32c: Crc32c;
+  readonly blockCodecs: BlockCodecs;
+  readonly metadata: ClusterMetadata;
+  readonly authorizer: Authorizer;
+  /** A failed assertion ends the process. */
+  readonly onBug: (error: unknown) => void;
+}

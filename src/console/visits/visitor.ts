@@ -1,0 +1,14 @@
+/** Who calls the HTTP API. The handlers of Kafka's requests treat a visitor as a client with this principal and address. */
+import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
+
+export interface Visitor {
+  /** "User:alice", or "User:ANONYMOUS" where the console is open. */
+  readonly principal: string;
+  /** "127.0.0.1:51234" */
+  readonly remoteAddress: string;
+  /** False once the login has expired or its user has changed. Whatever runs for long asks again and again. */
+  isValid(): boolean;
+}
+
+/** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */
+export type AcceptVisitor = (connection: TransportConnection, principal: string) => ConnectionEvents;
