@@ -1,6 +1,8 @@
 /** `weir topic fork` and `restore-uncleaned`: a new topic that begins with the log of another one and shares its objects. The broker's part is in `api/topics/topic-fork.ts`. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { readCommitted } from "../../client/admin/groups/committed-offsets.ts";
+import { alterShareStarts, readShareStarts } from "../../client/admin/groups/share-offsets.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import { byLeader, LATEST, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
@@ -22,8 +24,6 @@ import {
 import { invalidValue, renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { parseFrom } from "./consume-command.ts";
-import { readCommitted } from "./groups/group-command.ts";
-import { alterShareStarts, readShareStarts } from "./groups/share-offsets.ts";
 import { parseTopicConfig } from "./topic-command.ts";
 
 const TIMEOUT_MS = 30_000;

@@ -1,11 +1,9 @@
 /** Views of a whole cluster while a broker of it does not answer: what the others know is shown, and what is missing is said. */
 import { Trouble } from "../../base/trouble.ts";
+import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import { EARLIEST, LATEST, readKnownOffsets, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import type { BrokerSession } from "./broker-session.ts";
-
-/** Told why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
-export type OnMissing = ((trouble: Trouble) => void) | undefined;
 
 export interface KnownAnswer<Found> {
   readonly found: Found;

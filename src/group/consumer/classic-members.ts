@@ -6,6 +6,7 @@
  * Neighbours: `consumer-heartbeat.ts` (what a join does to the group), `shard-consumer-groups.ts` (timers, writing), `group-conversion.ts`.
  */
 
+import { readSubscription } from "../../protocol/consumer-protocol.ts";
 import { copyProtocols } from "../classic/group-roster.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import type { GroupError, JoinAnswer, JoinRequest, MemberIdentity, SyncAnswer, SyncRequest } from "../group-types.ts";
@@ -14,7 +15,7 @@ import { refuse } from "../members/member-types.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import { type ConsumerMember, isRefusal, type Refusal } from "./consumer-group-types.ts";
 import { type Plan, type PlanContext, planMember } from "./consumer-heartbeat.ts";
-import { readSubscription, toTopicIds, writeAssignment } from "./embedded-protocol.ts";
+import { toTopicIds, writeAssignment } from "./embedded-protocol.ts";
 import { partitionsOf } from "./topic-partitions.ts";
 
 export interface JoinPlan extends Plan<JoinAnswer> {

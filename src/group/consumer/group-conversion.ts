@@ -3,6 +3,8 @@
  * consumers becomes a consumer group when a first member of the new protocol joins, and is classic again when the last one has left.
  * Members keep what they have.
  */
+
+import { readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
 import type { ClassicGroup } from "../classic/classic-group.ts";
 import type { StoredGroup } from "../classic/group-host.ts";
 import { metadataOf } from "../classic/group-roster.ts";
@@ -12,7 +14,7 @@ import { sortedUnique } from "../members/member-plans.ts";
 import { refuse } from "../members/member-types.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { Assignment, ConsumerMember, GroupChange, MemberSubscription, Refusal } from "./consumer-group-types.ts";
-import { readAssignment, readSubscription, toTopicIds, writeAssignment } from "./embedded-protocol.ts";
+import { toTopicIds, writeAssignment } from "./embedded-protocol.ts";
 import { type HashedTopic, hashTopics } from "./topic-hash.ts";
 import { partitionsOf, unionOf } from "./topic-partitions.ts";
 

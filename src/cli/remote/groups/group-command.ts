@@ -1,42 +1,17 @@
 /** `weir group list|describe|delete`: groups of every type, with the lag of each partition they have committed or are assigned. */
-import { Trouble } from "../../../base/trouble.ts";
-import { expectNone } from "../../../client/client-troubles.ts";
-import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../protocol/messages/delete-groups.ts";
-import { listGroupsApi, newListGroupsRequest } from "../../../protocol/messages/list-groups.ts";
-import {
-  newOffsetFetchRequest,
-  newOffsetFetchRequestGroup,
-  type OffsetFetchResponseGroup,
-  offsetFetchApi,
-} from "../../../protocol/messages/offset-fetch.ts";
+
+import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
+import { type GroupView, type MemberView, readGroup, showPartitions, type Task } from "../../../client/admin/groups/group-view.ts";
+import { readShareRows, type ShareRow } from "../../../client/admin/groups/share-offsets.ts";
+import { loadAddon } from "../../../native/load-addon.ts";
 import { renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { type LogBounds, type OnMissing, readKnown, readLogBounds } from "../known-answers.ts";
-import { comparePartitions, type GroupView, type MemberView, readGroup, showPartitions, type Task } from "./group-view.ts";
-import { readShareRows, showShareRows } from "./share-offsets.ts";
-
-/** Groups by id in the request, topics by name. */
-const OFFSET_FETCH_VERSIONS = { min: 8, max: 9 } as const;
+import { readKnown } from "../known-answers.ts";
 
 export async function listGroups(session: BrokerSession): Promise<number> {
   const { client, output, print } = session;
-  const { found: listed, exitCode } = await readKnown(session, async (onMissing) => {
-    const work = (await client.listBrokers()).map(async (nodeId) => {
-      try {
-        const broker = await client.broker(nodeId);
-        const { errorCode, groups } = await broker.request(listGroupsApi, newListGroupsRequest());
-        expectNone(errorCode, "groups cannot be listed");
-        return groups;
-      } catch (error) {
-        if (onMissing === undefined || !(error instanceof Trouble)) throw error;
-        onMissing(error);
-        return [];
-      }
-    });
-    return (await Promise.all(work)).flat();
-  });
+  const { found: listed, exitCode } = await readKnown(session, (onMissing) => readListings(client, onMissing));
   const groups = listed
     .map(({ groupId, groupState, groupType, protocolType }) => ({
       group: groupId,
@@ -54,17 +29,6 @@ export async function listGroups(session: BrokerSession): Promise<number> {
   return exitCode;
 }
 
-interface GroupRow {
-  readonly topic: string;
-  readonly partition: number;
-  readonly committed: bigint | null;
-  readonly end: bigint | null;
-  readonly lag: bigint | null;
-  readonly member: string | null;
-  readonly client: string | null;
-  readonly host: string | null;
-}
-
 export interface DescribeOptions {
   /** A line for each member instead of one for each partition. */
   readonly members: boolean;
@@ -76,7 +40,7 @@ export async function describeGroup(session: BrokerSession, groupId: string, opt
     const group = await readGroup(client, groupId);
     if (options.members && output === "table") return { group, rows: [], table: showMembers(group) };
     if (group.type === "share") {
-      const rows = await readShareRows(client, group, onMissing);
+      const rows = await readShareRows(client, group, onMissing, loadAddon());
       return { group, rows, table: showShareRows(rows) };
     }
     const rows = await readRows(client, group, onMissing);
@@ -102,6 +66,11 @@ function showRows(rows: readonly GroupRow[]): string {
   const header = ["topic", "partition", "committed", "end", "lag", "member", "client", "host"];
   const cells = rows.map((row) => [row.topic, row.partition, row.committed, row.end, row.lag, row.member, row.client, row.host]);
   return renderTable(header, cells);
+}
+
+function showShareRows(rows: readonly ShareRow[]): string {
+  const cells = rows.map((row) => [row.topic, row.partition, row.start, row.end, row.lag, row.oldestAgeSeconds, row.members]);
+  return renderTable(["topic", "partition", "start", "end", "lag", "oldest (s)", "members"], cells);
 }
 
 function showMembers({ type, members }: GroupView): string {
@@ -143,70 +112,9 @@ function showStreamsMembers(members: readonly MemberView[]): string {
   return renderTable(header, cells);
 }
 
-/** What the group has committed, by topic. */
-export async function readCommitted(client: KafkaClient, groupId: string): Promise<OffsetFetchResponseGroup["topics"]> {
-  const coordinator = await client.coordinator(groupId);
-  const request = newOffsetFetchRequest({ groups: [newOffsetFetchRequestGroup({ groupId, topics: null })] });
-  const answer = (await coordinator.request(offsetFetchApi, request, OFFSET_FETCH_VERSIONS)).groups[0];
-  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `committed offsets of group ${groupId}`);
-  return answer?.topics ?? [];
-}
-
-async function readRows(client: KafkaClient, { group: groupId, members }: GroupView, onMissing: OnMissing): Promise<readonly GroupRow[]> {
-  const answer = await readCommitted(client, groupId);
-  const committed = new Map<string, Map<number, bigint | null>>();
-  const note = (topic: string, partition: number, offset: bigint | null): void => {
-    const partitions = committed.get(topic) ?? new Map<number, bigint | null>();
-    committed.set(topic, partitions.set(partition, offset ?? partitions.get(partition) ?? null));
-  };
-  for (const topic of answer) {
-    for (const each of topic.partitions) note(topic.name, each.partitionIndex, each.committedOffset < 0n ? null : each.committedOffset);
-  }
-  const owners = new Map<string, { readonly member: string; readonly client: string; readonly host: string }>();
-  for (const { member, client: clientId, host, assigned } of members) {
-    for (const { topic, partition } of assigned) {
-      note(topic, partition, null);
-      owners.set(`${topic}-${partition}`, { member, client: clientId, host });
-    }
-  }
-  const rows = await Promise.all(
-    [...committed].map(async ([topic, partitions]) => {
-      const bounds = await readBounds(client, topic, onMissing);
-      return [...partitions].map(([partition, offset]) => {
-        const start = bounds.starts.get(partition) ?? 0n;
-        const end = bounds.ends.get(partition) ?? null;
-        const lag = offset === null || end === null ? null : countReadable(offset, start, end);
-        const owner = owners.get(`${topic}-${partition}`) ?? { member: null, client: null, host: null };
-        return { topic, partition, committed: offset, end, lag, ...owner };
-      });
-    }),
-  );
-  return rows.flat().sort(comparePartitions);
-}
-
-/** Records from `offset` on that are still there. */
-function countReadable(offset: bigint, start: bigint, end: bigint): bigint {
-  const next = offset < start ? start : offset;
-  return next < end ? end - next : 0n;
-}
-
-/** Empty for a topic that was deleted after it was committed for. */
-async function readBounds(client: KafkaClient, topic: string, onMissing: OnMissing): Promise<LogBounds> {
-  const nothing = { starts: new Map(), ends: new Map() };
-  const found = (await client.metadata([topic])).topics[0];
-  if (found === undefined || found.errorCode === ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) return nothing;
-  const [info] = await client.topics([topic]);
-  return info === undefined ? nothing : readLogBounds(client, info, onMissing);
-}
-
 export async function deleteGroups({ client, output, print }: BrokerSession, groupIds: readonly string[]): Promise<number> {
   for (const groupId of groupIds) {
-    await client.retrying(async () => {
-      const coordinator = await client.coordinator(groupId);
-      const answer = await coordinator.request(deleteGroupsApi, newDeleteGroupsRequest({ groupsNames: [groupId] }));
-      const result = answer.results[0];
-      expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `group ${groupId} was not deleted`, result?.errorMessage);
-    });
+    await client.retrying(() => deleteGroup(client, groupId));
     if (output === "table") await print(`deleted group ${groupId}\n`);
   }
   if (output === "json") await print(renderJson({ deleted: groupIds }));

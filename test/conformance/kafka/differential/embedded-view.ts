@@ -1,5 +1,5 @@
 /** What consumers of the classic protocol tell each other by way of the coordinator: ConsumerProtocolSubscription and ConsumerProtocolAssignment. */
-import { readAssignment } from "../../../../src/group/consumer/embedded-protocol.ts";
+import { readAssignment } from "../../../../src/protocol/consumer-protocol.ts";
 import { Writer } from "../../../../src/protocol/writer.ts";
 
 export interface EmbeddedView {

@@ -1,10 +1,11 @@
 /** Groups that go from the classic protocol to the consumer protocol and back while they are in use. */
 import { expect, test } from "bun:test";
 import { ClassicGroup } from "../../../../src/group/classic/classic-group.ts";
-import { readAssignment, readSubscription, writeAssignment } from "../../../../src/group/consumer/embedded-protocol.ts";
+import { writeAssignment } from "../../../../src/group/consumer/embedded-protocol.ts";
 import { planUpgrade } from "../../../../src/group/consumer/group-conversion.ts";
 import { countPartitions } from "../../../../src/group/consumer/topic-partitions.ts";
 import type { JoinRequest } from "../../../../src/group/group-types.ts";
+import { readAssignment, readSubscription } from "../../../../src/protocol/consumer-protocol.ts";
 import { decodeRecordValue, recordTypeOf } from "../../../../src/protocol/coordinator-record.ts";
 import { groupMetadataRecord } from "../../../../src/protocol/messages/records/group-metadata.ts";
 import { joinRequest, Reply, subscription } from "../classic/group-harness.ts";

@@ -1,24 +1,27 @@
-/** A group of any type as `weir group` sees it. Each type has an API that describes it, and that finds no group of another type. */
-import type { ClientConnection } from "../../../client/client-connection.ts";
-import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
-import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { readAssignment } from "../../../group/consumer/embedded-protocol.ts";
+/** A group of any type as `weir group` and the console see it. Each type has an API that describes it, and that finds no group of another type. */
+
 import { DecodeError } from "../../../protocol/codec-error.ts";
+import { readAssignment } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import {
   type Assignment,
+  type DescribedGroup as ConsumerGroup,
   consumerGroupDescribeApi,
   newConsumerGroupDescribeRequest,
 } from "../../../protocol/messages/consumer-group-describe.ts";
 import { type DescribedGroup, describeGroupsApi, newDescribeGroupsRequest } from "../../../protocol/messages/describe-groups.ts";
-import { shareGroupDescribeApi } from "../../../protocol/messages/share-group-describe.ts";
+import { type DescribedGroup as ShareGroup, shareGroupDescribeApi } from "../../../protocol/messages/share-group-describe.ts";
 import {
   newStreamsGroupDescribeRequest,
+  type DescribedGroup as StreamsGroup,
   streamsGroupDescribeApi,
   type TaskIds,
 } from "../../../protocol/messages/streams-group-describe.ts";
+import type { ClientConnection } from "../../client-connection.ts";
+import { expectNone, kafkaTrouble } from "../../client-troubles.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
 
-type GroupType = "classic" | "consumer" | "share" | "streams";
+export type GroupType = "classic" | "consumer" | "share" | "streams";
 
 export interface AssignedPartition {
   readonly topic: string;
@@ -61,11 +64,39 @@ export interface GroupView {
   readonly inputTopics?: readonly string[];
 }
 
+/** Gives one group of an answer. Undefined: there is none of that type. Throws the group's Trouble, or DecodeError. */
+export type Described = () => GroupView | undefined;
+
+/** One request for many groups of one type. The answers have the order of the ids. */
+export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, groupIds: string[]) => Promise<readonly Described[]>> = {
+  async consumer(coordinator, groupIds) {
+    if (!coordinator.serves(consumerGroupDescribeApi)) return [];
+    const { groups } = await coordinator.request(consumerGroupDescribeApi, newConsumerGroupDescribeRequest({ groupIds }));
+    return groups.map((group) => () => (isFound(group) ? viewConsumer(group) : undefined));
+  },
+  async classic(coordinator, groupIds) {
+    const { groups } = await coordinator.request(describeGroupsApi, newDescribeGroupsRequest({ groups: groupIds }));
+    // Up to version 5 a group that does not exist is a dead one.
+    return groups.map((group) => () => (isFound(group) && group.groupState !== "Dead" ? viewClassic(group) : undefined));
+  },
+  async share(coordinator, groupIds) {
+    if (!coordinator.serves(shareGroupDescribeApi)) return [];
+    const { groups } = await coordinator.request(shareGroupDescribeApi, { groupIds, includeAuthorizedOperations: false });
+    return groups.map((group) => () => (isFound(group) ? viewShare(group) : undefined));
+  },
+  async streams(coordinator, groupIds) {
+    if (!coordinator.serves(streamsGroupDescribeApi)) return [];
+    const { groups } = await coordinator.request(streamsGroupDescribeApi, newStreamsGroupDescribeRequest({ groupIds }));
+    return groups.map((group) => () => (isFound(group) ? viewStreams(group) : undefined));
+  },
+};
+
 /** Throws Trouble "group-id-not-found" and whatever else the coordinator answers. */
 export async function readGroup(client: KafkaClient, groupId: string): Promise<GroupView> {
   const coordinator = await client.coordinator(groupId);
-  for (const tryRead of [tryReadConsumer, tryReadClassic, tryReadShare, tryReadStreams]) {
-    const group = await tryRead(coordinator, groupId);
+  // Only a classic group can have the empty id, and the other APIs refuse it.
+  for (const describe of groupId === "" ? [DESCRIBERS.classic] : Object.values(DESCRIBERS)) {
+    const group = (await describe(coordinator, [groupId]))[0]?.();
     if (group !== undefined) return group;
   }
   throw kafkaTrouble(ErrorCodes.GROUP_ID_NOT_FOUND, `group ${groupId}`, `Group ${groupId} not found`);
@@ -79,12 +110,9 @@ function isFound<Group extends Pick<DescribedGroup, "groupId" | "errorCode" | "e
   return true;
 }
 
-async function tryReadConsumer(coordinator: ClientConnection, groupId: string): Promise<GroupView | undefined> {
-  if (!coordinator.serves(consumerGroupDescribeApi)) return undefined;
-  const [group] = (await coordinator.request(consumerGroupDescribeApi, newConsumerGroupDescribeRequest({ groupIds: [groupId] }))).groups;
-  if (!isFound(group)) return undefined;
+function viewConsumer(group: ConsumerGroup): GroupView {
   return {
-    group: groupId,
+    group: group.groupId,
     state: group.groupState,
     type: "consumer",
     assignor: group.assignorName,
@@ -103,18 +131,9 @@ async function tryReadConsumer(coordinator: ClientConnection, groupId: string): 
   };
 }
 
-async function tryReadClassic(coordinator: ClientConnection, groupId: string): Promise<GroupView | undefined> {
-  const [group] = (await coordinator.request(describeGroupsApi, newDescribeGroupsRequest({ groups: [groupId] }))).groups;
-  // Up to version 5 a group that does not exist is a dead one.
-  return isFound(group) && group.groupState !== "Dead" ? viewClassic(group) : undefined;
-}
-
-async function tryReadShare(coordinator: ClientConnection, groupId: string): Promise<GroupView | undefined> {
-  if (!coordinator.serves(shareGroupDescribeApi)) return undefined;
-  const [group] = (await coordinator.request(shareGroupDescribeApi, { groupIds: [groupId], includeAuthorizedOperations: false })).groups;
-  if (!isFound(group)) return undefined;
+function viewShare(group: ShareGroup): GroupView {
   return {
-    group: groupId,
+    group: group.groupId,
     state: group.groupState,
     type: "share",
     assignor: group.assignorName,
@@ -133,10 +152,7 @@ async function tryReadShare(coordinator: ClientConnection, groupId: string): Pro
   };
 }
 
-async function tryReadStreams(coordinator: ClientConnection, groupId: string): Promise<GroupView | undefined> {
-  if (!coordinator.serves(streamsGroupDescribeApi)) return undefined;
-  const [group] = (await coordinator.request(streamsGroupDescribeApi, newStreamsGroupDescribeRequest({ groupIds: [groupId] }))).groups;
-  if (!isFound(group)) return undefined;
+function viewStreams(group: StreamsGroup): GroupView {
   const subtopologies = group.topology?.subtopologies ?? [];
   const sources = new Map(
     subtopologies.map((each) => [each.subtopologyId, [...each.sourceTopics, ...each.repartitionSourceTopics.map(({ name }) => name)]]),
@@ -146,7 +162,7 @@ async function tryReadStreams(coordinator: ClientConnection, groupId: string): P
   const listInputs = (ids: readonly TaskIds[]): readonly AssignedPartition[] =>
     listTasks(ids).flatMap(({ subtopology, partition }) => (sources.get(subtopology) ?? []).map((topic) => ({ topic, partition })));
   return {
-    group: groupId,
+    group: group.groupId,
     state: group.groupState,
     type: "streams",
     assignor: group.assignorName ?? "",
@@ -201,6 +217,8 @@ function parseAssignment(memberId: string, bytes: Uint8Array): readonly Assigned
   if (assignment === undefined) throw new DecodeError(`the assignment of member ${memberId} is malformed`);
   return [...assignment.partitions].flatMap(([topic, partitions]) => partitions.map((partition) => ({ topic, partition })));
 }
+
+export const keyOf = ({ topic, partition }: AssignedPartition): string => `${topic}-${partition}`;
 
 export function comparePartitions(left: AssignedPartition, right: AssignedPartition): number {
   return left.topic === right.topic ? left.partition - right.partition : left.topic < right.topic ? -1 : 1;

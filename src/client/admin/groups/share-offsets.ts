@@ -1,15 +1,17 @@
 /** The start offsets of a share group, and what `weir group describe` shows of them. */
 import { Trouble } from "../../../base/trouble.ts";
-import { expectNone } from "../../../client/client-troubles.ts";
-import { Consumer } from "../../../client/consumer.ts";
-import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
-import { loadAddon } from "../../../native/load-addon.ts";
+import type { BlockCodecs } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { alterShareGroupOffsetsApi } from "../../../protocol/messages/alter-share-group-offsets.ts";
-import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
-import { renderTable } from "../../output.ts";
-import { type OnMissing, readLogBounds } from "../known-answers.ts";
-import { type AssignedPartition, comparePartitions, type GroupView } from "./group-view.ts";
+import {
+  type DescribeShareGroupOffsetsResponseGroup,
+  describeShareGroupOffsetsApi,
+} from "../../../protocol/messages/describe-share-group-offsets.ts";
+import { expectNone } from "../../client-troubles.ts";
+import { Consumer } from "../../consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
+import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
+import { laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
 
 /** Enough for the first batch of many partitions in one answer. */
 const AGE_FETCH_BYTES = 64 * 1024;
@@ -34,8 +36,14 @@ export async function readShareStarts(client: KafkaClient, groupId: string, onMi
   const coordinator = await client.coordinator(groupId);
   if (!coordinator.serves(describeShareGroupOffsetsApi)) return [];
   const [group] = (await coordinator.request(describeShareGroupOffsetsApi, { groups: [{ groupId, topics: null }] })).groups;
+  return toShareStarts(group, onMissing);
+}
+
+/** Throws the Trouble of the group. */
+export function toShareStarts(group: DescribeShareGroupOffsetsResponseGroup | undefined, onMissing: OnMissing): readonly ShareStart[] {
   if (group === undefined || group.errorCode === ErrorCodes.UNSUPPORTED_VERSION || group.errorCode === ErrorCodes.GROUP_ID_NOT_FOUND)
     return [];
+  const { groupId } = group;
   expectNone(group.errorCode, `start offsets of group ${groupId}`, group.errorMessage);
   return group.topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, startOffset, lag, errorCode, errorMessage }) => {
@@ -69,43 +77,52 @@ export async function alterShareStarts(
   }
 }
 
+/** `wantsAge` names the topics whose oldest records are fetched. */
 export async function readShareRows(
   client: KafkaClient,
-  { group, members }: GroupView,
+  { group, members }: Pick<GroupView, "group" | "members">,
   onMissing: OnMissing,
+  blocks: BlockCodecs,
+  wantsAge: (topic: string) => boolean = () => true,
 ): Promise<readonly ShareRow[]> {
   const assigned = Map.groupBy(
     members.flatMap((member) => member.assigned),
-    ({ topic, partition }) => `${topic}-${partition}`,
+    keyOf,
   );
-  const starts = Map.groupBy(await readShareStarts(client, group, onMissing), ({ topic }) => topic);
-  const work = (starts.size === 0 ? [] : await client.topics([...starts.keys()])).map(async (topic) => {
-    const rows = starts.get(topic.name) ?? [];
-    const bounds = await readLogBounds(client, topic, onMissing);
+  const starts = await readShareStarts(client, group, onMissing);
+  const bounds = await readBounds(client, starts, onMissing);
+  const work = [...Map.groupBy(starts, ({ topic }) => topic)].map(async ([name, rows]) => {
     const oldest = new Map<number, bigint>();
-    for (const { partition, start, lag } of rows) {
-      const [logStart, end] = [bounds.starts.get(partition), bounds.ends.get(partition)];
+    for (const row of rows) {
+      const { partition, start, lag } = row;
+      const [logStart, end] = [bounds.starts.get(keyOf(row)), bounds.ends.get(keyOf(row))];
       if (start === null || lag === 0n || logStart === undefined || end === undefined || start >= end) continue;
-      oldest.set(partition, BigInt(Math.max(Number(start), Number(logStart))));
+      oldest.set(partition, laterOf(start, logStart));
     }
-    const ages = await readAges(client, topic, oldest);
-    return rows.map(({ partition, start, lag }) => ({
-      topic: topic.name,
-      partition,
-      start,
-      end: bounds.ends.get(partition) ?? null,
-      lag,
-      oldestAgeSeconds: ages.get(partition) ?? null,
-      members: assigned.get(`${topic.name}-${partition}`)?.length ?? 0,
+    const topic = bounds.topics.get(name);
+    const ages = topic !== undefined && wantsAge(name) ? await readAges(client, topic, oldest, blocks) : undefined;
+    return rows.map((row) => ({
+      topic: name,
+      partition: row.partition,
+      start: row.start,
+      end: bounds.ends.get(keyOf(row)) ?? null,
+      lag: row.lag,
+      oldestAgeSeconds: ages?.get(row.partition) ?? null,
+      members: assigned.get(keyOf(row))?.length ?? 0,
     }));
   });
   return (await Promise.all(work)).flat().sort(comparePartitions);
 }
 
 /** Of the first record from each offset on, in seconds. No request tells a timestamp by offset, so the records are fetched. */
-async function readAges(client: KafkaClient, topic: TopicInfo, offsets: ReadonlyMap<number, bigint>): Promise<ReadonlyMap<number, number>> {
+async function readAges(
+  client: KafkaClient,
+  topic: TopicInfo,
+  offsets: ReadonlyMap<number, bigint>,
+  blocks: BlockCodecs,
+): Promise<ReadonlyMap<number, number>> {
   const ages = new Map<number, number>();
-  const consumer = new Consumer(client, topic, offsets, loadAddon());
+  const consumer = new Consumer(client, topic, offsets, blocks);
   try {
     for (
       let before = new Map<number, bigint>();
@@ -123,9 +140,4 @@ async function readAges(client: KafkaClient, topic: TopicInfo, offsets: Readonly
     if (!(error instanceof Trouble) || !["topic-authorization-failed", "offset-out-of-range"].includes(error.code)) throw error;
   }
   return ages;
-}
-
-export function showShareRows(rows: readonly ShareRow[]): string {
-  const cells = rows.map((row) => [row.topic, row.partition, row.start, row.end, row.lag, row.oldestAgeSeconds, row.members]);
-  return renderTable(["topic", "partition", "start", "end", "lag", "oldest (s)", "members"], cells);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { showPartitions } from "../../../../../src/cli/remote/groups/group-view.ts";
+import { showPartitions } from "../../../../../src/client/admin/groups/group-view.ts";
 
 test("a member's partitions are short to read", () => {
   const of = (topic: string, ...numbers: number[]) => numbers.map((partition) => ({ topic, partition }));

@@ -1,0 +1,132 @@
+/** The committed offsets of groups that are no share groups, and their lag. */
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import {
+  newOffsetCommitRequest,
+  newOffsetCommitRequestPartition,
+  newOffsetCommitRequestTopic,
+  offsetCommitApi,
+} from "../../../protocol/messages/offset-commit.ts";
+import {
+  newOffsetFetchRequest,
+  newOffsetFetchRequestGroup,
+  type OffsetFetchResponseGroup,
+  offsetFetchApi,
+} from "../../../protocol/messages/offset-fetch.ts";
+import type { ClientConnection } from "../../client-connection.ts";
+import { expectNone } from "../../client-troubles.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
+import { type Bounds, laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
+
+/** Groups by id in the request, topics by name. */
+const OFFSET_FETCH_VERSIONS = { min: 8, max: 9 } as const;
+const LAST_WITH_RETENTION = 4;
+
+export interface Position extends AssignedPartition {
+  readonly offset: bigint;
+}
+
+export interface Committed extends AssignedPartition {
+  /** Null: there is none. */
+  readonly offset: bigint | null;
+}
+
+export interface GroupRow {
+  readonly topic: string;
+  readonly partition: number;
+  readonly committed: bigint | null;
+  readonly end: bigint | null;
+  readonly lag: bigint | null;
+  readonly member: string | null;
+  readonly client: string | null;
+  readonly host: string | null;
+}
+
+/** One request for groups of one coordinator. Their error codes are left to the caller. */
+export async function fetchOffsets(
+  coordinator: ClientConnection,
+  groupIds: readonly string[],
+): Promise<readonly OffsetFetchResponseGroup[]> {
+  const groups = groupIds.map((groupId) => newOffsetFetchRequestGroup({ groupId, topics: null }));
+  return (await coordinator.request(offsetFetchApi, newOffsetFetchRequest({ groups }), OFFSET_FETCH_VERSIONS)).groups;
+}
+
+/** What the group has committed, by topic. */
+export async function readCommitted(client: KafkaClient, groupId: string): Promise<OffsetFetchResponseGroup["topics"]> {
+  const [answer] = await fetchOffsets(await client.coordinator(groupId), [groupId]);
+  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `committed offsets of group ${groupId}`);
+  return answer?.topics ?? [];
+}
+
+export function flattenCommitted(topics: OffsetFetchResponseGroup["topics"]): readonly Committed[] {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, committedOffset }) => ({
+      topic,
+      partition,
+      offset: committedOffset < 0n ? null : committedOffset,
+    })),
+  );
+}
+
+/** The records from the offset on that are still there. Null if the offset or the partition's end is not known. */
+export function countLag(committed: Committed, { starts, ends }: Bounds): bigint | null {
+  const key = keyOf(committed);
+  const [start = 0n, end] = [starts.get(key), ends.get(key)];
+  if (committed.offset === null || end === undefined) return null;
+  const next = laterOf(committed.offset, start);
+  return next < end ? end - next : 0n;
+}
+
+/** A row for each partition that is committed or assigned. */
+export async function readRows(
+  client: KafkaClient,
+  { group, members }: Pick<GroupView, "group" | "members">,
+  onMissing: OnMissing,
+): Promise<readonly GroupRow[]> {
+  const committed = new Map(flattenCommitted(await readCommitted(client, group)).map((each) => [keyOf(each), each]));
+  const owners = new Map<string, Pick<GroupRow, "member" | "client" | "host">>();
+  for (const { member, client: clientId, host, assigned } of members) {
+    for (const each of assigned) {
+      if (!committed.has(keyOf(each))) committed.set(keyOf(each), { ...each, offset: null });
+      owners.set(keyOf(each), { member, client: clientId, host });
+    }
+  }
+  const positions = [...committed.values()].sort(comparePartitions);
+  const bounds = await readBounds(client, positions, onMissing);
+  return positions.map((each) => ({
+    topic: each.topic,
+    partition: each.partition,
+    committed: each.offset,
+    end: bounds.ends.get(keyOf(each)) ?? null,
+    lag: countLag(each, bounds),
+    ...(owners.get(keyOf(each)) ?? { member: null, client: null, host: null }),
+  }));
+}
+
+/** `failure` begins the message of the Trouble. With `retentionTimeMs`, the offsets stay that long instead of `offsets.retention.minutes`. */
+export async function commitOffsets(
+  client: KafkaClient,
+  groupId: string,
+  positions: readonly Position[],
+  failure: string,
+  retentionTimeMs = -1n,
+): Promise<void> {
+  const topics = [...Map.groupBy(positions, ({ topic }) => topic)].map(([name, ofTopic]) =>
+    newOffsetCommitRequestTopic({
+      name,
+      partitions: ofTopic.map(({ partition, offset }) =>
+        newOffsetCommitRequestPartition({ partitionIndex: partition, committedOffset: offset }),
+      ),
+    }),
+  );
+  const answer = await (await client.coordinator(groupId)).request(
+    offsetCommitApi,
+    newOffsetCommitRequest({ groupId, topics, retentionTimeMs }),
+    {
+      max: retentionTimeMs < 0n ? 9 : LAST_WITH_RETENTION,
+    },
+  );
+  for (const { name, partitions } of answer.topics) {
+    for (const { partitionIndex, errorCode } of partitions) expectNone(errorCode, `${failure}: ${name}-${partitionIndex}`);
+  }
+}

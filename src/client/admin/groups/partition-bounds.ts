@@ -1,0 +1,75 @@
+/** Offsets of partitions of many topics, with one ListOffsets for each broker and place. */
+import { Trouble } from "../../../base/trouble.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../../protocol/messages/list-offsets.ts";
+import { kafkaTrouble } from "../../client-troubles.ts";
+import { EARLIEST, LATEST } from "../../consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
+import { type AssignedPartition, keyOf } from "./group-view.ts";
+
+/** Told why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
+export type OnMissing = ((trouble: Trouble) => void) | undefined;
+
+/** Offsets are by `keyOf`. */
+export interface Bounds {
+  readonly topics: ReadonlyMap<string, TopicInfo>;
+  readonly starts: ReadonlyMap<string, bigint>;
+  readonly ends: ReadonlyMap<string, bigint>;
+}
+
+/** Throws `error` unless it is a Trouble that `onMissing` takes. */
+export function noteMissing(error: unknown, onMissing: OnMissing): void {
+  if (onMissing === undefined || !(error instanceof Trouble)) throw error;
+  onMissing(error);
+}
+
+/** Of all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
+export async function readBounds(client: KafkaClient, wanted: readonly AssignedPartition[], onMissing: OnMissing): Promise<Bounds> {
+  const named = [...new Set(wanted.map(({ topic }) => topic))];
+  const found = named.length === 0 ? [] : (await client.metadata(named)).topics;
+  // A member of a classic group can be assigned any text as a topic.
+  const absent: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
+  const names = found.filter(({ errorCode }) => !absent.includes(errorCode)).map(({ name }) => name ?? "");
+  const topics = names.length === 0 ? [] : await client.topics(names);
+  const [starts, ends] = await Promise.all([
+    readPlaces(client, topics, EARLIEST, onMissing),
+    readPlaces(client, topics, LATEST, onMissing),
+  ]);
+  return { topics: new Map(topics.map((topic) => [topic.name, topic])), starts, ends };
+}
+
+/** By `keyOf`: the first offset whose record is not older than `timestamp` (or a place), or -1. */
+export async function readPlaces(
+  client: KafkaClient,
+  topics: readonly TopicInfo[],
+  timestamp: bigint,
+  onMissing: OnMissing,
+): Promise<ReadonlyMap<string, bigint>> {
+  const offsets = new Map<string, bigint>();
+  const all = topics.flatMap(({ name, partitions }) => partitions.map(({ partition, leaderId }) => ({ topic: name, partition, leaderId })));
+  const work = [...Map.groupBy(all, ({ leaderId }) => leaderId)].map(async ([leaderId, led]) => {
+    if (leaderId < 0) {
+      for (const each of led) noteMissing(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${keyOf(each)}`), onMissing);
+      return;
+    }
+    const asked = [...Map.groupBy(led, ({ topic }) => topic)].map(([name, partitions]) => ({
+      name,
+      partitions: partitions.map(({ partition }) => newListOffsetsPartition({ partitionIndex: partition, timestamp })),
+    }));
+    const answer = await (await client.broker(leaderId)).request(listOffsetsApi, newListOffsetsRequest({ replicaId: -1, topics: asked }));
+    for (const { name: topic, partitions } of answer.topics) {
+      for (const { partitionIndex: partition, errorCode, offset } of partitions) {
+        if (errorCode === ErrorCodes.NONE) offsets.set(keyOf({ topic, partition }), offset);
+        else noteMissing(kafkaTrouble(errorCode, `offsets of ${topic}-${partition}`), onMissing);
+      }
+    }
+  });
+  await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));
+  return offsets;
+}
+
+/** `Math.max` takes no bigint. */
+export function laterOf(left: bigint, right: bigint): bigint {
+  if (left < right) return right;
+  return left;
+}
