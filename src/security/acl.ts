@@ -10,6 +10,9 @@ export const Permission = { ANY: 1, DENY: 2, ALLOW: 3 } as const;
 export const WILDCARD = "*";
 export const EVERY_USER = "User:*";
 
+/** "alice", or "User:alice" as in ACLs. */
+export const toPrincipal = (user: string): string => (user.startsWith("User:") ? user : `User:${user}`);
+
 export interface AclPattern {
   readonly resourceType: number;
   readonly patternType: number;

@@ -88,6 +88,17 @@ export function expandRole(role: RoleName, principal: string, scope: readonly Ac
   );
 }
 
+/** A type of resource that the role needs and `scope` does not name. */
+export function findMissingType(role: RoleName, scope: readonly AclPattern[]): number | undefined {
+  return ROLES[role].needs.find((needed) => scope.every(({ resourceType }) => resourceType !== needed));
+}
+
+/** A type of resource that `scope` names and the role cannot be limited to. */
+export function findForeignType(role: RoleName, scope: readonly AclPattern[]): number | undefined {
+  const { rights }: Role = ROLES[role];
+  return scope.find(({ resourceType }) => role === "admin" || !rights.has(resourceType))?.resourceType;
+}
+
 /** What a user has on one pattern of resources. */
 export interface HeldRoles {
   readonly pattern: AclPattern;
@@ -105,6 +116,21 @@ export function findRoles(acls: readonly Acl[]): readonly HeldRoles[] {
     // On other resources several roles have the same operations. There the user has those that its topics and groups tell.
     const names = ROLE_NAMES.filter((name) => telling.some(({ roles }) => roles.includes(name)));
     return [...telling, ...ofPatterns.filter((each) => !isTelling(each)).map((each) => explain(each, names))];
+  });
+}
+
+/** A row for each role of a user. `role` null: ACLs that no role explains; `weir acl list` shows them. */
+export function summarizeRoles(acls: readonly Acl[]) {
+  const rows = findRoles(acls).flatMap((each) => [...each.roles, ...(each.hasOthers ? [null] : [])].map((role) => ({ ...each, role })));
+  const byRole = [...Map.groupBy(rows, ({ principal, role }) => JSON.stringify([principal, role])).entries()].sort();
+  return byRole.map(([, same]) => {
+    const [{ principal, role }] = same as [(typeof same)[number]];
+    const namesOf = (type: number): readonly string[] =>
+      same
+        .filter(({ pattern }) => pattern.resourceType === type)
+        .map(({ pattern }) => `${pattern.resourceName}${pattern.patternType === PatternType.PREFIXED ? "*" : ""}`)
+        .sort();
+    return { principal, role, topics: namesOf(TOPIC), groups: namesOf(GROUP), transactionalIds: namesOf(TRANSACTIONAL_ID) };
   });
 }
 

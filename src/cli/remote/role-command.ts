@@ -1,9 +1,9 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
-import { type Acl, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
-import { AclResource, Operation } from "../../security/authorizer.ts";
-import { expandRole, findRoles, type HeldRoles, listRevocations, ROLE_NAMES, ROLES, type RoleName } from "../../security/roles.ts";
+import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../security/acl.ts";
+import { AclResource } from "../../security/authorizer.ts";
+import { expandRole, findForeignType, findMissingType, listRevocations, ROLE_NAMES, type RoleName, summarizeRoles } from "../../security/roles.ts";
 import { invalidValue, renderJson, renderTable, usage } from "../output.ts";
-import { createAcls, deleteAcls, describe, findAcls } from "./acl-requests.ts";
+import { createAcls, deleteAcls, describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
@@ -28,7 +28,7 @@ const OPTIONS: ReadonlyMap<number, string> = new Map([
 export async function grantRole({ client, print }: BrokerSession, roleName: string, words: RoleWords): Promise<number> {
   const role = parseRole(roleName);
   const scope = listScope(role, words);
-  const absent = ROLES[role].needs.find((needed) => scope.every(({ resourceType }) => resourceType !== needed));
+  const absent = findMissingType(role, scope);
   if (absent !== undefined) {
     const option = OPTIONS.get(absent);
     throw usage(`the role ${role} needs ${option}`, `add ${option} NAME or ${option}-prefix PREFIX; ${option} '*' stands for all`);
@@ -53,7 +53,7 @@ export async function revokeRole({ client, print }: BrokerSession, roleName: str
 
 export async function showRoles({ client, output, print }: BrokerSession, { user }: Pick<RoleWords, "user">): Promise<number> {
   const principals = user.length === 0 ? [null] : user.map(toPrincipal);
-  const rows = summarize(findRoles(await findAcls(client, principals.map(everythingOf))));
+  const rows = summarizeRoles(await findAcls(client, principals.map(everythingOf)));
   if (output === "json") await print(renderJson({ roles: rows }));
   else {
     const cells = rows.map(({ principal, role, topics, groups, transactionalIds }) => [
@@ -64,21 +64,6 @@ export async function showRoles({ client, output, print }: BrokerSession, { user
     await print(renderTable(["principal", "role", "topics", "groups", "transactional ids"], cells));
   }
   return 0;
-}
-
-/** A row for each role of a user. `role` null: ACLs that no role explains; `weir acl list` shows them. */
-function summarize(held: readonly HeldRoles[]) {
-  const rows = held.flatMap((each) => [...each.roles, ...(each.hasOthers ? [null] : [])].map((role) => ({ ...each, role })));
-  const byRole = [...Map.groupBy(rows, ({ principal, role }) => JSON.stringify([principal, role])).entries()].sort();
-  return byRole.map(([, same]) => {
-    const [{ principal, role }] = same as [(typeof same)[number]];
-    const namesOf = (type: number): readonly string[] =>
-      same
-        .filter(({ pattern }) => pattern.resourceType === type)
-        .map(({ pattern }) => `${pattern.resourceName}${pattern.patternType === PatternType.PREFIXED ? "*" : ""}`)
-        .sort();
-    return { principal, role, topics: namesOf(TOPIC), groups: namesOf(GROUP), transactionalIds: namesOf(TRANSACTIONAL_ID) };
-  });
 }
 
 function parseRole(text: string): RoleName {
@@ -97,10 +82,9 @@ function listScope(role: RoleName, words: RoleWords): readonly AclPattern[] {
     ...patterns(GROUP, words.group, words.groupPrefix),
     ...patterns(TRANSACTIONAL_ID, words.transactionalId, words.transactionalIdPrefix),
   ];
-  const rights: ReadonlyMap<number, unknown> = ROLES[role].rights;
-  const foreign = scope.find(({ resourceType }) => role === "admin" || !rights.has(resourceType));
+  const foreign = findForeignType(role, scope);
   if (foreign === undefined) return scope;
-  const option = OPTIONS.get(foreign.resourceType);
+  const option = OPTIONS.get(foreign);
   throw usage(`the role ${role} has no ${option}`, role === "admin" ? "it is for the whole cluster" : `remove ${option}`);
 }
 
@@ -108,16 +92,3 @@ function listPrincipals({ user }: RoleWords): readonly string[] {
   if (user.length === 0) throw usage("no user is named", "add --user NAME");
   return user.map(toPrincipal);
 }
-
-/** "alice", or "User:alice" as in ACLs. */
-const toPrincipal = (user: string): string => (user.startsWith("User:") ? user : `User:${user}`);
-
-const everythingOf = (principal: string | null) => ({
-  resourceType: AclResource.ANY,
-  resourceName: null,
-  patternType: PatternType.ANY,
-  principal,
-  host: null,
-  operation: Operation.ANY,
-  permission: Permission.ANY,
-});

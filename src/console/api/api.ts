@@ -4,6 +4,11 @@ import type { ConsoleServices } from "../console-services.ts";
 import { Visits } from "../visits/visits.ts";
 import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
 import { ApiProblem } from "./problems.ts";
+import { addAccessRoutes } from "./rights/access-routes.ts";
+import { addAclRoutes } from "./rights/acl-routes.ts";
+import { addQuotaRoutes } from "./rights/quota-routes.ts";
+import { addRoleRoutes } from "./rights/role-routes.ts";
+import { addUserRoutes } from "./rights/user-routes.ts";
 import { addTopicRoutes } from "./topics/topic-routes.ts";
 
 export const API_PATH = "/api/v1";
@@ -20,6 +25,11 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   // cluster
 
   // access
+  addAccessRoutes,
+  addUserRoutes,
+  addRoleRoutes,
+  addAclRoutes,
+  addQuotaRoutes,
 ];
 
 /** `identify` sets the visitor, or refuses the request. */
@@ -33,11 +43,21 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     servers: [{ url: API_PATH }],
   });
   api.all("*", (context) => {
+    refuseOtherMethods(api, context.req.method, context.req.path.slice(API_PATH.length));
     throw new ApiProblem(404, "no-such-route", `there is no ${context.req.method} ${context.req.path}`, {
       remedy: `${API_PATH}/openapi.json lists the routes`,
     });
   });
   return api;
+}
+
+/** Throws if `path` has routes, and none is for `method`. */
+function refuseOtherMethods({ router }: ApiRouter, method: string, path: string): void {
+  const hasRoute = (wanted: string): boolean => router.match(wanted, path)[0].some(([[, route]]) => route.method === wanted);
+  const methods = ["GET", "POST", "PUT", "PATCH", "DELETE"].filter(hasRoute);
+  if (methods.length === 0) return;
+  const allow = methods.flatMap((each) => (each === "GET" ? [each, "HEAD"] : each)).join(", ");
+  throw new ApiProblem(405, "method-not-allowed", `this path has no ${method}`, { remedy: `use ${allow}`, headers: { allow } });
 }
 
 function openVisit(services: ConsoleServices): MiddlewareHandler<ApiEnv> {

@@ -1,6 +1,6 @@
-/** The ACL APIs as the verbs of `weir acl` use them, and one ACL in words. */
-import { expectNone } from "../../client/client-troubles.ts";
-import type { KafkaClient } from "../../client/kafka-client.ts";
+/** The ACL APIs as `weir acl` and the console use them, and one ACL in words. */
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../protocol/messages/create-acls.ts";
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
@@ -49,6 +49,17 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
     });
   });
 }
+
+/** null: of all principals. */
+export const everythingOf = (principal: string | null): AclFilter => ({
+  resourceType: AclResource.ANY,
+  resourceName: null,
+  patternType: PatternType.ANY,
+  principal,
+  host: null,
+  operation: Operation.ANY,
+  permission: Permission.ANY,
+});
 
 function toRequest({ resourceType, resourceName, patternType, principal, host, operation, permission }: AclFilter) {
   return {

@@ -1,0 +1,52 @@
+/** Which rules are in force, and what the visitor may change. It names no resource and no other user. */
+import { createRoute } from "@hono/zod-openapi";
+import { hostOf } from "../../../base/ip-address.ts";
+import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
+import { AclResource, CLUSTER_NAME, nameOf, Operation, type Who } from "../../../security/authorizer.ts";
+import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
+import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { AccessRules, type AclRow, TAGS } from "./rights-schemas.ts";
+
+export type Visit = Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">;
+
+export const whoIs = ({ visitor }: Visit): Who => ({ principal: visitor.principal, host: hostOf(visitor.remoteAddress) });
+
+/** It decides what is shown, so a refusal is not logged. */
+export function mayOnCluster(visit: Visit, operation: Operation): boolean {
+  return visit.services.authorizer.isAllowed(whoIs(visit), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
+}
+
+const SCOPES = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
+const toWord = (type: number) => nameOf(AclResource, type) as AclRow["resource"];
+
+export function addAccessRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/access",
+      operationId: "describeAccess",
+      summary: "Say whether ACLs are in force, which roles exist, and what the visitor may change",
+      tags: TAGS,
+      responses: { 200: answers(AccessRules, "By the settings of the broker that answers."), ...PROBLEMS },
+    }),
+    (context) => {
+      const { config } = context.var.services;
+      const settings = readAuthorizerSettings(config);
+      const rules: AccessRules = {
+        principal: context.var.visitor.principal,
+        acls: settings === undefined ? "off" : settings.isLogOnly ? "log-only" : "enforced",
+        isAllowedWithoutAcl: settings?.isAllowedWithoutAcl ?? true,
+        hasLogins: config.listeners.some(({ security }) => security?.sasl !== undefined),
+        mayChangeRights: mayOnCluster(context.var, Operation.ALTER),
+        mayChangeQuotas: mayOnCluster(context.var, Operation.ALTER_CONFIGS),
+        roles: ROLE_NAMES.map((name) => ({
+          name,
+          summary: ROLES[name].summary,
+          takes: SCOPES.filter((type) => name !== "admin" && ROLES[name].rights.has(type)).map(toWord),
+          needs: ROLES[name].needs.map(toWord),
+        })),
+      };
+      return context.json(rules, 200);
+    },
+  );
+}

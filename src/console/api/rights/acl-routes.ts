@@ -1,0 +1,93 @@
+/** Single ACLs, as `weir acl list`, `add` and `remove` have them. */
+import { createRoute, type z } from "@hono/zod-openapi";
+import { describe, findAcls } from "../../../client/admin/acl-requests.ts";
+import { type Acl, matchesAcl, PatternType, Permission } from "../../../security/acl.ts";
+import { findAclHostError } from "../../../security/acl-host.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { type ApiRouter, answers, body, PROBLEMS, pageOf } from "../api-router.ts";
+import { ApiProblem } from "../problems.ts";
+import { changeAcls, toRow } from "./acl-changes.ts";
+import { AclChange, AclEdit, AclQuery, AclRow, TAGS } from "./rights-schemas.ts";
+import { searchPage } from "./search-page.ts";
+
+export function addAclRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/access/acls",
+      operationId: "listAcls",
+      summary: "List ACLs",
+      tags: TAGS,
+      request: { query: AclQuery },
+      responses: { 200: answers(pageOf(AclRow), "By principal and resource."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const query = context.req.valid("query");
+      const filter = {
+        resourceType: AclResource[query.resource ?? "ANY"],
+        resourceName: query.name ?? null,
+        patternType: PatternType.MATCH,
+        principal: query.principal ?? null,
+        host: null,
+        operation: Operation[query.operation ?? "ANY"],
+        permission: Permission[query.permission ?? "ANY"],
+      };
+      const rows = (await findAcls(context.var.kafka, [filter])).map(toRow);
+      const page = searchPage(rows, query, (row) => [row.principal, row.resource, row.name, row.operation, row.host]);
+      return context.json(page, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/access/acls",
+      operationId: "addAcl",
+      summary: "Add an ACL",
+      tags: TAGS,
+      request: { body: body(AclEdit, "An ACL that exists already is no error.") },
+      responses: { 200: answers(AclChange, "The ACL is stored, unless this is a dry run."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const edit = context.req.valid("json");
+      // The handler refuses these too, but a dry run does not reach it.
+      const isMisnamed = edit.resource === "CLUSTER" && edit.name !== CLUSTER_NAME;
+      const error = isMisnamed ? `the name of the cluster is ${CLUSTER_NAME}` : findAclHostError(edit.host);
+      if (error !== undefined) throw new ApiProblem(400, "invalid-acl", error);
+      return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => [toAcl(edit)]), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/access/acls/remove",
+      operationId: "removeAcl",
+      summary: "Remove exactly one ACL",
+      tags: TAGS,
+      request: { body: body(AclEdit, "Each field is compared as text. `*` matches only `*`.") },
+      responses: { 200: answers(AclChange, "All running brokers have applied it, unless this is a dry run."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const edit = context.req.valid("json");
+      const acl = toAcl(edit);
+      const change = await changeAcls(context.var, { kind: "remove", dryRun: edit.dryRun }, (present) => {
+        if (present.some((each) => matchesAcl(acl, each))) return [acl];
+        throw new ApiProblem(404, "acl-not-found", `there is no such ACL: ${describe(acl)}`);
+      });
+      return context.json(change, 200);
+    },
+  );
+}
+
+function toAcl({ resource, name, pattern, principal, host, operation, permission }: z.infer<typeof AclEdit>): Acl {
+  return {
+    resourceType: AclResource[resource],
+    resourceName: name,
+    patternType: PatternType[pattern],
+    principal,
+    host,
+    operation: Operation[operation],
+    permission: Permission[permission],
+  };
+}

@@ -1,0 +1,41 @@
+/** What a change of ACLs takes from the one who makes it. An ALLOW can take something too: the first ACL closes an open resource. */
+import type { AuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
+import { type Acl, type AclPattern, PatternType, WILDCARD } from "../../../security/acl.ts";
+import { AclIndex } from "../../../security/acl-index.ts";
+import { AclResource, CLUSTER_NAME, Operation, type Who } from "../../../security/authorizer.ts";
+import type { AclChange } from "./rights-schemas.ts";
+
+const OPERATIONS = Object.values(Operation).filter((operation) => operation !== Operation.ANY && operation !== Operation.ALL);
+
+export interface AclStep {
+  readonly before: readonly Acl[];
+  readonly after: readonly Acl[];
+  /** Added or removed. */
+  readonly changed: readonly Acl[];
+}
+
+/** With `authorizer.log.only` the answer is what will happen once ACLs are enforced. */
+export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
+  if (settings.superUsers.has(who.principal)) return "none";
+  const [before, after] = [new AclIndex(step.before), new AclIndex(step.after)];
+  const isLost = (operation: Operation, type: number, name: string): boolean => {
+    const [was, is] = [before, after].map((index) => {
+      const verdict = index.judge(who, operation, type as AclResource, name);
+      return verdict === "none" ? settings.isAllowedWithoutAcl : verdict === "allowed";
+    });
+    return was === true && is === false;
+  };
+  if (isLost(Operation.ALTER, AclResource.CLUSTER, CLUSTER_NAME)) return "control";
+  // A wide DENY also hits the narrower patterns that the visitor has.
+  const hit = step.before.filter((acl) => acl.principal === who.principal && step.changed.some((wide) => covers(wide, acl)));
+  const losesAny = ({ resourceType, resourceName, patternType }: AclPattern): boolean => {
+    const names = patternType === PatternType.PREFIXED ? [resourceName, `${resourceName}\0`] : [resourceName];
+    return names.some((name) => OPERATIONS.some((operation) => isLost(operation, resourceType, name)));
+  };
+  return [...step.changed, ...hit].some(losesAny) ? "some" : "none";
+}
+
+function covers(wide: AclPattern, { resourceType, resourceName }: AclPattern): boolean {
+  if (wide.resourceType !== resourceType) return false;
+  return wide.patternType === PatternType.PREFIXED ? resourceName.startsWith(wide.resourceName) : wide.resourceName === WILDCARD;
+}

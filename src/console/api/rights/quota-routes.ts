@@ -1,0 +1,102 @@
+/** Quotas of users, client ids and addresses, as kafka-configs.sh has them. */
+import { createRoute } from "@hono/zod-openapi";
+import { expectNone } from "../../../client/client-troubles.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { alterClientQuotasApi, newAlterClientQuotasRequest } from "../../../protocol/messages/alter-client-quotas.ts";
+import { describeClientQuotasApi, newDescribeClientQuotasRequest } from "../../../protocol/messages/describe-client-quotas.ts";
+import { QuotaKey } from "../../../security/quota-entity.ts";
+import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
+import { ApiProblem } from "../problems.ts";
+import { NewQuota, Quota, QuotaRemoval, TAGS } from "./rights-schemas.ts";
+import { searchPage } from "./search-page.ts";
+
+/** The API's names, and Kafka's. */
+const ENTITY_TYPES = [
+  ["user", "user"],
+  ["clientId", "client-id"],
+  ["ip", "ip"],
+] as const;
+
+export function addQuotaRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/access/quotas",
+      operationId: "listQuotas",
+      summary: "List quotas, with the defaults",
+      tags: TAGS,
+      request: { query: PageQuery },
+      responses: { 200: answers(pageOf(Quota), "By name. Defaults come first."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const namesOf = ({ entity }: Quota) => Object.values(entity).map((name) => name ?? "");
+      return context.json(searchPage(await readQuotas(context.var.kafka), context.req.valid("query"), namesOf), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "put",
+      path: "/access/quotas",
+      operationId: "setQuota",
+      summary: "Set the quotas of a user, a client id or an address",
+      tags: TAGS,
+      request: { body: body(NewQuota, "Quotas of the entity that are not named are removed.") },
+      responses: { 200: answers(Quota, "What is stored."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { entity, values } = context.req.valid("json");
+      const quota = { entity, values: values as Quota["values"] };
+      await replaceQuota(context.var.kafka, quota);
+      return context.json(quota, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/access/quotas/remove",
+      operationId: "removeQuota",
+      summary: "Remove all quotas of a user, a client id or an address",
+      tags: TAGS,
+      request: { body: body(QuotaRemoval, "An entity without quotas is no error.") },
+      responses: { 200: answers(Quota, "It has no values."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const quota = { entity: context.req.valid("json").entity, values: {} };
+      await replaceQuota(context.var.kafka, quota);
+      return context.json(quota, 200);
+    },
+  );
+}
+
+function readQuotas(kafka: KafkaClient): Promise<readonly Quota[]> {
+  return kafka.retrying(async () => {
+    const answer = await (await kafka.any()).request(describeClientQuotasApi, newDescribeClientQuotasRequest({}));
+    expectNone(answer.errorCode, "quotas cannot be listed", answer.errorMessage);
+    return (answer.entries ?? []).map(({ entity, values }) => ({
+      entity: Object.fromEntries(
+        ENTITY_TYPES.flatMap(([field, type]) => entity.filter((part) => part.entityType === type).map((part) => [field, part.entityName])),
+      ),
+      // Kafka's protocol can store infinity, which JSON lacks.
+      values: Object.fromEntries(values.map(({ key, value }) => [key, Math.min(value, Number.MAX_VALUE)])),
+    }));
+  });
+}
+
+async function replaceQuota(kafka: KafkaClient, { entity, values }: Quota): Promise<void> {
+  const parts = ENTITY_TYPES.flatMap(([field, entityType]) => {
+    const entityName = entity[field];
+    return entityName === undefined ? [] : [{ entityType, entityName }];
+  });
+  const ops = Object.values(QuotaKey).map((key) => ({ key, value: values[key] ?? 0, remove: values[key] === undefined }));
+  await kafka.retrying(async () => {
+    const request = newAlterClientQuotasRequest({ entries: [{ entity: parts, ops }] });
+    const { entries } = await (await kafka.any()).request(alterClientQuotasApi, request);
+    for (const { errorCode, errorMessage } of entries) {
+      if (errorCode === ErrorCodes.INVALID_REQUEST) throw new ApiProblem(400, "invalid-quota", errorMessage ?? "this quota is invalid");
+      expectNone(errorCode, "no quota was changed", errorMessage);
+    }
+  });
+}

@@ -1,0 +1,166 @@
+/** Users, roles, ACLs and quotas in the API. Their names may hold any character, so they are in bodies and queries, never in a path. */
+import { z } from "@hono/zod-openapi";
+import { PageQuery } from "../api-router.ts";
+
+export const TAGS = ["Access"];
+
+const NAME_LENGTH_MAX = 2000;
+const Name = z.string().min(1).max(NAME_LENGTH_MAX);
+const UserName = Name.openapi({ example: "billing" });
+const Principal = Name.regex(/^[^:]+:[\s\S]/, "a principal is TYPE:NAME, as in User:alice").openapi({ example: "User:billing" });
+const Password = z.string().min(1).max(1000).openapi({ format: "password", description: "Only SCRAM keys made from it are stored." });
+const Mechanism = z.enum(["SCRAM-SHA-256", "SCRAM-SHA-512"]);
+const RoleName = z.enum(["admin", "operator", "producer", "consumer", "viewer"]);
+const Resource = z.enum(["TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"]);
+const Pattern = z.enum(["LITERAL", "PREFIXED"]);
+const Permission = z.enum(["ALLOW", "DENY"]);
+const Operation = z.enum([
+  "ALL",
+  "READ",
+  "WRITE",
+  "CREATE",
+  "DELETE",
+  "ALTER",
+  "DESCRIBE",
+  "CLUSTER_ACTION",
+  "DESCRIBE_CONFIGS",
+  "ALTER_CONFIGS",
+  "IDEMPOTENT_WRITE",
+  "CREATE_TOKENS",
+  "DESCRIBE_TOKENS",
+  "TWO_PHASE_COMMIT",
+]);
+const DryRun = z.boolean().default(false).openapi({ description: "Only say what would change." });
+
+export const AccessRules = z
+  .object({
+    principal: z.string().openapi({ description: "Of the visitor." }),
+    acls: z.enum(["off", "log-only", "enforced"]).openapi({ description: "By `authorizer.class.name` and `authorizer.log.only`." }),
+    isAllowedWithoutAcl: z.boolean().openapi({ description: "A resource without any ACL is open to everybody." }),
+    hasLogins: z.boolean().openapi({ description: "A Kafka listener of this broker asks for a login by SASL." }),
+    mayChangeRights: z.boolean().openapi({ description: "The visitor may change users, roles and ACLs." }),
+    mayChangeQuotas: z.boolean(),
+    roles: z.array(z.object({ name: RoleName, summary: z.string(), takes: z.array(Resource), needs: z.array(Resource) })),
+  })
+  .openapi("AccessRules");
+export type AccessRules = z.infer<typeof AccessRules>;
+
+export const User = z
+  .object({ name: z.string(), credentials: z.array(z.object({ mechanism: Mechanism, iterations: z.number().int() })) })
+  .openapi("User");
+export type User = z.infer<typeof User>;
+
+export const UserRow = User.extend({
+  roles: z.array(RoleName),
+  isSuperUser: z.boolean().optional().openapi({ description: "Only for visitors who may describe the settings of the cluster." }),
+}).openapi("UserRow");
+export type UserRow = z.infer<typeof UserRow>;
+
+export const NewUser = z
+  .strictObject({
+    name: UserName,
+    password: Password,
+    mechanisms: z.array(Mechanism).min(1).max(2).default(["SCRAM-SHA-256", "SCRAM-SHA-512"]),
+  })
+  .openapi("NewUser");
+export const NewPassword = z.strictObject({ name: UserName, password: Password }).openapi("NewPassword");
+export const UserRemoval = z.strictObject({ name: UserName }).openapi("UserRemoval");
+
+export const AclRow = z
+  .object({
+    resource: Resource,
+    name: z.string(),
+    pattern: Pattern,
+    principal: z.string(),
+    host: z.string(),
+    operation: Operation,
+    permission: Permission,
+  })
+  .openapi("Acl");
+export type AclRow = z.infer<typeof AclRow>;
+
+export const AclEdit = z
+  .strictObject({
+    resource: Resource,
+    name: Name.openapi({ description: "`*` stands for all. The cluster's name is `kafka-cluster`.", example: "orders" }),
+    pattern: Pattern.default("LITERAL"),
+    principal: Principal,
+    host: Name.default("*").openapi({ description: "`*`, an IP address or a network such as 10.0.0.0/8." }),
+    operation: Operation,
+    permission: Permission.default("ALLOW"),
+    dryRun: DryRun,
+  })
+  .openapi("AclEdit");
+
+export const AclQuery = PageQuery.extend({
+  resource: Resource.optional(),
+  name: Name.optional().openapi({ description: "Only ACLs that apply to the resource of this name, also by a prefix or `*`." }),
+  principal: Name.optional(),
+  operation: Operation.optional(),
+  permission: Permission.optional(),
+});
+
+export const AclChange = z
+  .object({
+    acls: z.array(AclRow).openapi({ description: "Those that are added or removed." }),
+    ownLoss: z.enum(["none", "some", "control"]).openapi({
+      description: "What the visitor loses: nothing, some permission, or the permission to change ACLs, and so to undo this.",
+    }),
+    warnings: z.array(z.string()),
+  })
+  .openapi("AclChange");
+export type AclChange = z.infer<typeof AclChange>;
+
+const Names = z.array(z.string()).openapi({ description: "A prefix ends with `*`." });
+export const RoleRow = z
+  .object({
+    principal: z.string(),
+    role: z.union([RoleName, z.null()]).openapi({ description: "null: ACLs that no role explains." }),
+    topics: Names,
+    groups: Names,
+    transactionalIds: Names,
+  })
+  .openapi("RoleRow");
+export type RoleRow = z.infer<typeof RoleRow>;
+
+export const RoleEdit = z
+  .strictObject({
+    role: RoleName,
+    principal: Principal,
+    scope: z
+      .array(z.strictObject({ resource: z.enum(["TOPIC", "GROUP", "TRANSACTIONAL_ID"]), name: Name, pattern: Pattern.default("LITERAL") }))
+      .max(100)
+      .default([])
+      .openapi({ description: "If empty, a role is granted for the whole cluster, and revoked wherever the principal has it." }),
+    dryRun: DryRun,
+  })
+  .openapi("RoleEdit");
+export type RoleEdit = z.infer<typeof RoleEdit>;
+
+function entityOf(name: z.ZodString) {
+  const part = name.nullable().optional();
+  const description = "A user, a client id, both, or an IP address. null is the default for all that have no quota of their own.";
+  return z.strictObject({ user: part, clientId: part, ip: part }).openapi({ description, minProperties: 1, example: { user: "billing" } });
+}
+
+const wholeUpTo = (max: number) => z.number().int().min(1).max(max).optional();
+const Rate = z.number().positive().max(Number.MAX_SAFE_INTEGER).optional();
+const NewValues = z.strictObject({
+  producer_byte_rate: wholeUpTo(Number.MAX_SAFE_INTEGER),
+  consumer_byte_rate: wholeUpTo(Number.MAX_SAFE_INTEGER),
+  request_percentage: Rate,
+  controller_mutation_rate: Rate,
+  connection_creation_rate: wholeUpTo(2 ** 31 - 1).openapi({ description: "The only quota of an address, and of nothing else." }),
+});
+export type QuotaName = keyof z.infer<typeof NewValues>;
+
+export const Quota = z
+  .object({
+    entity: entityOf(z.string()),
+    values: z.record(z.string(), z.number()).openapi({ description: "By Kafka's names. Kafka's protocol has them as doubles too." }),
+  })
+  .openapi("Quota");
+export type Quota = z.infer<typeof Quota>;
+
+export const NewQuota = z.strictObject({ entity: entityOf(Name), values: NewValues }).openapi("NewQuota");
+export const QuotaRemoval = z.strictObject({ entity: entityOf(Name) }).openapi("QuotaRemoval");

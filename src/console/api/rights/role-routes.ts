@@ -1,0 +1,87 @@
+/** Roles, as `weir acl roles`, `grant` and `revoke` have them. */
+import { createRoute } from "@hono/zod-openapi";
+import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { type AclPattern, PatternType } from "../../../security/acl.ts";
+import { AclResource, nameOf } from "../../../security/authorizer.ts";
+import { expandRole, findForeignType, findMissingType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
+import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
+import { ApiProblem } from "../problems.ts";
+import { changeAcls } from "./acl-changes.ts";
+import { AclChange, RoleEdit, RoleRow, TAGS } from "./rights-schemas.ts";
+import { searchPage } from "./search-page.ts";
+
+export function addRoleRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/access/roles",
+      operationId: "listRoles",
+      summary: "List who has which role",
+      tags: TAGS,
+      request: { query: PageQuery },
+      responses: { 200: answers(pageOf(RoleRow), "By principal and role."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const rows = summarizeRoles(await findAcls(context.var.kafka, [everythingOf(null)]));
+      const page = searchPage(rows, context.req.valid("query"), (row) => [row.principal, row.role ?? "~", ...row.topics, ...row.groups]);
+      return context.json(page, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/access/roles/grant",
+      operationId: "grantRole",
+      summary: "Grant a role",
+      tags: TAGS,
+      request: { body: body(RoleEdit, "A producer needs topics. A consumer needs topics and groups. An admin has no scope.") },
+      responses: { 200: answers(AclChange, "The ACLs that the role stands for."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const edit = context.req.valid("json");
+      const scope = toScope(edit);
+      const missing = findMissingType(edit.role, scope);
+      if (missing !== undefined) {
+        const remedy = "name one, or a prefix; * stands for all";
+        throw new ApiProblem(400, "invalid-scope", `the role ${edit.role} needs a ${toWord(missing)}`, { remedy });
+      }
+      const acls = expandRole(edit.role, edit.principal, scope);
+      return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => acls), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/access/roles/revoke",
+      operationId: "revokeRole",
+      summary: "Revoke a role",
+      tags: TAGS,
+      request: { body: body(RoleEdit, "ACLs that another role of the principal needs are kept.") },
+      responses: { 200: answers(AclChange, "No ACLs if the principal does not have the role."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const edit = context.req.valid("json");
+      const scope = toScope(edit);
+      const change = await changeAcls(context.var, { kind: "remove", dryRun: edit.dryRun }, (present) => {
+        const held = present.filter(({ principal }) => principal === edit.principal);
+        return listRevocations(edit.role, scope, held);
+      });
+      return context.json(change, 200);
+    },
+  );
+}
+
+const toWord = (type: number): string => nameOf(AclResource, type).toLowerCase().replace("_", " ");
+
+function toScope({ role, scope }: RoleEdit): readonly AclPattern[] {
+  const patterns = scope.map(({ resource, name, pattern }) => ({
+    resourceType: AclResource[resource],
+    resourceName: name,
+    patternType: PatternType[pattern],
+  }));
+  const foreign = findForeignType(role, patterns);
+  if (foreign === undefined) return patterns;
+  throw new ApiProblem(400, "invalid-scope", `the role ${role} cannot be limited to a ${toWord(foreign)}`);
+}
