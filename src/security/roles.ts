@@ -125,7 +125,7 @@ export function summarizeRoles(acls: readonly Acl[]) {
   const byRole = [...Map.groupBy(rows, ({ principal, role }) => JSON.stringify([principal, role])).entries()].sort();
   return byRole.map(([, same]) => {
     const [{ principal, role }] = same as [(typeof same)[number]];
-    const namesOf = (type: number): readonly string[] =>
+    const namesOf = (type: number): string[] =>
       same
         .filter(({ pattern }) => pattern.resourceType === type)
         .map(({ pattern }) => `${pattern.resourceName}${pattern.patternType === PatternType.PREFIXED ? "*" : ""}`)

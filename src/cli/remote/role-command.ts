@@ -1,9 +1,18 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
+
+import { createAcls, deleteAcls, describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../security/acl.ts";
 import { AclResource } from "../../security/authorizer.ts";
-import { expandRole, findForeignType, findMissingType, listRevocations, ROLE_NAMES, type RoleName, summarizeRoles } from "../../security/roles.ts";
+import {
+  expandRole,
+  findForeignType,
+  findMissingType,
+  listRevocations,
+  ROLE_NAMES,
+  type RoleName,
+  summarizeRoles,
+} from "../../security/roles.ts";
 import { invalidValue, renderJson, renderTable, usage } from "../output.ts";
-import { createAcls, deleteAcls, describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;

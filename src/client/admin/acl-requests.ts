@@ -1,11 +1,12 @@
 /** The ACL APIs as `weir acl` and the console use them, and one ACL in words. */
-import { expectNone } from "../client-troubles.ts";
-import type { KafkaClient } from "../kafka-client.ts";
+
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../protocol/messages/create-acls.ts";
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
 import { type Acl, type AclFilter, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
 
 export async function createAcls(client: KafkaClient, acls: readonly Acl[]): Promise<void> {
   const creations = acls.map(({ patternType, permission, ...acl }) =>
