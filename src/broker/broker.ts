@@ -5,6 +5,7 @@ import { formatHostAndPort } from "../base/ip-address.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { type Lease, NO_LEASE } from "../cluster/lease.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
+import { describeConsole } from "../config/security/console-access.ts";
 import type { HttpServer } from "../console/http-listener.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -125,6 +126,7 @@ export class Broker {
       recovering: storage.getRecoveredStreams().length,
       ...facts.steps,
     });
+    if (http !== undefined) world.logger.info("console.started", describeConsole(config, http?.port));
     coordinators.start();
     cluster.start();
     // Groups and transactions whose records are all in the WAL are found once their partitions are open.

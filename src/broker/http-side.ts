@@ -23,8 +23,11 @@ export function makeHttpAuthenticator(
   world: World,
   { failures }: Pick<HttpAuthenticatorOptions, "failures">,
 ): HttpAuthenticator | undefined {
-  if (readAuthorizerSettings(config) === undefined) return undefined;
-  return new HttpAuthenticator({ ...world, failures, toName: parsePrincipalRules(config.httpListener?.principalRules ?? "DEFAULT") });
+  return readAuthorizerSettings(config) === undefined ? undefined : makeAuthenticator(config, { ...world, failures });
+}
+
+export function makeAuthenticator(config: Config, options: Omit<HttpAuthenticatorOptions, "toName">): HttpAuthenticator {
+  return new HttpAuthenticator({ ...options, toName: parsePrincipalRules(config.httpListener?.principalRules ?? "DEFAULT") });
 }
 
 export function startHttp(

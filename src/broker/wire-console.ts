@@ -1,12 +1,16 @@
 /** Gives the HTTP listener its console, and lets the visitors of other brokers reach this one's handlers. */
+import { stackOf } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
-import type { ConsoleApp } from "../console/console-app.ts";
+import { readConsoleAccess } from "../config/security/console-access.ts";
+import { answerRefusal, CONSOLE_OFF, STOPPING } from "../console/access/refusal.ts";
 import type { ConsoleServices } from "../console/console-services.ts";
+import type { HttpHandler } from "../console/http-listener.ts";
 import { serveVisits } from "../console/visits/serve-visits.ts";
 import type { AcceptVisitor } from "../console/visits/visitor.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
+import { enableHttpLogins, makeAuthenticator } from "./http-side.ts";
 import type { Security } from "./wire-security.ts";
 import type { World } from "./world.ts";
 
@@ -20,13 +24,25 @@ export interface ConsoleInputs {
 }
 
 /** The console's code is loaded for its first visitor, so a broker without one starts as fast and stays as small. */
-export function wireConsole({ config, world, metadata, peers, server, security }: ConsoleInputs): ConsoleApp {
+export function wireConsole({ config, world, metadata, peers, server, security }: ConsoleInputs): HttpHandler {
   const accept: AcceptVisitor = (connection, principal) => server.acceptVisitor(connection, principal);
   serveVisits(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, authorizer: security.authorizer };
-  let app: Promise<ConsoleApp> | undefined;
+  if (readConsoleAccess(config).mode === "off") return (request) => answerRefusal(request, CONSOLE_OFF);
+  const load = async (): Promise<HttpHandler> => {
+    const { failures, mechanisms, closed } = server;
+    const authenticator = makeAuthenticator(config, { ...world, failures, onLogin: (host) => failures.countSuccess(host) });
+    enableHttpLogins(authenticator, { ...security, config, metadata, mechanisms });
+    const { makeConsoleApp } = await import("../console/console-app.ts");
+    return makeConsoleApp(services, { authenticator, credentials: security.credentials }, closed);
+  };
+  let app: Promise<HttpHandler> | undefined;
   return async (request, caller) => {
-    app ??= import("../console/console-app.ts").then(({ makeConsoleApp }) => makeConsoleApp(services));
+    if (server.closed.aborted) return answerRefusal(request, STOPPING);
+    app ??= load().catch((error: unknown) => {
+      world.logger.error("request.failed", "the console cannot be loaded", { error: stackOf(error) });
+      throw error;
+    });
     return (await app)(request, caller);
   };
 }

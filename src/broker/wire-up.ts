@@ -18,8 +18,8 @@ import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
-import type { ConsoleApp } from "../console/console-app.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
+import type { HttpHandler } from "../console/http-listener.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Compress } from "../partition/batch/record-content.ts";
@@ -74,7 +74,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
   const isShared = config.get("cluster.brokers") === "many";
   let startRetry: StartRetry | undefined;
   let started: Broker | undefined;
-  let consoleApp: ConsoleApp | undefined;
+  let consoleApp: HttpHandler | undefined;
   let asked: ObjectStore | undefined;
   const getStartProblems = (): readonly string[] => {
     const trouble = asked?.outage ?? startRetry?.trouble;

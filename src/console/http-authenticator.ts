@@ -1,6 +1,6 @@
 /**
- * Who may read over HTTP what names topics and groups: users of the cluster (HTTP Basic), holders of a token that a listener accepts
- * (Bearer) or of a client certificate, with DESCRIBE on the cluster.
+ * Who calls over HTTP: a user of the cluster (HTTP Basic), or the holder of a token that a listener accepts (Bearer) or of a client
+ * certificate. Metrics name topics and groups, so they also need DESCRIBE on the cluster.
  *
  * A scraper sends its password with each request, and hashing one costs milliseconds. So a login that was verified is remembered for a
  * while, as a keyed hash. Passwords are hashed off the event loop (`security/sasl/password-hasher.ts`).
@@ -19,7 +19,7 @@ const MAX_REMEMBERED = 1000;
 const MAX_PENDING = 20;
 /** In the log. */
 const LISTENER = "http";
-const ANONYMOUS = "User:ANONYMOUS";
+export const ANONYMOUS = "User:ANONYMOUS";
 
 export interface HttpCaller {
   /** "127.0.0.1:51234" */
@@ -32,9 +32,20 @@ export interface HttpCaller {
   readonly isNamed: boolean;
 }
 
-export type Access = { readonly kind: "allowed" } | { readonly kind: "refused"; readonly status: number; readonly message: string };
+export type Refused = { readonly kind: "refused"; readonly status: number; readonly message: string };
+export type Access = { readonly kind: "allowed" } | Refused;
 
-const refuse = (status: number, message: string): Access => ({ kind: "refused", status, message });
+export interface Identity {
+  readonly kind: "known";
+  readonly principal: string;
+  readonly by: "nothing" | "password" | "token" | "certificate";
+  /** Of a token, by the wall clock. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+const refuse = (status: number, message: string): Refused => ({ kind: "refused", status, message });
+const STARTING = refuse(503, "the broker is starting, and cannot check logins yet");
+const WRONG = refuse(401, "wrong user name or password");
 const BANNED = refuse(429, "too many logins from this address have failed; try again in a second");
 
 export interface HttpAuthenticatorOptions {
@@ -52,6 +63,8 @@ export interface HttpAuthenticatorOptions {
     }): void;
     isBanned(remote: string, listener: string): boolean;
   };
+  /** A password was checked, and was right. */
+  readonly onLogin?: (host: string) => void;
 }
 
 /** What there is once the broker serves. */
@@ -88,9 +101,10 @@ export class HttpAuthenticator {
 
   async check(caller: HttpCaller): Promise<Access> {
     const rules = this.#rules;
-    if (rules === undefined) return refuse(503, "the broker is starting, and cannot check logins yet");
-    const principal = await this.#identify(caller, rules);
-    if (typeof principal !== "string") return principal;
+    if (rules === undefined) return STARTING;
+    const identity = await this.identify(caller);
+    if (identity.kind === "refused") return identity;
+    const { principal } = identity;
     const isAnonymous = principal === ANONYMOUS;
     const host = hostOf(caller.remote);
     const isAllowed = (): boolean => rules.authorizer.isAllowed({ principal, host }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
@@ -104,49 +118,60 @@ export class HttpAuthenticator {
     return refuse(403, `${name} may not describe the cluster. An administrator can allow it: weir acl grant viewer --user ${name}`);
   }
 
-  async #identify({ remote, authorization, peerSubject }: HttpCaller, rules: HttpAccessRules): Promise<string | Access> {
+  async identify({ remote, authorization, peerSubject }: HttpCaller): Promise<Identity | Refused> {
+    if (this.#rules === undefined) return STARTING;
     if (authorization === undefined) {
       const name = peerSubject === undefined ? undefined : this.#options.toName(peerSubject);
-      return name === undefined ? ANONYMOUS : `User:${name}`;
+      return name === undefined
+        ? { kind: "known", by: "nothing", principal: ANONYMOUS }
+        : { kind: "known", by: "certificate", principal: `User:${name}` };
     }
-    if (/^bearer /i.test(authorization)) return this.#checkToken(remote, authorization, rules);
+    if (/^bearer /i.test(authorization)) return this.#checkToken(remote, authorization, this.#rules);
+    const [, encoded] = /^Basic +([A-Za-z0-9+/=_-]+) *$/i.exec(authorization) ?? [];
+    const text = Buffer.from(encoded ?? "", "base64").toString();
+    const colon = text.indexOf(":");
+    return colon < 0 ? this.checkPassword(remote, "", "") : this.checkPassword(remote, text.slice(0, colon), text.slice(colon + 1));
+  }
+
+  async checkPassword(remote: string, user: string, password: string): Promise<Identity | Refused> {
+    const rules = this.#rules;
+    if (rules === undefined) return STARTING;
+    const message = `\0${user}\0${password}`;
     this.#forgetOld(rules);
-    const key = createHmac("sha256", this.#key).update(authorization).digest("base64");
+    const key = createHmac("sha256", this.#key).update(message).digest("base64");
     const known = this.#remembered.get(key)?.login;
-    if (known?.isValid() === true) return known.principal;
+    if (known?.isValid() === true) return { kind: "known", by: "password", principal: known.principal };
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     if (!this.#pending.has(key) && this.#pending.size >= MAX_PENDING) return refuse(503, "too many logins are being checked; try again");
-    const pending = this.#pending.get(key) ?? this.#verify(key, remote, authorization, rules).finally(() => this.#pending.delete(key));
+    const pending = this.#pending.get(key) ?? this.#verify(key, remote, message, rules).finally(() => this.#pending.delete(key));
     this.#pending.set(key, pending);
-    return (await pending)?.principal ?? refuse(401, "wrong user name or password");
+    const login = await pending;
+    return login === undefined ? WRONG : { kind: "known", by: "password", principal: login.principal };
   }
 
   /** Checking a signature costs little, so that no token is remembered longer than it is valid. */
-  async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<string | Access> {
+  async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<Identity | Refused> {
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
     let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener takes tokens (OAUTHBEARER)" };
     for (const login of rules.startTokenLogins()) {
       const step = await login.step(message);
-      if (step.kind === "done") return step.principal;
+      if (step.kind === "done") return { kind: "known", by: "token", principal: step.principal, expiresAtMs: step.expiresAtMs };
       if (step.kind !== "continue") refusal = step;
     }
     this.#options.failures.note({ remote, listener: LISTENER, reason: refusal.reason, user: refusal.user });
     return refuse(401, `the token was refused: ${refusal.reason}`);
   }
 
-  async #verify(key: string, remote: string, authorization: string, rules: HttpAccessRules): Promise<Login | undefined> {
+  async #verify(key: string, remote: string, message: string, rules: HttpAccessRules): Promise<Login | undefined> {
     const usersToken = rules.getUsersToken();
-    const [, encoded] = /^Basic +([A-Za-z0-9+/=_-]+) *$/i.exec(authorization) ?? [];
-    const text = Buffer.from(encoded ?? "", "base64").toString();
-    const colon = text.indexOf(":");
-    const message = colon < 0 ? "" : `\0${text.slice(0, colon)}\0${text.slice(colon + 1)}`;
     const step = await rules.startLogin().step(Buffer.from(message));
     if (step.kind !== "done") {
       const { reason, user } = step as SaslStep & { readonly kind: "failed" };
       this.#options.failures.note({ remote, listener: LISTENER, reason, user });
       return undefined;
     }
+    this.#options.onLogin?.(hostOf(remote));
     // A password that was changed meanwhile must be asked for again.
     if (usersToken === rules.getUsersToken() && this.#remembered.size < MAX_REMEMBERED) {
       this.#remembered.set(key, { login: step, endsMs: this.#options.clock.monotonicMs() + REMEMBERED_MS });

@@ -1,5 +1,15 @@
 /** An open HTTP listener. `http-server.ts` opens one without TLS, and `https-server.ts` one with TLS. */
 import type { TlsSettings } from "../base/transport.ts";
+import type { HttpCaller } from "./http-authenticator.ts";
+
+/** A connection on which nothing moves for so long is closed. Longer than the usual pause between two scrapes, and than any long poll. */
+export const IDLE_MS = 90_000;
+
+/** The request's body is a stream, and its signal aborts when the client goes. The answer's body is read as fast as the client takes it. */
+export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
+
+/** Answers for both kinds of listeners. It never rejects. */
+export type ServeHttp = (request: Request, peer: Pick<HttpCaller, "remote" | "peerSubject">) => Promise<Response>;
 
 export interface HttpServer {
   readonly host: string;

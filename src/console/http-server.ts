@@ -4,6 +4,7 @@
  *   /healthz   200 whenever the event loop answers; a broker reports no health problems, so it never answers 503
  *   /readyz    200 when clients are served well, with what operators should know; 503 with one reason a line otherwise
  *   /metrics   Prometheus exposition text
+ *   all else   the console and the API (`console-app.ts`)
  *
  * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `http-authenticator.ts` says who may read them.
  */
@@ -12,9 +13,9 @@ import { formatRemote } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
-import type { ConsoleApp } from "./console-app.ts";
+import { answerRefusal } from "./access/refusal.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";
-import type { HttpServer } from "./http-listener.ts";
+import { type HttpHandler, type HttpServer, IDLE_MS, type ServeHttp } from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
 
 export interface HttpSources {
@@ -27,7 +28,7 @@ export interface HttpSources {
   renderMetrics(): Promise<string>;
   readonly metricsContentType: string;
   /** All other paths. Undefined until the broker serves. */
-  getConsole(): ConsoleApp | undefined;
+  getConsole(): HttpHandler | undefined;
   /** Who may read what names topics and groups. Undefined: everybody. */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
@@ -39,7 +40,8 @@ export interface HttpPlace {
   readonly tls?: TlsSettings | undefined;
 }
 
-const OWN_PATHS = ["/healthz", "/readyz", "/metrics"];
+/** Above every limit of `access/admission.ts`, whose refusal names the cause. */
+const MAX_BODY_BYTES = 2 ** 32;
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 const HIDDEN = "not ready; the log has the reasons, and so has this page for users who may describe the cluster";
 
@@ -64,39 +66,66 @@ async function answerMetrics({ authenticator, renderMetrics, metricsContentType 
   return new Response(`${message}\n`, { status, headers });
 }
 
-async function answer({ method, url }: Pick<Request, "method" | "url">, caller: HttpCaller, sources: HttpSources): Promise<Response> {
-  if (method !== "GET" && method !== "HEAD") return new Response("only GET\n", { status: 405, headers: { ...TEXT, allow: "GET, HEAD" } });
-  switch (new URL(url, "http://localhost").pathname) {
-    case "/healthz":
-      return answerProblems(sources.getHealthProblems());
-    case "/readyz":
-      return answerReadiness(sources, caller);
-    case "/metrics":
-      return answerMetrics(sources, caller);
-    default:
-      return new Response("there is /healthz, /readyz and /metrics\n", { status: 404, headers: TEXT });
+const OWN_PATHS = new Map<string, (sources: HttpSources, caller: HttpCaller) => Response | Promise<Response>>([
+  ["/healthz", (sources) => answerProblems(sources.getHealthProblems())],
+  ["/readyz", answerReadiness],
+  ["/metrics", answerMetrics],
+]);
+
+const findOwnPath = ({ url }: Request) => OWN_PATHS.get(URL.parse(url, "http://localhost")?.pathname ?? "");
+
+function answerStarting(request: Request, { authenticator, getReadinessProblems }: HttpSources): Response {
+  const reasons = authenticator === undefined ? getReadinessProblems() : [];
+  return answerRefusal(request, {
+    status: 503,
+    code: "broker-starting",
+    title: "The broker is starting",
+    message: reasons.join("; ") || "the broker is starting",
+    remedy: "try again in a moment. The broker's log says what it waits for",
+  });
+}
+
+function answer(request: Request, caller: HttpCaller, sources: HttpSources): Response | Promise<Response> {
+  const answerOwn = findOwnPath(request);
+  if (answerOwn !== undefined) {
+    if (request.method === "GET" || request.method === "HEAD") return answerOwn(sources, caller);
+    return new Response("only GET\n", { status: 405, headers: { ...TEXT, allow: "GET, HEAD" } });
   }
+  if (!URL.canParse(request.url)) return new Response("the Host header is missing or malformed\n", { status: 400, headers: TEXT });
+  return sources.getConsole()?.(request, caller) ?? answerStarting(request, sources);
+}
+
+function makeServe(sources: HttpSources): ServeHttp {
+  return async (request, peer) => {
+    const authorization = request.headers.get("authorization") ?? undefined;
+    try {
+      return await answer(request, { ...peer, authorization, isNamed: (authorization ?? peer.peerSubject) !== undefined }, sources);
+    } catch {
+      return new Response("this request failed\n", { status: 500, headers: TEXT });
+    }
+  };
 }
 
 /** Throws Trouble "http-port-in-use" or "http-bad-address". `world` is for https. */
 export function startHttpServer(place: HttpPlace, sources: HttpSources, world: HttpWorld): HttpServer {
+  const serve = makeServe(sources);
   try {
     if (place.tls !== undefined) {
       const { serveHttps }: typeof import("./https-server.ts") = require("./https-server.ts");
-      return serveHttps({ ...place, tls: place.tls }, world, (request, caller) => answer(request, caller, sources));
+      return serveHttps({ ...place, tls: place.tls }, world, serve);
     }
     const server = listenOn("http.listener", place, ({ hostname, port }) =>
       Bun.serve({
         hostname,
         port,
         reusePort: false,
+        maxRequestBodySize: MAX_BODY_BYTES,
         fetch(request: Request, server: Bun.Server<undefined>) {
-          const caller = describeCaller(request, server.requestIP(request));
-          const app = OWN_PATHS.includes(new URL(request.url, "http://localhost").pathname) ? undefined : sources.getConsole();
-          server.timeout(request, 0);
-          return app === undefined ? answer(request, caller, sources) : app(request, caller);
+          const { address = "gone", port = 0 } = server.requestIP(request) ?? {};
+          // The runtime's 10 s would cut off long polls and quiet event streams.
+          if (findOwnPath(request) === undefined) server.timeout(request, IDLE_MS / 1000);
+          return serve(request, { remote: formatRemote(address, port) });
         },
-        error: () => new Response("this request failed\n", { status: 500, headers: TEXT }),
         development: false,
       }),
     );
@@ -113,9 +142,4 @@ export function startHttpServer(place: HttpPlace, sources: HttpSources, world: H
       cause: error,
     });
   }
-}
-
-function describeCaller({ headers }: Request, address: { readonly address: string; readonly port: number } | null): HttpCaller {
-  const authorization = headers.get("authorization") ?? undefined;
-  return { remote: formatRemote(address?.address ?? "gone", address?.port ?? 0), authorization, isNamed: authorization !== undefined };
 }

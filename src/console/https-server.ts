@@ -3,24 +3,20 @@
  * runtime's own HTTP server can do none of it. Its parser takes any stream as a connection.
  */
 
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { Duplex } from "node:stream";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TlsSettings, Transport, TransportConnection } from "../base/transport.ts";
-import type { HttpCaller } from "./http-authenticator.ts";
-import type { HttpServer } from "./http-listener.ts";
+import { type HttpServer, IDLE_MS, type ServeHttp } from "./http-listener.ts";
 
 const BACKLOG = 128;
 const MAX_CONNECTIONS = 1000;
-/** Longer than the usual pause between two scrapes. */
-const IDLE_MS = 90_000;
 
 export interface HttpWorld {
   readonly transport: Pick<Transport, "listen">;
   readonly clock: Clock;
 }
-
-export type Answer = (request: Pick<Request, "method" | "url">, caller: HttpCaller) => Promise<Response>;
 
 /** A connection as the parser takes it. */
 class SocketStream extends Duplex implements ConnectionEvents {
@@ -78,6 +74,7 @@ class SocketStream extends Duplex implements ConnectionEvents {
 
   #send(bytes: Uint8Array, done: () => void): void {
     const sent = this.#connection.write(bytes);
+    if (sent > 0) this.#restartIdle();
     if (sent === bytes.length) done();
     else this.#rest = { bytes: bytes.subarray(sent), done };
   }
@@ -100,11 +97,11 @@ class SocketStream extends Duplex implements ConnectionEvents {
 export function serveHttps(
   { host, port, tls }: { readonly host: string; readonly port: number; readonly tls: TlsSettings },
   { transport, clock }: HttpWorld,
-  answer: Answer,
+  serve: ServeHttp,
 ): HttpServer {
   const open = new Set<SocketStream>();
   const parser = createServer((request, response) => {
-    respond(request, response, answer).catch(() => response.destroy());
+    respond(request, response, serve).catch(() => response.destroy());
   });
   const listener = transport.listen(
     { host, port, tls, backlog: BACKLOG, setting: "http.listener" },
@@ -135,12 +132,70 @@ export function serveHttps(
   };
 }
 
-async function respond(request: IncomingMessage, response: ServerResponse, answer: Answer): Promise<void> {
-  const { remoteAddress, peerSubject } = request.socket as unknown as SocketStream;
-  const { authorization } = request.headers;
-  const caller = { remote: remoteAddress, authorization, peerSubject, isNamed: (authorization ?? peerSubject) !== undefined };
-  const answered = await answer({ method: request.method ?? "", url: request.url ?? "/" }, caller);
-  const body = Buffer.from(await answered.arrayBuffer());
-  response.writeHead(answered.status, { ...Object.fromEntries(answered.headers), "content-length": body.length });
-  response.end(request.method === "HEAD" ? undefined : body);
+async function respond(request: IncomingMessage, response: ServerResponse, serve: ServeHttp): Promise<void> {
+  const socket = request.socket as unknown as SocketStream;
+  const gone = new AbortController();
+  const abort = (): void => gone.abort();
+  socket.once("close", abort);
+  try {
+    const answered = await serve(toRequest(request, gone.signal), { remote: socket.remoteAddress, peerSubject: socket.peerSubject });
+    await send(answered, response, gone.signal);
+  } finally {
+    socket.off("close", abort);
+    // What is left of a refused body stands before the connection's next request.
+    request.removeAllListeners("data").resume();
+  }
+}
+
+function toRequest(request: IncomingMessage, signal: AbortSignal): Request {
+  const { method = "GET", url = "/", rawHeaders } = request;
+  const headers = new Headers();
+  for (let at = 0; at < rawHeaders.length; at += 2) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!);
+  const hasBody = method !== "GET" && method !== "HEAD" && (headers.has("content-length") || headers.has("transfer-encoding"));
+  // Whoever needs the host reads its header.
+  const whole = url.startsWith("/") ? `https://localhost${url}` : url;
+  return new Request(whole, { method, headers, signal, body: hasBody ? streamBody(request, signal) : null });
+}
+
+function streamBody(request: IncomingMessage, gone: AbortSignal): ReadableStream<Uint8Array> {
+  let isOver = false;
+  return new ReadableStream({
+    start(controller) {
+      const end = (finish: () => void): void => {
+        if (!isOver) finish();
+        isOver = true;
+      };
+      request.on("data", (chunk: Uint8Array) => {
+        if (isOver) return;
+        request.pause();
+        controller.enqueue(chunk);
+      });
+      request.once("end", () => end(() => controller.close()));
+      request.on("error", (error) => end(() => controller.error(error)));
+      gone.addEventListener("abort", () => end(() => controller.error(gone.reason)));
+    },
+    pull: () => void request.resume(),
+    cancel() {
+      isOver = true;
+    },
+  });
+}
+
+async function send({ status, headers, body }: Response, response: ServerResponse, gone: AbortSignal): Promise<void> {
+  const reader = body?.getReader();
+  const stop = (): void => void reader?.cancel().catch(() => {});
+  gone.addEventListener("abort", stop);
+  try {
+    gone.throwIfAborted();
+    response.writeHead(status, Object.fromEntries(headers));
+    if (reader !== undefined && response.req.method !== "HEAD") {
+      if (headers.get("content-type")?.startsWith("text/event-stream")) response.flushHeaders();
+      for (let read = await reader.read(); !read.done; read = await reader.read()) {
+        if (!response.write(read.value)) await once(response, "drain", { signal: gone });
+      }
+    }
+    response.end();
+  } finally {
+    stop();
+  }
 }

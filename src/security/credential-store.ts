@@ -59,6 +59,17 @@ export class CredentialStore {
     return { iterations: this.#getUsualIterations(mechanism), salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) };
   }
 
+  /** 32 bytes that change with each of the user's credentials. Only the bucket's content gives them. Undefined: no such user. */
+  deriveKey(user: string): Uint8Array | undefined {
+    if (!this.has(user)) return undefined;
+    const { image } = this.#metadata;
+    const stored = SCRAM_MECHANISMS.map((mechanism) => image.getConfigs(USER, user).get(mechanism));
+    const key = image.getConfigs(USER, NOBODY).get(DECOY_KEY) ?? "";
+    return createHmac("sha256", key)
+      .update(JSON.stringify([user, stored]))
+      .digest();
+  }
+
   /** All changes of one user, or none. "conflict": somebody else was quicker. Rejects with a Trouble. */
   async change(user: string, changes: readonly Omit<CredentialChange, "user">[], deadlineMs: number): Promise<"done" | "conflict"> {
     const { image } = this.#metadata;

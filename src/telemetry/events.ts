@@ -7,6 +7,7 @@ import type { OlderEventName } from "./older-names.ts";
 export const EVENTS = {
   "broker.started":
     "The broker serves clients. One line names version, cluster id, node id, listeners, WAL, object store and what was probed.",
+  "console.started": "The address of the console, and whether it is open or needs a login. Or why it is off.",
   "broker.draining":
     "SIGTERM or SIGINT was received, or the broker ends after a notice. The broker uploads the rest of the WAL, hands its partitions over to other brokers if there are any, and finishes open requests.",
   "broker.stopped": "The process is about to exit, or to be held after a notice. The line says how long the drain took.",

@@ -1,5 +1,6 @@
 /** The JSON API under /api/v1. Its routes give its OpenAPI document. */
 import type { MiddlewareHandler } from "hono";
+import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { Visits } from "../visits/visits.ts";
 import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
@@ -9,6 +10,7 @@ import { addAclRoutes } from "./rights/acl-routes.ts";
 import { addQuotaRoutes } from "./rights/quota-routes.ts";
 import { addRoleRoutes } from "./rights/role-routes.ts";
 import { addUserRoutes } from "./rights/user-routes.ts";
+import { addSecuritySchemes, addSessionRoutes } from "./session/session-routes.ts";
 import { addTopicRoutes } from "./topics/topic-routes.ts";
 
 export const API_PATH = "/api/v1";
@@ -33,14 +35,16 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
 ];
 
 /** `identify` sets the visitor, or refuses the request. */
-export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>): ApiRouter {
+export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<ApiEnv>, logins: Logins): ApiRouter {
   const api = makeRouter();
   api.use(identify, openVisit(services));
+  addSessionRoutes(api, logins);
   for (const addRoutes of PARTS) addRoutes(api, services);
   api.doc31("/openapi.json", {
     openapi: "3.1.0",
     info: { title: "Weir", version: services.version, description: "Topics, records, groups, brokers and rights of a Weir cluster." },
     servers: [{ url: API_PATH }],
+    security: addSecuritySchemes(api, logins),
   });
   api.all("*", (context) => {
     refuseOtherMethods(api, context.req.method, context.req.path.slice(API_PATH.length));

@@ -51,7 +51,7 @@ test("metrics, other paths, other methods", async () => {
   const base = start();
   const metrics = await fetch(`${base}/metrics`);
   expect([await metrics.text(), metrics.headers.get("content-type")]).toEqual(["weir_up 1\n", "text/plain; version=0.0.4; charset=utf-8"]);
-  expect((await fetch(`${base}/`)).status).toBe(404);
+  expect((await fetch(`${base}/`)).status).toBe(503);
   expect((await fetch(`${base}/metrics`, { method: "POST" })).status).toBe(405);
 });
 

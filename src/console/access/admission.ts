@@ -1,0 +1,71 @@
+/** What stands before every route of the API: the login, and the bounds of requests, bodies and event streams. */
+import type { MiddlewareHandler } from "hono";
+import { hostOf } from "../../base/ip-address.ts";
+import { API_PATH } from "../api/api.ts";
+import type { ApiEnv } from "../api/api-router.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import type { Logins } from "./logins.ts";
+import { Places } from "./places.ts";
+import { readBody } from "./request-body.ts";
+import { watchStream } from "./watched-stream.ts";
+
+const BODY_BYTES = 1024 ** 2;
+const LOGIN_BODY_BYTES = 16 * 1024;
+/** The only path that needs no login. */
+const SESSION_PATH = `${API_PATH}/session`;
+const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
+
+/** `closed` aborts when the broker drains or is fenced. */
+export function admit(services: ConsoleServices, logins: Logins, closed: AbortSignal): MiddlewareHandler<ApiEnv> {
+  const { config, clock } = services;
+  // Records in JSON may be base64.
+  const recordsBytes = Math.ceil((config.sizeLimits.largestBatchBytes * 4) / 3) + BODY_BYTES;
+  const bodiesBytes = Math.max(recordsBytes, config.requestMemoryBytes);
+  const requests = new Places("open requests", { each: 128, all: 512 });
+  const streams = new Places("event streams", { each: 32, all: 256 });
+  const bodies = new Places("bytes of request bodies", { each: bodiesBytes, all: bodiesBytes + 16 * BODY_BYTES });
+  // Strangers cannot take the places of those who have logged in.
+  const sessionRequests = new Places("open requests to /session", { each: 32, all: 256 });
+
+  return async (context, next) => {
+    const { raw: request, path } = context.req;
+    const isSession = path === SESSION_PATH;
+    const login = await logins.identify(request, context.env.caller);
+    if (!isSession && !login.isValid()) throw logins.askForLogin(request);
+    context.set("visitor", login);
+
+    const who = login.by === "nothing" ? hostOf(login.remoteAddress) : login.principal;
+    const taken = [(isSession ? sessionRequests : requests).take(who)];
+    const ended = new AbortController();
+    try {
+      const maxBytes = isSession ? LOGIN_BODY_BYTES : RECORDS_PATH.test(path) ? recordsBytes : BODY_BYTES;
+      const charge = (bytes: number): void => void (isSession || taken.push(bodies.take(who, bytes)));
+      const body = await readBody(request, { clock, maxBytes, charge });
+      const { url, method, headers } = request;
+      context.req.raw = new Request(url, { method, headers, body, signal: AbortSignal.any([request.signal, ended.signal]) });
+      await next();
+    } finally {
+      for (const giveBack of taken) giveBack();
+    }
+
+    const { body, headers } = context.res;
+    if (body === null || headers.get("content-type")?.startsWith("text/event-stream") !== true) return;
+    let giveBack = (): void => {};
+    const onEnd = (): void => {
+      giveBack();
+      ended.abort();
+    };
+    // The answer to HEAD is never read.
+    const signal = request.method === "HEAD" ? AbortSignal.abort() : AbortSignal.any([request.signal, closed]);
+    try {
+      giveBack = streams.take(who);
+    } catch (error) {
+      onEnd();
+      body.cancel().catch(() => {});
+      // Otherwise the refusal would inherit the stream's headers.
+      context.res = undefined;
+      throw error;
+    }
+    context.res = new Response(watchStream(body, { clock, signal, isValid: login.isValid, onEnd }), context.res);
+  };
+}

@@ -1,0 +1,70 @@
+/** Refuses what a web page of another origin makes a browser send. Programs send none of these headers, except Host. */
+import { tryParseAddress } from "../../base/ip-address.ts";
+import type { Config } from "../../config/config.ts";
+import { readConsoleAccess } from "../../config/security/console-access.ts";
+import type { Refusal } from "./refusal.ts";
+
+const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip"];
+
+const parseHost = (host: string): URL | null => (/^[\w.:[\]-]+$/.test(host) ? URL.parse(`http://${host}`) : null);
+const quote = (text: string): string => JSON.stringify(text.slice(0, 200));
+
+export class ForeignPages {
+  /** Of `console.hosts`. */
+  readonly #hosts: readonly string[];
+  readonly #names: ReadonlySet<string | undefined>;
+  readonly #isOpen: boolean;
+  /** A proxy that publishes /metrics of a loopback listener must not publish the console by accident. */
+  readonly #refusesProxies: boolean;
+
+  constructor(config: Config) {
+    this.#hosts = config.getList("console.hosts").map((host) => host.toLowerCase());
+    this.#names = new Set(["localhost", config.httpListener?.host.toLowerCase(), ...this.#hosts.map((host) => parseHost(host)?.hostname)]);
+    this.#isOpen = readConsoleAccess(config).mode === "open";
+    this.#refusesProxies = config.get("console.access") === "auto" && this.#hosts.length === 0;
+  }
+
+  /** Undefined: the request may pass. */
+  check(request: Request): Refusal | undefined {
+    return (this.#isOpen ? this.#checkHost(request) : undefined) ?? this.#checkOrigin(request);
+  }
+
+  /** A foreign name can be made to resolve to this broker (DNS rebinding). An address cannot, and a login is not sent to a foreign name. */
+  #checkHost({ headers }: Request): Refusal | undefined {
+    const host = headers.get("host") ?? "";
+    const name = parseHost(host)?.hostname;
+    if (name === undefined || !(this.#names.has(name) || tryParseAddress(name) !== undefined)) {
+      return {
+        status: 403,
+        code: "unknown-host",
+        title: "This name is not known",
+        message: `the console is open without a login (console.access), so it does not answer under the name ${quote(host)}`,
+        remedy: "use localhost or the broker's IP address, or add the name to console.hosts",
+      };
+    }
+    if (!this.#refusesProxies || !PROXY_HEADERS.some((header) => headers.has(header))) return undefined;
+    return {
+      status: 403,
+      code: "unknown-proxy",
+      title: "The console is not open to a proxy",
+      message: "with console.access=auto the console is open only to this machine, and this request came through a proxy",
+      remedy: "set console.access=login, or name the proxy in console.hosts if it checks its visitors itself",
+    };
+  }
+
+  #checkOrigin({ method, headers }: Request): Refusal | undefined {
+    const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
+    const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";
+    const isOwnSite = site === null || site === "same-origin" || site === "none" || isLink;
+    const host = URL.parse(origin ?? "")?.host;
+    const isOwnOrigin = origin === null || (!!host && (host === headers.get("host")?.toLowerCase() || this.#hosts.includes(host)));
+    if (isOwnSite && isOwnOrigin) return undefined;
+    return {
+      status: 403,
+      code: "foreign-origin",
+      title: "Another site sent this request",
+      message: `the console takes no requests from other web pages${origin === null ? "" : `, such as ${quote(origin)}`}`,
+      remedy: "if that is the console's own address behind a proxy, add its HOST or HOST:PORT to console.hosts",
+    };
+  }
+}

@@ -1,0 +1,114 @@
+/** Who a request comes from: by its cookie, its Authorization header or its client certificate, in that order. */
+import { parse, serialize } from "hono/utils/cookie";
+import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../config/security/console-access.ts";
+import type { CredentialStore } from "../../security/credential-store.ts";
+import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
+import { isSameSecret } from "../../security/scram.ts";
+import { ApiProblem } from "../api/problems.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import { ANONYMOUS, type HttpAuthenticator, type HttpCaller, type Refused } from "../http-authenticator.ts";
+import type { Visitor } from "../visits/visitor.ts";
+import { type Session, SessionCookies } from "./session-cookies.ts";
+
+export interface LoginParts {
+  readonly authenticator: Pick<HttpAuthenticator, "identify" | "checkPassword">;
+  readonly credentials: CredentialStore;
+}
+
+export interface Login extends Visitor {
+  readonly by: "nothing" | "cookie" | "password" | "token" | "certificate";
+  readonly session?: Session;
+}
+
+const ADD_USER = "weir start --add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'";
+
+export class Logins {
+  readonly access: ConsoleAccess;
+  /** False: everybody may do everything without one. A proxy's own Authorization header then does no harm. */
+  readonly takesLogins: boolean;
+  /** Browsers do not tell ports apart, so each cluster has its own. */
+  readonly cookieName: string;
+  readonly #services: ConsoleServices;
+  readonly #parts: LoginParts;
+  readonly #cookies: SessionCookies;
+  readonly #takesCertificates: boolean;
+
+  constructor(services: ConsoleServices, parts: LoginParts) {
+    const { config, clock, random, authorizer, metadata } = services;
+    this.#services = services;
+    this.#parts = parts;
+    this.access = readConsoleAccess(config);
+    this.takesLogins = this.access.mode === "login" || authorizer.isEnabled;
+    this.cookieName = `weir-${Bun.hash.crc32(metadata.image.clusterId).toString(16)}`;
+    this.#cookies = new SessionCookies({ clock, random, credentials: parts.credentials, hasher: new PasswordHasher() });
+    this.#takesCertificates = takesCertificates(config);
+  }
+
+  get hasUsers(): boolean {
+    return this.#parts.credentials.users().length > 0;
+  }
+
+  /** What somebody without a login can do. */
+  get remedy(): string {
+    const open = "console.access=open lets in everybody who reaches http.listener";
+    if (!this.hasUsers) return `the cluster has no users with a password. Restart a broker with ${ADD_USER}. Alternatively, ${open}`;
+    return `log in as a user of the cluster: on the login page, by HTTP Basic, with a token (Bearer) or with a client certificate`;
+  }
+
+  /** Throws an ApiProblem for a wrong password or token. */
+  async identify(request: Request, caller: HttpCaller): Promise<Login> {
+    const remoteAddress = caller.remote;
+    const nobody: Login = { by: "nothing", principal: ANONYMOUS, remoteAddress, isValid: () => this.access.mode === "open" };
+    if (!this.takesLogins) return nobody;
+    const session = this.#cookies.tryOpen(parse(request.headers.get("cookie") ?? "", this.cookieName)[this.cookieName] ?? "");
+    if (session !== undefined) return toLogin(session, caller);
+    const { authenticator, credentials } = this.#parts;
+    const identity = await authenticator.identify(this.#takesCertificates ? caller : { ...caller, peerSubject: undefined });
+    if (identity.kind === "refused") throw this.#toProblem(request, identity);
+    const { principal, by, expiresAtMs = Number.POSITIVE_INFINITY } = identity;
+    if (by === "nothing") return nobody;
+    if (by !== "password") return { by, principal, remoteAddress, isValid: () => this.#services.clock.wallMs() < expiresAtMs };
+    const deriveKey = (): Uint8Array | undefined => credentials.deriveKey(principal.slice("User:".length));
+    const key = deriveKey();
+    return { by, principal, remoteAddress, isValid: () => key !== undefined && isSameSecret(key, deriveKey() ?? new Uint8Array()) };
+  }
+
+  askForLogin(request: Request): ApiProblem {
+    const message = `the console and the API need a login (${this.access.reason})`;
+    return new ApiProblem(401, "login-required", message, { remedy: this.remedy, headers: challenge(request) });
+  }
+
+  /** Throws an ApiProblem. `cookie`: the value of Set-Cookie. */
+  async logIn(request: Request, caller: HttpCaller, user: string, password: string): Promise<{ login: Login; cookie: string }> {
+    const { config, clock } = this.#services;
+    if (!this.takesLogins) throw new ApiProblem(409, "no-login", `the console is open, and has no login (${this.access.reason})`);
+    const identity = await this.#parts.authenticator.checkPassword(caller.remote, user, password);
+    if (identity.kind === "refused") throw this.#toProblem(request, identity);
+    const lastsMs = config.getNumber("console.session.ms");
+    const value = (await this.#cookies.seal(user, password, clock.wallMs() + lastsMs)) ?? "";
+    const session = this.#cookies.tryOpen(value);
+    if (session === undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user has just been changed" });
+    return { login: toLogin(session, caller), cookie: this.formatCookie(request, value, lastsMs) };
+  }
+
+  formatCookie({ headers }: Request, value: string, lastsMs: number): string {
+    // A proxy may have ended TLS.
+    const secure = this.#services.config.httpListener?.tls !== undefined || headers.get("origin")?.startsWith("https:") === true;
+    return serialize(this.cookieName, value, { httpOnly: true, sameSite: "Strict", secure, path: "/", maxAge: Math.ceil(lastsMs / 1000) });
+  }
+
+  #toProblem(request: Request, { status, message }: Refused): ApiProblem {
+    if (status !== 401) return new ApiProblem(status, "too-many-logins", message, { headers: { "retry-after": "1" } });
+    return new ApiProblem(401, "login-failed", message, { headers: challenge(request), ...(this.hasUsers ? {} : { remedy: this.remedy }) });
+  }
+}
+
+function toLogin(session: Session, { remote }: HttpCaller): Login {
+  return { by: "cookie", principal: `User:${session.user}`, remoteAddress: remote, isValid: session.isValid, session };
+}
+
+/** Browsers answer "Basic" with a dialog of their own, in front of the login page. */
+function challenge({ headers }: Request): Record<string, string> {
+  const isBrowser = headers.get("user-agent")?.startsWith("Mozilla/") === true;
+  return { "www-authenticate": isBrowser ? 'Bearer realm="weir"' : 'Basic realm="weir", charset="UTF-8"' };
+}

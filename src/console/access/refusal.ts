@@ -1,0 +1,58 @@
+/** Answers a request that does not reach the application: a page for a browser, and the API's JSON for everybody else. It needs no library. */
+import { createHash } from "node:crypto";
+
+export interface Refusal {
+  readonly status: number;
+  readonly code: string;
+  /** Of the page. */
+  readonly title: string;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+export const CONSOLE_OFF: Refusal = {
+  status: 403,
+  code: "console-off",
+  title: "The console is off",
+  message: "this broker has console.access=off, and serves only /healthz, /readyz and /metrics",
+  remedy: "set console.access=auto or console.access=login, and restart the broker",
+};
+
+export const STOPPING: Refusal = {
+  status: 503,
+  code: "broker-stopping",
+  title: "The broker is stopping",
+  message: "this broker takes no more requests",
+  remedy: "use another broker, or try again after the restart",
+};
+
+const STYLE = `:root{color-scheme:light dark;font:16px/1.55 system-ui,sans-serif;background:light-dark(#f6f7f9,#101418);color:light-dark(#1a2129,#e6eaee)}
+main{max-width:32rem;margin:16vh auto 0;padding:1.5rem 2rem;border:1px solid light-dark(#dde2e8,#2b333c);border-radius:12px;background:light-dark(#fff,#171c22);overflow-wrap:anywhere}
+h1{font-size:1.35rem;margin:.25rem 0 1rem}b{color:light-dark(#0b6b78,#62c6d4)}p::first-letter{text-transform:uppercase}`;
+
+export function answerRefusal({ headers: asked }: Request, { status, code, title, message, remedy }: Refusal): Response {
+  const headers = status === 503 ? { "retry-after": "2" } : {};
+  if (asked.get("accept")?.includes("text/html") !== true) return protect(Response.json({ code, message, remedy }, { status, headers }));
+  const page = `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
+<title>${title} · Weir</title><style>${STYLE}</style>
+<main><b>Weir</b><h1>${title}</h1><p>${Bun.escapeHTML(message)}.</p><p>${Bun.escapeHTML(remedy)}.</p></main></html>`;
+  const policy = `default-src 'none'; style-src 'sha256-${createHash("sha256").update(STYLE).digest("base64")}'; frame-ancestors 'none'`;
+  return protect(
+    new Response(page, { status, headers: { ...headers, "content-type": "text/html; charset=utf-8", "content-security-policy": policy } }),
+  );
+}
+
+const PROTECTIONS = Object.entries({
+  "cache-control": "no-store",
+  "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
+  "cross-origin-resource-policy": "same-origin",
+  "referrer-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+  "x-frame-options": "DENY",
+});
+
+/** Keeps other sites from framing or embedding an answer, and caches from storing it. A header that the answer has is kept. */
+export function protect(response: Response): Response {
+  for (const [name, value] of PROTECTIONS) if (!response.headers.has(name)) response.headers.set(name, value);
+  return response;
+}

@@ -1,0 +1,55 @@
+/** Reads the body of a request, bounded in size and time. */
+import type { Clock } from "../../base/clock.ts";
+import { ApiProblem } from "../api/problems.ts";
+
+/** A body may take so long, and a further second for each BYTES_PER_SECOND that have arrived. */
+const GRACE_MS = 10_000;
+const BYTES_PER_SECOND = 64 * 1024;
+
+export interface BodyBounds {
+  readonly clock: Clock;
+  readonly maxBytes: number;
+  /** Called before so many more bytes are kept. It may throw. */
+  charge(bytes: number): void;
+}
+
+/** Rejects with an ApiProblem. */
+export async function readBody({ body, headers }: Request, { clock, maxBytes, charge }: BodyBounds): Promise<Uint8Array | null> {
+  if (body === null) return null;
+  let charged = 0;
+  const admit = (bytes: number): void => {
+    if (bytes > maxBytes) throw new ApiProblem(413, "body-too-large", `the body of this request may have at most ${maxBytes} bytes`);
+    if (bytes > charged) charge(bytes - charged);
+    charged = Math.max(charged, bytes);
+  };
+  // All at once, so that large bodies do not each get a part and all fail.
+  admit(Number(headers.get("content-length")) || 0);
+
+  const reader = body.getReader();
+  const stop = (): void => void reader.cancel().catch(() => {});
+  const chunks: Uint8Array[] = [];
+  const startedMs = clock.monotonicMs();
+  let size = 0;
+  let isLate = false;
+  const watch = (): void => {
+    const leftMs = startedMs + GRACE_MS + (1000 * size) / BYTES_PER_SECOND - clock.monotonicMs();
+    isLate = leftMs <= 0;
+    if (isLate) stop();
+    else timer = clock.schedule(Math.ceil(leftMs), watch);
+  };
+  let timer = clock.schedule(GRACE_MS, watch);
+  try {
+    for (let read = await reader.read(); !read.done; read = await reader.read()) {
+      size += read.value.length;
+      admit(size);
+      chunks.push(read.value);
+    }
+  } catch (error) {
+    stop();
+    throw error instanceof ApiProblem ? error : new ApiProblem(400, "body-incomplete", "the connection ended before the body did");
+  } finally {
+    timer.cancel();
+  }
+  if (isLate) throw new ApiProblem(408, "body-too-slow", `the body came slower than ${BYTES_PER_SECOND} bytes a second`);
+  return Buffer.concat(chunks);
+}

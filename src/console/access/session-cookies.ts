@@ -1,0 +1,100 @@
+/**
+ * The cookie of a user who has logged in with a password. No broker stores a session, so every broker accepts it, also after a restart.
+ *
+ *   value    USER.SEALED, both in base64url
+ *   sealed   nonce (12 bytes), then by AES-256-GCM: end in wall ms (8 bytes), SCRAM's ClientKey, tag (16 bytes)
+ *
+ * The cipher's key derives from the user's stored credentials, so a new password or a deletion ends the session. Whoever reads the bucket
+ * knows that key, but only the hash of the ClientKey, and cannot make a cookie. Whoever has only a cookie cannot read or prolong it.
+ */
+import { createCipheriv, createDecipheriv } from "node:crypto";
+import type { Clock } from "../../base/clock.ts";
+import type { Random } from "../../base/random.ts";
+import type { CredentialStore } from "../../security/credential-store.ts";
+import type { PasswordHasher } from "../../security/sasl/password-hasher.ts";
+import { clientKeyOf, hash, isSameSecret, SCRAM_MECHANISMS } from "../../security/scram.ts";
+
+const CIPHER = "aes-256-gcm";
+const NONCE_BYTES = 12;
+const END_BYTES = 8;
+const TAG_BYTES = 16;
+const MAX_ENDED = 10_000;
+
+export interface Session {
+  readonly user: string;
+  readonly endsAtMs: number;
+  isValid(): boolean;
+  /** At this broker. The others do not learn of it. */
+  end(): void;
+}
+
+export interface SessionCookiesOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly credentials: Pick<CredentialStore, "find" | "deriveKey">;
+  readonly hasher: PasswordHasher;
+}
+
+export class SessionCookies {
+  readonly #options: SessionCookiesOptions;
+  /** Nonces, the oldest first. */
+  readonly #ended = new Set<string>();
+
+  constructor(options: SessionCookiesOptions) {
+    this.#options = options;
+  }
+
+  /** The caller has checked the password. With another one, `tryOpen` refuses the cookie. Undefined: the user is gone. */
+  async seal(user: string, password: string, endsAtMs: number): Promise<string | undefined> {
+    const { credentials, hasher, random } = this.#options;
+    const [key, stored] = [credentials.deriveKey(user), this.#find(user)];
+    if (key === undefined || stored === undefined) return undefined;
+    const clientKey = clientKeyOf(stored.mechanism, await hasher.salt(stored.mechanism, password, stored.salt, stored.iterations));
+    const end = Buffer.alloc(END_BYTES);
+    end.writeDoubleBE(endsAtMs);
+    const nonce = random.fillBytes(new Uint8Array(NONCE_BYTES));
+    const cipher = createCipheriv(CIPHER, key, nonce);
+    const sealed = Buffer.concat([nonce, cipher.update(end), cipher.update(clientKey), cipher.final(), cipher.getAuthTag()]);
+    return `${Buffer.from(user).toString("base64url")}.${sealed.toString("base64url")}`;
+  }
+
+  tryOpen(value: string): Session | undefined {
+    const { credentials, clock } = this.#options;
+    const [name, sealed] = value.split(".").map((part) => Buffer.from(part, "base64url"));
+    if (name === undefined || sealed === undefined) return undefined;
+    const user = name.toString();
+    const [key, stored] = [credentials.deriveKey(user), this.#find(user)];
+    const content = key && tryDecrypt(key, sealed);
+    if (key === undefined || stored === undefined || content === undefined) return undefined;
+    if (!isSameSecret(hash(stored.mechanism, content.subarray(END_BYTES)), stored.storedKey)) return undefined;
+    const endsAtMs = content.readDoubleBE();
+    const nonce = sealed.toString("base64", 0, NONCE_BYTES);
+    const isValid = (): boolean =>
+      clock.wallMs() < endsAtMs && !this.#ended.has(nonce) && isSameSecret(key, credentials.deriveKey(user) ?? new Uint8Array());
+    return isValid() ? { user, endsAtMs, isValid, end: () => this.#end(nonce) } : undefined;
+  }
+
+  #end(nonce: string): void {
+    if (this.#ended.size >= MAX_ENDED) this.#ended.delete(this.#ended.values().next().value!);
+    this.#ended.add(nonce);
+  }
+
+  /** The credential that PLAIN checks a password against. */
+  #find(user: string) {
+    const { credentials } = this.#options;
+    const mechanism = SCRAM_MECHANISMS.findLast((each) => credentials.find(user, each) !== undefined);
+    return mechanism && { mechanism, ...credentials.find(user, mechanism)! };
+  }
+}
+
+function tryDecrypt(key: Uint8Array, sealed: Buffer): Buffer | undefined {
+  if (sealed.length < NONCE_BYTES + END_BYTES + TAG_BYTES) return undefined;
+  const decipher = createDecipheriv(CIPHER, key, sealed.subarray(0, NONCE_BYTES)).setAuthTag(sealed.subarray(-TAG_BYTES));
+  const content = decipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES));
+  try {
+    return Buffer.concat([content, decipher.final()]);
+  } catch {
+    // The tag does not fit.
+    return undefined;
+  }
+}

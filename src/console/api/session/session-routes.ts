@@ -1,0 +1,76 @@
+/** The login of the pages. Programs need none of it: they send HTTP Basic, a token or a certificate with each request. */
+import { createRoute } from "@hono/zod-openapi";
+import type { Login, Logins } from "../../access/logins.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { Credentials, Session } from "./session-schemas.ts";
+
+const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
+
+export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
+  const describe = ({ by, principal, session }: Login): Session => ({
+    access: logins.access.mode === "open" ? "open" : "login",
+    reason: logins.access.reason,
+    principal: by === "nothing" ? null : principal,
+    by,
+    endsAtMs: session?.endsAtMs ?? null,
+    takesLogins: logins.takesLogins,
+    hasUsers: logins.hasUsers,
+  });
+
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      method: "get",
+      operationId: "getSession",
+      summary: "Who is logged in, and whether a login is needed",
+      responses: { 200: answers(Session, "Also for a visitor without a login."), ...PROBLEMS },
+    }),
+    (context) => context.json(describe(context.var.visitor as Login), 200),
+  );
+
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      method: "post",
+      operationId: "logIn",
+      summary: "Log in with a password",
+      description: "Sets a cookie that every broker accepts. It ends after `console.session.ms`, or when its user changes or is deleted.",
+      request: { body: body(Credentials, "Of a user of the cluster.") },
+      responses: { 200: answers(Session, "The new session."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { user, password } = context.req.valid("json");
+      const { login, cookie } = await logins.logIn(context.req.raw, context.env.caller, user, password);
+      context.header("set-cookie", cookie);
+      return context.json(describe(login), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      method: "delete",
+      operationId: "logOut",
+      summary: "Log out",
+      description: "Removes the cookie from the browser. This broker refuses copies of it. Other brokers accept them until it expires.",
+      responses: { 204: { description: "Also if nobody was logged in." }, ...PROBLEMS },
+    }),
+    (context) => {
+      (context.var.visitor as Login).session?.end();
+      context.header("set-cookie", logins.formatCookie(context.req.raw, "", 0));
+      return context.body(null, 204);
+    },
+  );
+}
+
+/** Returns the `security` of the OpenAPI document. */
+export function addSecuritySchemes({ openAPIRegistry }: ApiRouter, logins: Logins): Record<string, string[]>[] {
+  const schemes = {
+    password: { type: "http", scheme: "basic", description: "A user of the cluster. With https, a client certificate works too." },
+    token: { type: "http", scheme: "bearer", bearerFormat: "JWT", description: "A token that a listener accepts by OAUTHBEARER." },
+    cookie: { type: "apiKey", in: "cookie", name: logins.cookieName, description: "From POST /session." },
+  } as const;
+  for (const [name, scheme] of Object.entries(schemes)) openAPIRegistry.registerComponent("securitySchemes", name, scheme);
+  if (!logins.takesLogins) return [];
+  return [...Object.keys(schemes).map((name) => ({ [name]: [] })), ...(logins.access.mode === "open" ? [{}] : [])];
+}
