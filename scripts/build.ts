@@ -1,12 +1,13 @@
 /**
- * Builds dist/weir, the one file a user needs: Bun's runtime, the bundled program as bytecode, and the native addon
+ * Builds dist/weir, the one file a user needs: Bun's runtime, the bundled program as bytecode, the console's pages, and the native addon
  * (build/native/weir.bin, embedded as a plain asset and loaded from memory, see src/native/load-addon.ts).
  *
  *   bun scripts/build.ts [--target linux-x64|linux-arm64]
  *
  * The source maps are inside the executable; the copies that Bun writes beside it stay in build/executable/.
  */
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { bundlePages } from "./lib/bundle-pages.ts";
 import { localBinary, mustRun, runMain, ScriptFailure } from "./lib/process.ts";
 
 const targets: Readonly<Record<string, string>> = { "linux-x64": "bun-linux-x64", "linux-arm64": "bun-linux-arm64" };
@@ -36,11 +37,13 @@ function readTarget(args: readonly string[]): string | undefined {
   return targets[target];
 }
 
-await runMain(() => {
+await runMain(async () => {
   const target = readTarget(process.argv.slice(2));
   for (const input of ["src/main.ts", "build/native/weir.bin"]) {
     if (!existsSync(input)) throw new ScriptFailure(`${input} is missing; it is part of dist/weir`);
   }
+  mkdirSync("build/console", { recursive: true });
+  writeFileSync("build/console/pages.bin", JSON.stringify(await bundlePages()));
   mkdirSync("dist", { recursive: true });
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });

@@ -63,6 +63,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
 interface Import {
   readonly target: string;
   readonly line: number;
+  readonly isTypeOnly: boolean;
 }
 
 const importPattern = /(?:\bfrom\s*|\bimport\s*\(\s*|\bimport\s+)"([^"]+)"/g;
@@ -73,7 +74,8 @@ function importsOf(file: SourceFile): Import[] {
   for (const match of text.matchAll(importPattern)) {
     const specifier = match[1] ?? "";
     if (!specifier.startsWith(".")) continue;
-    imports.push({ target: normalize(join(dirname(file.path), specifier)), line: lineOf(text, match.index) });
+    const isTypeOnly = /^(?:import|export) type\b/.test(text.slice(text.lastIndexOf(";", match.index) + 1, match.index).trimStart());
+    imports.push({ target: normalize(join(dirname(file.path), specifier)), line: lineOf(text, match.index), isTypeOnly });
   }
   return imports;
 }
@@ -85,6 +87,9 @@ export function roomOf(path: string): string | undefined {
   return room.endsWith(".ts") ? room.slice(0, -3) : room;
 }
 
+/** The console's pages run in a browser. */
+export const isPage = (path: string): boolean => path.startsWith("src/console/pages/");
+
 export function checkLayers(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
@@ -95,10 +100,13 @@ export function checkLayers(files: readonly SourceFile[]): Finding[] {
       findings.push({ path: file.path, message: `"${room}" is not a room that scripts/check-layers.ts knows` });
       continue;
     }
-    for (const { target, line } of importsOf(file)) {
+    for (const { target, line, isTypeOnly } of importsOf(file)) {
+      if (isPage(file.path) !== isPage(target) && !isTypeOnly) {
+        findings.push({ path: file.path, line, message: `the pages and the broker share only types, so this must not import ${target}` });
+      }
       const targetRoom = roomOf(target);
       if (targetRoom === undefined) {
-        const isAsset = target.startsWith("build/native/") || target === "package.json";
+        const isAsset = /^build\/(?:native|console)\//.test(target) || target === "package.json";
         if (!isAsset) findings.push({ path: file.path, line, message: `src/ must not import ${target}` });
       } else if (targetRoom !== room && !allowed.includes(targetRoom)) {
         findings.push({ path: file.path, line, message: `${room} must not import ${targetRoom} (${target}): it is not below it` });
@@ -139,5 +147,5 @@ export function findCycles(files: readonly SourceFile[]): Finding[] {
 }
 
 if (import.meta.main) {
-  await runMain(() => report("layers", checkLayers(readSourceFiles((path) => path.startsWith("src/") && path.endsWith(".ts")))));
+  await runMain(() => report("layers", checkLayers(readSourceFiles((path) => path.startsWith("src/") && /\.tsx?$/.test(path)))));
 }

@@ -3,6 +3,7 @@
  * Transport, Jobs), so that one process can hold a whole cluster under a virtual clock and a seed. `implementations` lists the few files that
  * implement those interfaces, each with the names it may use.
  */
+import { isPage } from "./check-layers.ts";
 import { runMain } from "./lib/process.ts";
 import { blankCommentsAndStrings, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
@@ -76,5 +77,7 @@ export function checkWorld(files: readonly SourceFile[], allowed = implementatio
 }
 
 if (import.meta.main) {
-  await runMain(() => report("world", checkWorld(readSourceFiles((path) => path.startsWith("src/") && path.endsWith(".ts")))));
+  await runMain(() =>
+    report("world", checkWorld(readSourceFiles((path) => path.startsWith("src/") && path.endsWith(".ts") && !isPage(path)))),
+  );
 }

@@ -20,6 +20,7 @@ const checks: readonly Check[] = [
     args: ["check", "--error-on-warnings", "src", "test", "scripts", "package.json", "biome.json", "tsconfig.json"],
   },
   { name: "tsc", command: localBinary("tsc"), args: ["-p", "."] },
+  { name: "tsc of the pages", command: localBinary("tsc"), args: ["-p", "src/console/pages"] },
   { name: "layers", command: bun, args: ["scripts/check-layers.ts"] },
   { name: "world", command: bun, args: ["scripts/check-world.ts"] },
   { name: "tidy", command: bun, args: ["scripts/tidy.ts"] },

@@ -17,9 +17,9 @@ export const longFiles: Readonly<Record<string, string>> = {};
 
 const isGenerated = (path: string): boolean => path.startsWith("src/protocol/messages/") || path.includes("/fixtures/");
 const isNumberedHandler = (path: string): boolean => /^src\/api\/handlers\/\d+-[^/]+$/.test(path);
-const isCode = (path: string): boolean => /\.(?:ts|mjs|rs|go|java|py)$/.test(path);
+const isCode = (path: string): boolean => /\.(?:tsx?|css|mjs|rs|go|java|py)$/.test(path);
 const isText = (path: string): boolean =>
-  isCode(path) || /\.(?:md|json|toml|yaml|yml|sh|xml|properties)$/.test(path) || path === ".ci/run" || path === ".gitignore";
+  isCode(path) || /\.(?:md|html|json|toml|yaml|yml|sh|xml|properties)$/.test(path) || path === ".ci/run" || path === ".gitignore";
 
 /** Home folders, temporary folders with a name in them, and the like: what works on one machine only. */
 const machinePath = /(?<![\w.$}~-])\/(?:root|home\/\w+|Users\/\w+|work)\/[\w.-]+/;

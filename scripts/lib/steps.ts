@@ -56,7 +56,15 @@ export function ensureExecutable(target?: string): void {
   ensureAddon(target);
   ensure(
     {
-      inputs: ["src", "scripts/build.ts", "package.json", "bun.lock", "tsconfig.json", "build/native/weir.bin"],
+      inputs: [
+        "src",
+        "scripts/build.ts",
+        "scripts/lib/bundle-pages.ts",
+        "package.json",
+        "bun.lock",
+        "tsconfig.json",
+        "build/native/weir.bin",
+      ],
       facts: [target ?? "host"],
       output: "dist/weir",
       stamp: "build/stamps/executable",

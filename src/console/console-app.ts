@@ -1,4 +1,5 @@
 /** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first visitor. */
+
 import { Hono } from "hono";
 import { admit } from "./access/admission.ts";
 import { ForeignPages } from "./access/foreign-pages.ts";
@@ -9,6 +10,7 @@ import type { ApiEnv } from "./api/api-router.ts";
 import { answerProblem } from "./api/problems.ts";
 import type { ConsoleServices } from "./console-services.ts";
 import type { HttpHandler } from "./http-listener.ts";
+import { servePages } from "./page-files.ts";
 
 /** `closed` aborts when the broker drains or is fenced. */
 export function makeConsoleApp(services: ConsoleServices, parts: LoginParts, closed: AbortSignal): HttpHandler {
@@ -17,6 +19,7 @@ export function makeConsoleApp(services: ConsoleServices, parts: LoginParts, clo
   const app = new Hono<ApiEnv>();
   app.onError((error) => answerProblem(error, services));
   app.route(API_PATH, makeApi(services, admit(services, logins, closed), logins));
+  app.get("*", servePages());
   return async (request, caller) => {
     const refusal = foreignPages.check(request);
     return refusal === undefined ? protect(await app.fetch(request, { caller })) : answerRefusal(request, refusal);

@@ -1,0 +1,84 @@
+/** What surrounds every view: the navigation, the skip link and the toasts. */
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { useLocation } from "preact-iso/router";
+import { Card, ErrorState, Icon, Logo, PageHeader } from "../kit/kit.ts";
+import { Toasts } from "../kit/toast.tsx";
+import { UserMenu } from "../login/user-menu.tsx";
+import { Routes } from "./routes.tsx";
+import { ThemeSwitch } from "./theme-switch.tsx";
+
+const SECTIONS = [
+  { href: "/", label: "Overview", icon: "overview" },
+  { href: "/topics", label: "Topics", icon: "topics" },
+  { href: "/groups", label: "Groups", icon: "groups" },
+  { href: "/brokers", label: "Brokers", icon: "brokers" },
+  { href: "/access", label: "Access", icon: "access" },
+] as const;
+
+function Sidebar({ path }: { path: string }) {
+  return (
+    <header class="sidebar">
+      <a class="brand" href="/">
+        <Logo />
+        Weir
+      </a>
+      <nav aria-label="Main">
+        {SECTIONS.map(({ href, label, icon }) => (
+          <a key={href} class="nav-item" href={href} aria-current={`/${path.split("/")[1]}` === href ? "page" : undefined}>
+            <Icon name={icon} />
+            {label}
+          </a>
+        ))}
+      </nav>
+      <div class="sidebar-end">
+        <a class="nav-item" href="/api/v1/openapi.json">
+          <Icon name="code" />
+          <span class="nav-wide">OpenAPI</span>
+        </a>
+        <ThemeSwitch />
+        <UserMenu />
+      </div>
+    </header>
+  );
+}
+
+function View() {
+  const [error, reset] = useErrorBoundary();
+  if (error === undefined) return <Routes />;
+  return (
+    <>
+      <PageHeader title="This page failed" />
+      <Card>
+        <ErrorState error={error} onRetry={reset} />
+      </Card>
+    </>
+  );
+}
+
+export function Frame() {
+  const { path } = useLocation();
+  const main = useRef<HTMLElement>(null);
+  const shownPath = useRef(path);
+  useEffect(() => {
+    if (shownPath.current === path) return;
+    shownPath.current = path;
+    scrollTo(0, 0);
+    // A screen reader then reads the new page, and Tab continues in it.
+    if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
+  }, [path]);
+  const isBare = path === "/login";
+  return (
+    <div class={isBare ? "frame bare" : "frame"}>
+      {!isBare && (
+        <a class="skip-link" href="#main">
+          Skip to content
+        </a>
+      )}
+      {!isBare && <Sidebar path={path} />}
+      <main id="main" ref={main} tabIndex={-1}>
+        <View key={path} />
+      </main>
+      <Toasts />
+    </div>
+  );
+}

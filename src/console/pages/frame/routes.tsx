@@ -1,0 +1,42 @@
+/** The URL of every view. src/console/page-files.ts knows their first segments. */
+import { Route, Router } from "preact-iso/router";
+import { AccessPage } from "../access/access-page.tsx";
+import { BrokersPage } from "../brokers/brokers-page.tsx";
+import { GroupPage } from "../groups/group-page.tsx";
+import { GroupsPage } from "../groups/groups-page.tsx";
+import { Card, Empty, LinkButton, PageHeader } from "../kit/kit.ts";
+import { LoginPage } from "../login/login-page.tsx";
+import { MessagesPage } from "../messages/messages-page.tsx";
+import { OverviewPage } from "../overview/overview-page.tsx";
+import { TopicPage } from "../topics/topic-page.tsx";
+import { TopicSettingsPage } from "../topics/topic-settings-page.tsx";
+import { TopicsPage } from "../topics/topics-page.tsx";
+
+function NotFoundPage() {
+  return (
+    <>
+      <PageHeader title="Page not found" />
+      <Card>
+        <Empty icon="search" title="There is no page at this address" action={<LinkButton href="/">Go to the overview</LinkButton>} />
+      </Card>
+    </>
+  );
+}
+
+export function Routes() {
+  return (
+    <Router>
+      <Route path="/" component={OverviewPage} />
+      <Route path="/topics" component={TopicsPage} />
+      <Route path="/topics/:topic" component={TopicPage} />
+      <Route path="/topics/:topic/settings" component={TopicSettingsPage} />
+      <Route path="/topics/:topic/messages" component={MessagesPage} />
+      <Route path="/groups" component={GroupsPage} />
+      <Route path="/groups/:group" component={GroupPage} />
+      <Route path="/brokers" component={BrokersPage} />
+      <Route path="/access/:section?" component={AccessPage} />
+      <Route path="/login" component={LoginPage} />
+      <Route default component={NotFoundPage} />
+    </Router>
+  );
+}

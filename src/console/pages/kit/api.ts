@@ -1,0 +1,63 @@
+/** Calls the API. Every failure is thrown as an ApiError. */
+import { type Query, withQuery } from "./urls.ts";
+
+export class ApiError extends Error {
+  /** 0: no answer. */
+  readonly status: number;
+  readonly code: string;
+  readonly remedy: string | undefined;
+  /** The input at fault. */
+  readonly field: string | undefined;
+
+  constructor(status: number, problem: { code: string; message: string; remedy?: string | undefined; field?: string | undefined }) {
+    super(problem.message);
+    this.status = status;
+    this.code = problem.code;
+    this.remedy = problem.remedy;
+    this.field = problem.field;
+  }
+}
+
+export interface ApiOptions {
+  readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+  readonly query?: Query;
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  /** Sent as it is. */
+  readonly rawBody?: BodyInit;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal;
+}
+
+export function apiUrl(path: string, query?: Query): string {
+  return withQuery(`/api/v1${path}`, query);
+}
+
+async function toError(response: Response): Promise<ApiError> {
+  const problem = await response.json().catch(() => undefined);
+  const fallback = { code: "http-error", message: `the server answered with status ${response.status}` };
+  return new ApiError(response.status, typeof problem?.message === "string" ? problem : fallback);
+}
+
+/** `path` is below /api/v1. Status 401 leads to the login page. */
+export async function fetchApi(path: string, { method, query, body, rawBody, headers, signal }: ApiOptions = {}): Promise<Response> {
+  const response = await fetch(apiUrl(path, query), {
+    method: method ?? ((body ?? rawBody) === undefined ? "GET" : "POST"),
+    headers: { ...(body === undefined ? {} : { "content-type": "application/json" }), ...headers },
+    body: body === undefined ? (rawBody ?? null) : JSON.stringify(body),
+    signal: signal ?? null,
+  }).catch(() => {
+    throw new ApiError(0, { code: "unreachable", message: "the broker does not answer", remedy: "check that it is running" });
+  });
+  if (response.ok) return response;
+  if (response.status === 401 && location.pathname !== "/login") {
+    location.replace(withQuery("/login", { next: location.pathname + location.search }));
+  }
+  throw await toError(response);
+}
+
+/** As fetchApi, for an answer in JSON or without content. */
+export async function api<Answer = undefined>(path: string, options?: ApiOptions): Promise<Answer> {
+  const text = await (await fetchApi(path, options)).text();
+  return text === "" ? (undefined as Answer) : JSON.parse(text);
+}

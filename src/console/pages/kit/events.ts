@@ -1,0 +1,92 @@
+/** The one event stream of a tab. It is open only while a view listens and the tab is visible, so a forgotten tab costs nothing. */
+import { signal } from "@preact/signals";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { apiUrl, fetchApi } from "./api.ts";
+
+const RETRY_MS = 3000;
+
+export const streamState = signal<"connecting" | "live" | "lost">("connecting");
+
+type EventName = "cluster" | "brokers" | "topics";
+
+const listeners = new Set<{ readonly name: EventName; readonly topics: readonly string[]; readonly take: (event: MessageEvent) => void }>();
+let stream: { readonly url: string; readonly source: EventSource } | undefined;
+let timer: number | undefined;
+
+function close(): void {
+  stream?.source.close();
+  stream = undefined;
+}
+
+/** Views that come and go together change the stream once. */
+function updateSoon(delayMs = 0): void {
+  clearTimeout(timer);
+  timer = window.setTimeout(update, delayMs);
+}
+
+function lose(): void {
+  close();
+  streamState.value = "lost";
+  updateSoon(RETRY_MS);
+  // An EventSource does not show why it failed. This request leads to the login page if the login has ended.
+  fetchApi("/cluster").catch(() => {});
+}
+
+function open(url: string): EventSource {
+  const source = new EventSource(url);
+  for (const name of ["cluster", "brokers", "topics"]) {
+    source.addEventListener(name, () => {
+      streamState.value = "live";
+    });
+  }
+  source.addEventListener("problem", () => {
+    streamState.value = "lost";
+  });
+  source.addEventListener("error", lose);
+  source.addEventListener("end", lose);
+  return source;
+}
+
+function update(): void {
+  if (listeners.size === 0 || document.hidden) {
+    close();
+    streamState.value = "connecting";
+    return;
+  }
+  const join = (names: readonly string[]) => [...new Set(names)].sort().join();
+  const watch = join([...listeners].flatMap(({ name }) => (name === "topics" ? [] : [name])));
+  const url = apiUrl("/events", { watch, topics: join([...listeners].flatMap(({ topics }) => topics)) });
+  if (stream?.url !== url) close();
+  stream ??= { url, source: open(url) };
+  for (const { name, take } of listeners) stream.source.addEventListener(name, take);
+}
+
+document.addEventListener("visibilitychange", update);
+
+/** The JSON of the latest event of that name. `onEvent` sees every one. The event "topics" needs `topics`. */
+export function useServerEvent<T>(
+  name: EventName,
+  options: { topics?: readonly string[]; onEvent?: (data: T) => void } = {},
+): T | undefined {
+  const { topics = [], onEvent } = options;
+  const [latest, setLatest] = useState<T>();
+  const handler = useRef(onEvent);
+  handler.current = onEvent;
+  useEffect(() => {
+    if (name === "topics" && topics.length === 0) return;
+    const take = (event: MessageEvent) => {
+      const data: T = JSON.parse(event.data);
+      setLatest(data);
+      handler.current?.(data);
+    };
+    const listener = { name, topics, take };
+    listeners.add(listener);
+    updateSoon();
+    return () => {
+      listeners.delete(listener);
+      stream?.source.removeEventListener(name, take);
+      updateSoon();
+    };
+  }, [name, topics.join()]);
+  return latest;
+}

@@ -1,0 +1,189 @@
+/** Form fields with their labels. Each takes a `value` and reports the new one to `onChange`. */
+import type { ComponentChildren } from "preact";
+import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { Icon } from "./icons.tsx";
+
+interface FieldProps<Value> {
+  label: string;
+  value: Value;
+  onChange: (value: Value) => void;
+  hint?: ComponentChildren;
+  error?: string | undefined;
+  /** In a toolbar: the label is only for screen readers. */
+  hideLabel?: boolean;
+  disabled?: boolean | undefined;
+}
+
+interface TextProps extends FieldProps<string> {
+  placeholder?: string | undefined;
+  required?: boolean;
+  autoFocus?: boolean;
+  mono?: boolean;
+}
+
+interface Wiring {
+  id: string;
+  disabled: boolean | undefined;
+  "aria-describedby": string | undefined;
+  "aria-invalid": true | undefined;
+}
+
+function Field({ field, children }: { field: Omit<FieldProps<unknown>, "onChange">; children: (wiring: Wiring) => ComponentChildren }) {
+  const id = useId();
+  const { label, hint, error, hideLabel, disabled } = field;
+  const note = error || hint;
+  return (
+    <div class="field">
+      <label for={id} class={hideLabel ? "visually-hidden" : undefined}>
+        {label}
+      </label>
+      {children({ id, disabled, "aria-describedby": note ? `${id}-note` : undefined, "aria-invalid": error ? true : undefined })}
+      {note && (
+        <p id={`${id}-note`} class={error ? "small field-error" : "small muted"}>
+          {note}
+        </p>
+      )}
+    </div>
+  );
+}
+
+function textAttributes({ value, placeholder, required, autoFocus, mono }: TextProps) {
+  return { value, placeholder, required, autofocus: autoFocus, class: mono ? "mono" : undefined, spellcheck: false };
+}
+
+interface InputProps extends TextProps {
+  /** A 64-bit integer is text with a `pattern`, because a number field rounds. */
+  type?: "text" | "password" | "number" | "datetime-local";
+  pattern?: string;
+  min?: number;
+  max?: number;
+  step?: number | "any";
+  autoComplete?: string;
+  /** Offered while the user types. */
+  suggestions?: readonly string[];
+}
+
+export function TextField(props: InputProps) {
+  const { type = "text", pattern, min, max, step, autoComplete = "off", suggestions } = props;
+  return (
+    <Field field={props}>
+      {(wiring) => (
+        <>
+          <input
+            {...wiring}
+            {...textAttributes(props)}
+            {...{ type: type as "text", pattern, min, max, step }}
+            list={suggestions && `${wiring.id}-list`}
+            autocomplete={autoComplete}
+            autocapitalize="off"
+            onInput={(event) => props.onChange(event.currentTarget.value)}
+          />
+          {suggestions && (
+            <datalist id={`${wiring.id}-list`}>
+              {suggestions.map((value) => (
+                <option key={value} value={value} />
+              ))}
+            </datalist>
+          )}
+        </>
+      )}
+    </Field>
+  );
+}
+
+export function TextArea(props: TextProps & { rows?: number }) {
+  return (
+    <Field field={props}>
+      {(wiring) => (
+        <textarea
+          {...wiring}
+          {...textAttributes(props)}
+          rows={props.rows ?? 5}
+          onInput={(event) => props.onChange(event.currentTarget.value)}
+        />
+      )}
+    </Field>
+  );
+}
+
+/** A value, or a value with its label. */
+type Options<Value> = readonly (Value | readonly [Value, string])[];
+
+function toPairs<Value extends string>(options: Options<Value>): (readonly [Value, string])[] {
+  return options.map((option) => (typeof option === "string" ? [option, option] : option));
+}
+
+export function Select<Value extends string>(props: FieldProps<Value> & { options: Options<Value> }) {
+  return (
+    <Field field={props}>
+      {(wiring) => (
+        <select {...wiring} value={props.value} onChange={(event) => props.onChange(event.currentTarget.value as Value)}>
+          {toPairs(props.options).map(([value, label]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
+      )}
+    </Field>
+  );
+}
+
+/** A choice of a few, side by side. Its label is only for screen readers. */
+export function Segmented<Value extends string>(
+  props: Pick<FieldProps<Value>, "label" | "value" | "onChange"> & { options: Options<Value> },
+) {
+  const name = useId();
+  return (
+    <fieldset class="segmented" aria-label={props.label}>
+      {toPairs(props.options).map(([value, label]) => (
+        <label key={value}>
+          <input type="radio" name={name} checked={value === props.value} onChange={() => props.onChange(value)} />
+          {label}
+        </label>
+      ))}
+    </fieldset>
+  );
+}
+
+export function Checkbox({ label, value, onChange, hint, disabled }: Omit<FieldProps<boolean>, "error" | "hideLabel">) {
+  return (
+    <label class="checkbox">
+      <input type="checkbox" checked={value} disabled={disabled} onChange={(event) => onChange(event.currentTarget.checked)} />
+      <span>
+        {label}
+        {hint && <span class="small muted">{hint}</span>}
+      </span>
+    </label>
+  );
+}
+
+const TYPING_PAUSE_MS = 150;
+
+/** It reports its text when the user pauses. */
+export function SearchField({ label, value, onChange }: Pick<FieldProps<string>, "label" | "value" | "onChange">) {
+  const [typed, setTyped] = useState<string>();
+  const report = useRef(onChange);
+  report.current = onChange;
+  useEffect(() => {
+    if (typed === undefined) return;
+    const timer = setTimeout(() => {
+      report.current(typed);
+      setTyped((latest) => (latest === typed ? undefined : latest));
+    }, TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  return (
+    <div class="search">
+      <Icon name="search" />
+      <input
+        type="search"
+        aria-label={label}
+        placeholder={label}
+        spellcheck={false}
+        value={typed ?? value}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+      />
+    </div>
+  );
+}

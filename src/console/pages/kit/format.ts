@@ -1,0 +1,83 @@
+/** Numbers and times as text. A value that is unknown is a dash, never 0. */
+type Maybe<T> = T | null | undefined;
+
+export const UNKNOWN = "–";
+
+const threeDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
+const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+/** Exact, also for the decimal text of a 64-bit integer: "9,007,199,254,740,993". */
+export function formatInteger(value: Maybe<string | number | bigint>): string {
+  if (value === null || value === undefined) return UNKNOWN;
+  return String(typeof value === "number" ? Math.round(value) : value).replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** "1 topic", "2,000 topics" */
+export function formatCount(count: string | number, one: string, many = `${one}s`): string {
+  return `${formatInteger(count)} ${String(count) === "1" ? one : many}`;
+}
+
+/** Rounded, for rates and axes: "12.3K". */
+export function formatCompact(value: Maybe<number>): string {
+  if (value === null || value === undefined) return UNKNOWN;
+  return compact.format(Math.abs(value) < 1 ? Number(value.toFixed(2)) : value);
+}
+
+/** "1.5 MB", in powers of 1,000. */
+export function formatBytes(bytes: Maybe<number>): string {
+  if (bytes === null || bytes === undefined) return UNKNOWN;
+  const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
+  let [value, unit] = [Math.round(bytes), 0];
+  for (; Math.abs(value) >= 999.5 && unit < units.length - 1; unit++) value /= 1000;
+  return `${threeDigits.format(value)} ${units[unit]}`;
+}
+
+export function formatByteRate(bytesPerSecond: Maybe<number>): string {
+  return typeof bytesPerSecond === "number" ? `${formatBytes(bytesPerSecond)}/s` : UNKNOWN;
+}
+
+export function formatRate(perSecond: Maybe<number>): string {
+  return typeof perSecond === "number" ? `${formatCompact(perSecond)}/s` : UNKNOWN;
+}
+
+/** Of a share between 0 and 1. */
+export function formatPercent(share: Maybe<number>): string {
+  return typeof share === "number" ? `${Number((share * 100).toFixed(share < 0.1 ? 1 : 0))}%` : UNKNOWN;
+}
+
+const DURATION_UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1000],
+] as const;
+
+/** "2.4 ms", "7 d" */
+export function formatDuration(ms: Maybe<number>): string {
+  if (ms === null || ms === undefined) return UNKNOWN;
+  const [unit, size] = DURATION_UNITS.find(([, size]) => Math.abs(ms) >= size) ?? ["ms", 1];
+  return `${threeDigits.format(Number((ms / size).toFixed(2)))} ${unit}`;
+}
+
+/** "2031-05-04 13:02:59" in the browser's time zone. A time outside of the calendar is shown as its number. */
+export function formatTime(epochMs: Maybe<number | string>, { withMs = false } = {}): string {
+  if (epochMs === null || epochMs === undefined) return UNKNOWN;
+  const local = new Date(Number(epochMs) - new Date(Number(epochMs)).getTimezoneOffset() * 60_000);
+  if (Number.isNaN(local.getTime())) return String(epochMs);
+  return local
+    .toISOString()
+    .replace("T", " ")
+    .slice(0, withMs ? -1 : -5);
+}
+
+/** "5 min ago" */
+export function formatAgo(epochMs: Maybe<number>, nowMs = Date.now()): string {
+  if (epochMs === null || epochMs === undefined) return UNKNOWN;
+  const unit = DURATION_UNITS.find(([, size]) => nowMs - epochMs >= size);
+  return unit === undefined ? "just now" : `${formatInteger(Math.floor((nowMs - epochMs) / unit[1]))} ${unit[0]} ago`;
+}
+
+/** The broker's messages begin in lower case and have no full stop. A setting or a name at the start keeps its case. */
+export function toSentence(message: string): string {
+  return message.replace(/^[a-z](?=[a-z]*[ ,])/, (first) => first.toUpperCase()) + (/[.?!]$/.test(message) ? "" : ".");
+}

@@ -1,0 +1,99 @@
+/** State of a page: what it loads, what it changes, and what it keeps in its URL. */
+import { useCallback, useEffect, useRef, useState } from "preact/hooks";
+import { useLocation } from "preact-iso/router";
+import { ApiError, api } from "./api.ts";
+import { type Query, withQuery } from "./urls.ts";
+
+export interface Loaded<T> {
+  /** The last answer. It stays while the next one is loaded. */
+  readonly data: T | undefined;
+  readonly error: Error | undefined;
+  /** Not during a periodic refresh. */
+  readonly isLoading: boolean;
+  readonly reload: () => void;
+}
+
+const MISSING_OR_REFUSED = [401, 403, 404];
+
+/** Loads again when `inputs` change, and `refreshMs` after each answer while the tab is visible. */
+export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: readonly unknown[], refreshMs?: number): Loaded<T> {
+  const [state, setState] = useState<Omit<Loaded<T>, "reload">>({ data: undefined, error: undefined, isLoading: true });
+  const [round, setRound] = useState(0);
+  useEffect(() => {
+    const ended = new AbortController();
+    const { signal } = ended;
+    let timer: number | undefined;
+    const refresh = () => (document.hidden ? document.addEventListener("visibilitychange", refresh, { once: true, signal }) : run());
+    const run = async () => {
+      try {
+        const data = await load(signal);
+        if (!signal.aborted) setState({ data, error: undefined, isLoading: false });
+      } catch (error) {
+        const isGone = error instanceof ApiError && MISSING_OR_REFUSED.includes(error.status);
+        if (!signal.aborted) setState(({ data }) => ({ data: isGone ? undefined : data, error: error as Error, isLoading: false }));
+      }
+      if (refreshMs !== undefined && !signal.aborted) timer = window.setTimeout(refresh, refreshMs);
+    };
+    setState((old) => (old.isLoading ? old : { ...old, isLoading: true }));
+    void run();
+    return () => {
+      ended.abort();
+      clearTimeout(timer);
+    };
+  }, [...inputs, round, refreshMs]);
+  return { ...state, reload: useCallback(() => setRound((old) => old + 1), []) };
+}
+
+export function useApi<T>(path: string, { query = {}, refreshMs }: { query?: Query; refreshMs?: number } = {}): Loaded<T> {
+  return useLoad((signal) => api<T>(path, { query, signal }), [withQuery(path, query)], refreshMs);
+}
+
+export interface Action {
+  /** Never throws. Answers whether `work` succeeded. */
+  readonly run: (work: () => unknown) => Promise<boolean>;
+  readonly isBusy: boolean;
+  readonly error: Error | undefined;
+}
+
+/** A change that the user asks for. A second click is ignored while the first one runs. */
+export function useAction(): Action {
+  const [state, setState] = useState<Omit<Action, "run">>({ isBusy: false, error: undefined });
+  const isRunning = useRef(false);
+  const run = async (work: () => unknown) => {
+    if (isRunning.current) return false;
+    isRunning.current = true;
+    setState({ isBusy: true, error: undefined });
+    let error: Error | undefined;
+    try {
+      await work();
+    } catch (thrown) {
+      error = thrown as Error;
+    }
+    isRunning.current = false;
+    setState({ isBusy: false, error });
+    return error === undefined;
+  };
+  return { ...state, run };
+}
+
+/** The query of the URL as state. A value that equals its default is left out. A change replaces the history entry, unless `push` is set. */
+export function useQuery<State extends Record<string, string>>(
+  defaults: State,
+): [State, (change: Partial<State>, options?: { push?: boolean }) => void] {
+  const { query, route } = useLocation();
+  const state = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, query[name] ?? value])) as State;
+  const change = (changes: Partial<State>, { push = false } = {}) => {
+    const search = new URLSearchParams(location.search);
+    for (const [name, value] of Object.entries(changes)) {
+      if (value === undefined || value === defaults[name]) search.delete(name);
+      else search.set(name, value);
+    }
+    route(location.pathname + (search.size === 0 ? "" : `?${search}`), !push);
+  };
+  return [state, change];
+}
+
+/** Goes to another view. */
+export function useNavigate(): (url: string, replace?: boolean) => void {
+  return useLocation().route;
+}

@@ -1,0 +1,99 @@
+/** What a view shows instead of its content: nothing yet, nothing at all, or a failure. */
+import type { ComponentChildren } from "preact";
+import { ApiError } from "./api.ts";
+import { Button } from "./buttons.tsx";
+import type { Tone } from "./cards.tsx";
+import { toSentence } from "./format.ts";
+import type { Loaded } from "./hooks.ts";
+import { Icon, type IconName } from "./icons.tsx";
+import { UserText } from "./user-text.tsx";
+
+export function Loading({ label = "Loading" }: { label?: string }) {
+  return (
+    <div class="state loading" role="status">
+      <span class="spinner" />
+      {label}
+    </div>
+  );
+}
+
+export function Empty(props: { icon?: IconName; title: string; action?: ComponentChildren; children?: ComponentChildren }) {
+  return (
+    <div class="state">
+      <span class="state-icon">
+        <Icon name={props.icon ?? "info"} />
+      </span>
+      <p class="state-title">{props.title}</p>
+      {props.children && <div class="state-text">{props.children}</div>}
+      {props.action && <div class="row">{props.action}</div>}
+    </div>
+  );
+}
+
+const NOTICE_ICONS = { neutral: "info", info: "info", ok: "ok", warning: "warning", danger: "error" } as const;
+
+export function Notice({ tone = "info", title, children }: { tone?: Tone; title?: string; children?: ComponentChildren }) {
+  return (
+    <div class={`notice tone-${tone}`} role={tone === "danger" ? "alert" : undefined}>
+      <Icon name={NOTICE_ICONS[tone]} />
+      <div>
+        {title && <p class="strong">{title}</p>}
+        {children}
+      </div>
+    </div>
+  );
+}
+
+function ErrorText({ error }: { error: Error }) {
+  const remedy = error instanceof ApiError ? error.remedy : undefined;
+  return <UserText text={[error.message, remedy].flatMap((text) => (text ? [toSentence(text)] : [])).join(" ")} />;
+}
+
+/** Nothing without an error. */
+export function ErrorNotice({ error }: { error: Error | undefined }) {
+  if (error === undefined) return null;
+  return (
+    <Notice tone="danger">
+      <ErrorText error={error} />
+    </Notice>
+  );
+}
+
+const TITLES: Readonly<Record<number, string>> = { 0: "No connection", 401: "Log in first", 403: "Not allowed", 404: "Not found" };
+
+export function ErrorState({ error, onRetry }: { error: Error; onRetry?: () => void }) {
+  const status = error instanceof ApiError ? error.status : 500;
+  return (
+    <div role="alert">
+      <Empty
+        icon={status === 403 ? "access" : "warning"}
+        title={TITLES[status] ?? "This could not be loaded"}
+        action={
+          onRetry && (
+            <Button icon="refresh" onClick={onRetry}>
+              Try again
+            </Button>
+          )
+        }
+      >
+        <ErrorText error={error} />
+      </Empty>
+    </div>
+  );
+}
+
+/** The content once it is loaded. If a later load fails, the content stays under a warning. */
+export function Await<T>({ loaded, children }: { loaded: Loaded<T>; children: (data: T) => ComponentChildren }) {
+  const { data, error, reload } = loaded;
+  if (data === undefined) return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={reload} />;
+  return (
+    <>
+      {error && (
+        <Notice tone="warning" title="This is not up to date">
+          <ErrorText error={error} />
+        </Notice>
+      )}
+      {children(data)}
+    </>
+  );
+}

@@ -1,0 +1,131 @@
+/** Tables. The broker searches, sorts and pages a list, and the URL remembers how. */
+import type { ComponentChildren } from "preact";
+import { Button } from "./buttons.tsx";
+import { formatInteger } from "./format.ts";
+import { useQuery } from "./hooks.ts";
+import { Icon } from "./icons.tsx";
+
+export interface Column<Row> {
+  /** Empty for a column of buttons. */
+  readonly title: string;
+  readonly cell: (row: Row) => ComponentChildren;
+  /** The name by which the list is sorted. */
+  readonly sort?: string;
+  /** Aligned to the right, and sorted downwards first. */
+  readonly numeric?: boolean;
+  /** Left out on a narrow screen. */
+  readonly wide?: boolean;
+}
+
+export interface Sorting {
+  readonly sort: string;
+  readonly order: "asc" | "desc";
+  readonly setSort: (sort: string, order: "asc" | "desc") => void;
+}
+
+export interface Paging {
+  readonly skip: number;
+  readonly limit: number;
+  readonly setSkip: (skip: number) => void;
+}
+
+export interface List extends Sorting, Paging {
+  readonly search: string;
+  readonly setSearch: (search: string) => void;
+  /** For the API. */
+  readonly query: { search: string; sort: string; order: "asc" | "desc"; skip: number; limit: number };
+}
+
+export function useList({ sort = "", order = "asc", limit = 50 }: { sort?: string; order?: "asc" | "desc"; limit?: number } = {}): List {
+  const [state, change] = useQuery({ search: "", sort, order: order as string, page: "1" });
+  const skip = (Math.max(1, Number.parseInt(state.page, 10) || 1) - 1) * limit;
+  const query = { search: state.search, sort: state.sort, order: state.order === "desc" ? "desc" : "asc", skip, limit } as const;
+  return {
+    ...query,
+    query,
+    setSearch: (search) => change({ search, page: "1" }),
+    setSort: (sort, order) => change({ sort, order, page: "1" }),
+    setSkip: (skip) => change({ page: String(Math.floor(skip / limit) + 1) }, { push: true }),
+  };
+}
+
+function classOf<Row>({ title, numeric, wide }: Column<Row>): string {
+  return [numeric && "numeric", wide && "wide", title === "" && "actions"].filter(Boolean).join(" ");
+}
+
+function Heading<Row>({ column, sorting }: { column: Column<Row>; sorting: Sorting | undefined }) {
+  const { title, sort, numeric } = column;
+  if (sort === undefined || sorting === undefined) {
+    return (
+      <th scope="col" class={classOf(column)}>
+        {title || <span class="visually-hidden">Actions</span>}
+      </th>
+    );
+  }
+  const isSorted = sorting.sort === sort;
+  const isDown = isSorted ? sorting.order === "desc" : numeric;
+  return (
+    <th scope="col" class={classOf(column)} aria-sort={isSorted ? (isDown ? "descending" : "ascending") : undefined}>
+      <button type="button" onClick={() => sorting.setSort(sort, (isSorted ? !isDown : isDown) ? "desc" : "asc")}>
+        {title}
+        <Icon name={isDown ? "down" : "up"} />
+      </button>
+    </th>
+  );
+}
+
+interface TableProps<Row> {
+  /** For screen readers. No two tables of a page have the same. */
+  label: string;
+  columns: readonly Column<Row>[];
+  rows: readonly Row[];
+  rowKey: (row: Row) => string | number;
+  sorting?: Sorting;
+  /** Shown instead of a table without rows. */
+  empty?: ComponentChildren;
+}
+
+export function Table<Row>({ label, columns, rows, rowKey, sorting, empty }: TableProps<Row>) {
+  if (rows.length === 0 && empty !== undefined) return <>{empty}</>;
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a wide table
+    <div class="table-scroll" tabIndex={0}>
+      <table aria-label={label}>
+        <thead>
+          <tr>
+            {columns.map((column) => (
+              <Heading key={column.title} column={column} sorting={sorting} />
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={rowKey(row)}>
+              {columns.map((column) => (
+                <td key={column.title} class={classOf(column)}>
+                  {column.cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Nothing if all rows fit on one page. */
+export function Pager({ paging: { skip, limit, setSkip }, total }: { paging: Paging; total: number }) {
+  if (skip === 0 && total <= limit) return null;
+  const lastSkip = Math.max(0, Math.ceil(total / limit) - 1) * limit;
+  const range = skip < total ? `${formatInteger(skip + 1)}–${formatInteger(Math.min(total, skip + limit))}` : "0";
+  return (
+    <div class="pager">
+      <span class="muted" role="status">
+        {range} of {formatInteger(total)}
+      </span>
+      <Button small icon="left" label="Previous page" disabled={skip === 0} onClick={() => setSkip(Math.min(lastSkip, skip - limit))} />
+      <Button small icon="right" label="Next page" disabled={skip >= lastSkip} onClick={() => setSkip(skip + limit)} />
+    </div>
+  );
+}

@@ -1,0 +1,18 @@
+/** Builds URLs of views and of the API. */
+export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
+
+/** Leaves out empty values. */
+export function withQuery(path: string, query: Query = {}): string {
+  const search = new URLSearchParams();
+  for (const [name, value] of Object.entries(query)) if ((value ?? "") !== "") search.set(name, String(value));
+  return search.size === 0 ? path : `${path}?${search}`;
+}
+
+export function topicUrl(topic: string): string {
+  return `/topics/${encodeURIComponent(topic)}`;
+}
+
+/** Also the group's path in the API. A browser would drop an id that is empty or only dots, so such an id gets a "~" before it. */
+export function groupUrl(group: string): string {
+  return `/groups/${/^(?:~|\.*$)/.test(group) ? "~" : ""}${encodeURIComponent(group)}`;
+}

@@ -1,0 +1,41 @@
+/** Shows text that users chose. It cannot reorder its neighbours, hide a character or widen the page. */
+
+/** Controls, line separators, marks that change the direction, and spaces of no width. Joiners stay, because scripts and emoji need them. */
+const HIDDEN = /([\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff])/u;
+/** Beyond this, the signs are plain text, so that binary data does not become thousands of elements. */
+const MAX_MARKED_PARTS = 400;
+
+function toSign(character: string): string {
+  const code = character.charCodeAt(0);
+  return code < 0x20 ? String.fromCharCode(0x2400 + code) : `‹U+${code.toString(16).toUpperCase().padStart(4, "0")}›`;
+}
+
+/** For places that take no elements, such as titles and labels. */
+export function toVisibleText(text: string): string {
+  return text.replace(new RegExp(HIDDEN, "gu"), toSign);
+}
+
+interface UserTextProps {
+  text: string;
+  /** One line with an ellipsis. Otherwise the text wraps anywhere. */
+  truncate?: boolean;
+  /** Line feeds and tabs keep their effect. */
+  multiline?: boolean;
+  mono?: boolean;
+}
+
+export function UserText({ text, truncate, multiline, mono }: UserTextProps) {
+  if (text === "") return <span class="muted">(empty)</span>;
+  const parts = text.split(HIDDEN).map((part, index) => {
+    if (index % 2 === 0 || (multiline && (part === "\n" || part === "\t"))) return part;
+    return index < MAX_MARKED_PARTS ? <span class="control-sign">{toSign(part)}</span> : toSign(part);
+  });
+  return (
+    <bdi
+      class={`user-text${truncate ? " truncate" : ""}${mono ? " mono" : ""}`}
+      title={truncate ? toVisibleText(text.slice(0, 1000)) : undefined}
+    >
+      {parts.length > MAX_MARKED_PARTS ? [...parts.slice(0, MAX_MARKED_PARTS), parts.slice(MAX_MARKED_PARTS).join("")] : parts}
+    </bdi>
+  );
+}

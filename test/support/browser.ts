@@ -1,0 +1,101 @@
+/** Headless Chromium for the console's pages. A tab records console errors, uncaught exceptions, CSP violations and foreign requests. */
+import { mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { AxeResults } from "axe-core";
+import type { Browser, Page } from "playwright-core";
+import { repositoryRoot } from "./tools.ts";
+import { hasWeir, weirMissing } from "./weir-process.ts";
+
+const chromiumPath = Bun.which("chromium") ?? Bun.which("chromium-browser");
+
+/** For `testIf(canBrowse, browserMissing)`. */
+export const canBrowse = chromiumPath !== null && hasWeir;
+export const browserMissing = hasWeir ? "chromium is not on the PATH" : weirMissing;
+
+const FLAGS = [
+  "--disable-gpu",
+  "--disable-quic",
+  "--no-first-run",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+];
+
+export interface TabOptions {
+  readonly width?: number;
+  readonly height?: number;
+  readonly scheme?: "light" | "dark";
+  /** Chromium logs every answer with an error status. These statuses are part of the test. */
+  readonly expectedStatuses?: readonly number[];
+}
+
+export async function launchBrowser(): Promise<Browser> {
+  if (chromiumPath === null) throw new Error(browserMissing);
+  const { chromium } = await import("playwright-core");
+  return chromium.launch({ executablePath: chromiumPath, args: FLAGS });
+}
+
+/** With `await using`, the test fails at its end if the tab has recorded a problem. */
+export class Tab {
+  readonly page: Page;
+  readonly problems: string[] = [];
+
+  private constructor(page: Page) {
+    this.page = page;
+  }
+
+  /** It has cookies of its own. `origin` is "http://127.0.0.1:PORT", so `page.goto` takes a path. */
+  static async open(browser: Browser, origin: string, options: TabOptions = {}): Promise<Tab> {
+    const { width = 1440, height = 900, scheme = "light", expectedStatuses = [] } = options;
+    const context = await browser.newContext({
+      baseURL: origin,
+      viewport: { width, height },
+      colorScheme: scheme,
+      locale: "en-US",
+      timezoneId: "UTC",
+      ignoreHTTPSErrors: true,
+    });
+    context.setDefaultTimeout(30_000);
+    const tab = new Tab(await context.newPage());
+    tab.page.on("pageerror", (error) => tab.problems.push(`uncaught: ${error.stack ?? error.message}`));
+    tab.page.on("console", (message) => {
+      const status = Number(/responded with a status of (\d+)/.exec(message.text())?.[1]);
+      if (message.type() === "error" && !expectedStatuses.includes(status))
+        tab.problems.push(`${message.text()} (${message.location().url})`);
+    });
+    tab.page.on("request", (request) => {
+      if (new URL(request.url()).origin !== origin) tab.problems.push(`foreign request: ${request.url()}`);
+    });
+    return tab;
+  }
+
+  /** What axe finds in the page as it is now, one line for each element. */
+  async findAxeViolations(): Promise<string[]> {
+    // The debugger's evaluation is not subject to the Content-Security-Policy.
+    if (await this.page.evaluate("window.axe === undefined")) {
+      await this.page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
+    }
+    const { violations } = await this.page.evaluate<AxeResults>("axe.run({ resultTypes: ['violations'], preload: false })");
+    return violations.flatMap(({ id, nodes }) =>
+      nodes.map(({ html, failureSummary }) => `${id}: ${html.slice(0, 200)}: ${failureSummary}`),
+    );
+  }
+
+  /** Whether the page is wider than the window. */
+  overflows(): Promise<boolean> {
+    return this.page.evaluate("document.documentElement.scrollWidth > innerWidth");
+  }
+
+  /** Writes build/screenshots/NAME.png. */
+  async screenshot(name: string): Promise<void> {
+    const folder = join(repositoryRoot, "build", "screenshots");
+    mkdirSync(folder, { recursive: true });
+    await this.page.screenshot({ path: join(folder, `${name}.png`), fullPage: true, caret: "initial" });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const problems = [...this.problems];
+    await this.page.context().close();
+    if (problems.length > 0) throw new Error(`the browser reported:\n${problems.join("\n")}`);
+  }
+}
