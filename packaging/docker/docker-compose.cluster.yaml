@@ -27,6 +27,8 @@ x-settings: &settings
   WEIR_LISTENER_SECURITY_PROTOCOL_MAP: "HOST:PLAINTEXT,INSIDE:PLAINTEXT"
   WEIR_PEER_LISTENER: ":9192"
   WEIR_HTTP_LISTENER: "0.0.0.0:8080"
+  # Without a login, because the ports are published only on the host's loopback: http://127.0.0.1:8081/
+  WEIR_CONSOLE_ACCESS: open
   WEIR_NUM_PARTITIONS: "6"
 
 services:

@@ -2,6 +2,7 @@
 #
 #   npm run build && docker compose -f packaging/docker/docker-compose.yaml up --build
 #   kcat -L -b 127.0.0.1:9092
+#   The console is at http://127.0.0.1:8080/
 #
 # Clients on this machine use 127.0.0.1:9092, other containers weir:9094. No encryption, no authentication: published on 127.0.0.1 alone.
 services:
@@ -34,6 +35,8 @@ services:
       WEIR_ADVERTISED_LISTENERS: "HOST://127.0.0.1:9092,INSIDE://weir:9094"
       WEIR_LISTENER_SECURITY_PROTOCOL_MAP: "HOST:PLAINTEXT,INSIDE:PLAINTEXT"
       WEIR_HTTP_LISTENER: "0.0.0.0:8080"
+      # Without a login, because the port is published only on the host's loopback.
+      WEIR_CONSOLE_ACCESS: open
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:8080:8080"]
     volumes: ["weir-data:/var/lib/weir"]
 

@@ -17,6 +17,7 @@ import type {
 } from "./config.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
+import { checkConsoleHosts } from "./security/console-access.ts";
 import { namesRemoteSide, parseObjectStore, parseWal, parseWalSides, splitWal } from "./places.ts";
 import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
@@ -73,6 +74,7 @@ export class BrokerConfig implements Config {
     });
     this.skippedListeners = parsed.skipped;
     this.httpListener = this.readHttpListener();
+    checkConsoleHosts(this.getList("console.hosts"), this.sourceOf("console.hosts"));
     this.peerListener = parsePeerListener(this.find("peer.listener"), this.sourceOf("peer.listener"), this.listeners);
     const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1;
     const { local, remote } = parseWalSides(this.get("wal"), this.sourceOf("wal"));

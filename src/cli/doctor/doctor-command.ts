@@ -23,6 +23,7 @@ import { renderEnd, writeLine } from "../terminal.ts";
 import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
 import { checkCloud } from "./doctor-cloud.ts";
 import { asksForRelaying, checkFormat, checkRack } from "./doctor-cluster.ts";
+import { checkConsole } from "./doctor-console.ts";
 import { checkBucketRules } from "./doctor-lifecycle.ts";
 import { checkAdvertisedHosts, checkPeers, findRunningNodeId } from "./doctor-peers.ts";
 import { checkPorts } from "./doctor-ports.ts";
@@ -97,6 +98,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
     ...(await checkAdvertised(reached, world, isRunning)),
     ...(await checkTlsListeners(reached, world, isRunning)),
     ...(await checkTokenKeys(config, world)),
+    ...checkConsole(config),
     ...(spansMachines(config, image, world) ? await checkAdvertisedHosts(reached, world.routes) : []),
     ...checkRack(config, image, nodeId),
   ];

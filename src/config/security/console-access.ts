@@ -1,7 +1,7 @@
 /** Who may use the console and the HTTP API: `console.access`, and what `auto` means for a configuration. */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { Config, ListenerConfig } from "../config.ts";
-import { isLoopbackHost } from "../values.ts";
+import { badValue, isLoopbackHost } from "../values.ts";
 import { readAuthorizerSettings } from "./authorizer-settings.ts";
 
 export interface ConsoleAccess {
@@ -20,6 +20,15 @@ export function readConsoleAccess(config: Config): ConsoleAccess {
   if (config.listeners.some(needsLogin)) return login("Kafka's clients must log in");
   if (!isLoopbackHost(httpListener.host)) return login("http.listener is not on loopback");
   return { mode: "open", reason: "console.access=auto, and http.listener is on loopback" };
+}
+
+/** Null: the text is neither HOST nor HOST:PORT. */
+export const parseHost = (text: string): URL | null => (/^[\w.:[\]-]+$/.test(text) ? URL.parse(`http://${text}`) : null);
+
+/** Throws Trouble "config-bad-value". */
+export function checkConsoleHosts(hosts: readonly string[], source: string): void {
+  const wrong = hosts.find((host) => parseHost(host) === null);
+  if (wrong !== undefined) throw badValue("console.hosts", wrong, "HOST or HOST:PORT, such as weir.example.com", source);
 }
 
 const needsLogin = ({ security }: ListenerConfig): boolean => security?.sasl !== undefined || security?.tls?.clientAuth === "required";

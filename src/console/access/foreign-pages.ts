@@ -1,12 +1,11 @@
 /** Refuses what a web page of another origin makes a browser send. Programs send none of these headers, except Host. */
 import { tryParseAddress } from "../../base/ip-address.ts";
 import type { Config } from "../../config/config.ts";
-import { readConsoleAccess } from "../../config/security/console-access.ts";
+import { parseHost, readConsoleAccess } from "../../config/security/console-access.ts";
 import type { Refusal } from "./refusal.ts";
 
 const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip"];
 
-const parseHost = (host: string): URL | null => (/^[\w.:[\]-]+$/.test(host) ? URL.parse(`http://${host}`) : null);
 const quote = (text: string): string => JSON.stringify(text.slice(0, 200));
 
 export class ForeignPages {

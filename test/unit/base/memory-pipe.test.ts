@@ -1,0 +1,64 @@
+import { beforeEach, expect, test } from "bun:test";
+import { openPipe } from "../../../src/base/memory-pipe.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { RecordedEnd } from "../support/recorded-end.ts";
+
+let clock: ManualClock;
+let near: RecordedEnd;
+let far: RecordedEnd;
+
+beforeEach(() => {
+  [clock, near, far] = [new ManualClock(), new RecordedEnd(), new RecordedEnd()];
+  near.connection = openPipe(clock, "10.0.0.9:1", near, (connection) => Object.assign(far, { connection }));
+});
+
+test("copies arrive in order, in a later turn", async () => {
+  const reused = Buffer.from("a");
+  near.connection.write(reused);
+  near.connection.write(reused.fill("b"));
+  far.say("c");
+  expect([far.events, near.events, far.connection.remoteAddress]).toEqual([[], [], "10.0.0.9:1"]);
+  await clock.settle();
+  expect([far.events, near.events]).toEqual([["a", "b"], ["c"]]);
+});
+
+test("a large write is taken whole", async () => {
+  expect(near.say("x".repeat(12_000_000))).toBe(12_000_000);
+  await clock.settle();
+  expect(far.events.join("").length).toBe(12_000_000);
+});
+
+test("a pause holds back data and the end, also from inside a delivery", async () => {
+  far.data = (chunk) => {
+    RecordedEnd.prototype.data.call(far, chunk);
+    if (far.events.length === 1) far.connection.pause();
+  };
+  near.say("a");
+  near.say("b");
+  near.connection.close();
+  await clock.settle();
+  expect([far.events, near.events]).toEqual([["a"], ["ended"]]);
+  far.connection.resume();
+  await clock.settle();
+  expect(far.events).toEqual(["a", "b", "ended"]);
+});
+
+test("after a close nothing is taken, and each end ends once", async () => {
+  near.say("last");
+  far.say("unread");
+  near.connection.close();
+  expect([near.say("a"), far.say("b"), near.events]).toEqual([0, 0, []]);
+  await clock.settle();
+  far.connection.close();
+  near.connection.terminate();
+  await clock.settle();
+  expect([far.events, near.events]).toEqual([["last", "ended"], ["ended"]]);
+});
+
+test("terminate drops what is under way, and ends a paused end too", async () => {
+  far.connection.pause();
+  near.say("lost");
+  near.connection.terminate();
+  await clock.settle();
+  expect([far.events, near.events]).toEqual([["ended"], ["ended"]]);
+});

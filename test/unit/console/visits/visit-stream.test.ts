@@ -1,0 +1,123 @@
+import { beforeEach, expect, test } from "bun:test";
+import type { TransportConnection } from "../../../../src/base/transport.ts";
+import { VISIT_STREAM_BYTE } from "../../../../src/console/visits/serve-visits.ts";
+import { VisitStream } from "../../../../src/console/visits/visit-stream.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordedEnd } from "../../support/recorded-end.ts";
+
+let clock: ManualClock;
+let opener: VisitStream;
+let server: VisitStream;
+let accepted: (RecordedEnd & { principal: string })[];
+/** What a socket takes of one write. */
+let roomBytes: number;
+
+function wire(from: VisitStream, to: VisitStream): TransportConnection {
+  const close = (): void => clock.defer(() => to.ended());
+  const write = (bytes: Uint8Array): number => {
+    const taken = Uint8Array.from(bytes.subarray(0, roomBytes));
+    if (taken.length > 0) clock.defer(() => to.data(taken));
+    if (taken.length > 0 && taken.length < bytes.length) clock.defer(() => from.drained());
+    return taken.length;
+  };
+  return { remoteAddress: "peer", write, close, terminate: close, pause: () => {}, resume: () => {} };
+}
+
+beforeEach(() => {
+  [clock, accepted, roomBytes] = [new ManualClock(), [], 100_000];
+  opener = new VisitStream(clock, { firstByte: VISIT_STREAM_BYTE });
+  server = new VisitStream(clock, {
+    accept(connection, principal) {
+      accepted.push(Object.assign(new RecordedEnd(), { connection, principal }));
+      return accepted.at(-1)!;
+    },
+  });
+  opener.attach(wire(opener, server));
+  server.attach(wire(server, opener));
+});
+
+function visit(name: string): RecordedEnd {
+  const end = new RecordedEnd();
+  end.connection = opener.open({ principal: `User:${name}`, remoteAddress: "10.0.0.9:1", isValid: () => true }, end);
+  return end;
+}
+
+test("each connection keeps its principal, its address and its order, however the stream is cut", async () => {
+  roomBytes = 1;
+  const [vera, bob] = [visit('vé"ra'), visit("bob")];
+  for (const text of ["1", "2"]) for (const end of [vera, bob]) end.say(`${end === vera ? "v" : "b"}${text}`);
+  await clock.settle();
+  accepted[1]!.say("answer");
+  await clock.settle();
+  expect(accepted.map(({ principal, connection, events }) => [principal, connection.remoteAddress, ...events])).toEqual([
+    ['User:vé"ra', "10.0.0.9:1", "v1", "v2"],
+    ["User:bob", "10.0.0.9:1", "b1", "b2"],
+  ]);
+  expect([vera.events, bob.events]).toEqual([[], ["answer"]]);
+});
+
+test("large writes arrive whole in both directions", async () => {
+  const text = Array.from({ length: 150_000 }, (_, at) => at).join();
+  const end = visit("vera");
+  end.say(text);
+  await clock.settle();
+  accepted[0]!.say(text);
+  await clock.settle();
+  expect([accepted[0]!.events.join("") === text, end.events.join("") === text]).toEqual([true, true]);
+});
+
+test("a paused connection holds up no other, and gets its data before its end", async () => {
+  const [paused, other] = [visit("a"), visit("b")];
+  await clock.settle();
+  paused.connection.pause();
+  for (const end of accepted) end.say("last");
+  accepted[0]!.connection.close();
+  await clock.settle();
+  expect([paused.events, other.events]).toEqual([[], ["last"]]);
+  paused.connection.resume();
+  await clock.settle();
+  expect([paused.events, other.events]).toEqual([["last", "ended"], ["last"]]);
+});
+
+test("terminate ends one connection at both brokers", async () => {
+  const [first] = [visit("a"), visit("b")];
+  first.say("lost");
+  first.connection.terminate();
+  await clock.settle();
+  expect([first.events, ...accepted.map(({ events }) => events), opener.isClosed]).toEqual([["ended"], ["ended"], [], false]);
+});
+
+test("a lost stream ends its connections, and those that are opened later", async () => {
+  const early = visit("a");
+  await clock.settle();
+  opener.ended();
+  const late = visit("b");
+  await clock.settle();
+  expect([early.events, late.events, ...accepted.map(({ events }) => events)]).toEqual([["ended"], ["ended"], ["ended"]]);
+});
+
+test("a peer that reads nothing loses its stream", async () => {
+  const end = visit("a");
+  roomBytes = 0;
+  for (let count = 0; count <= 4000; count++) end.say("x");
+  await clock.settle();
+  expect([opener.isClosed, end.events]).toEqual([true, ["ended"]]);
+});
+
+const frame = (type: number, number: number, text: string) => [0, 0, 0, 5 + text.length, type, 0, 0, 0, number, ...Buffer.from(text)];
+
+test.each([
+  ["an enormous frame", [255, 255, 255, 255]],
+  ["a frame without a header", [0, 0, 0, 1, 1]],
+  ["an unknown type", frame(9, 2, "")],
+  ["a visitor that is no JSON", frame(0, 2, "{")],
+  ["a visitor that is no list", frame(0, 2, "null")],
+  ["a visitor without a name", frame(0, 2, "[1,2]")],
+  ["a number that is in use", frame(0, 1, '["User:root","10.0.0.9:1"]')],
+])("%s ends the stream, and not the process", async (_, bytes) => {
+  const end = visit("a");
+  await clock.settle();
+  server.data(Uint8Array.from(bytes));
+  await clock.settle();
+  expect([server.isClosed, end.events, ...accepted.map(({ events }) => events)]).toEqual([true, ["ended"], ["ended"]]);
+});
