@@ -30,6 +30,7 @@ import type { TransactionCoordinator } from "../transaction/transaction-coordina
 import type { ClientZones } from "../zones/client-zones.ts";
 import type { Relay } from "../zones/relay.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
+import type { FigureSources } from "./figures/figure-sources.ts";
 
 /** How a broker finds out that it was taken over. `fencing/answer-rules.ts` says which answers need what. */
 export interface Fencing {
@@ -61,6 +62,8 @@ export interface ApiServices {
   readonly tokens: TokenStore;
   /** Absent: clients are not asked for their metrics. */
   readonly clientMetrics?: ClientMetrics;
+  /** Absent: the broker reports no live figures. */
+  readonly figures?: FigureSources | undefined;
   /** What of each partition lies in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly storage: Storage;

@@ -11,3 +11,8 @@ export function visitPlaceOf(nodeId: number): { readonly host: string; readonly 
 export function readVisitedNode(host: string): number {
   return Number(host.slice(HOST_PREFIX.length));
 }
+
+/** These addresses mean nothing to a visitor. */
+export function nameVisitedBrokers(message: string): string {
+  return message.replace(/\bbroker-(\d+):0\b/g, "broker $1");
+}

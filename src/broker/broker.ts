@@ -1,5 +1,6 @@
 /** One running broker: its start-up line, its readiness, what fences it, and its drain. Made by `wire-up.ts`. */
 
+import type { FigureSources } from "../api/figures/figure-sources.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
@@ -43,6 +44,7 @@ export interface BrokerParts {
   readonly security: Security;
   readonly coordinators: Coordinators;
   readonly maintenance: Maintenance;
+  readonly figures: FigureSources;
   readonly relay: Relay | undefined;
   readonly server: KafkaServer;
   readonly http: HttpServer | undefined;
@@ -204,6 +206,7 @@ export class Broker {
       // Members that wait for a rebalance would hold up the drain: they are told to look for another coordinator.
       coordinators.close();
       maintenance.close();
+      this.parts.figures.sampler.close();
       const answered = server.drain(plannedMs * REQUESTS_SHARE);
       waiters.drain();
       await answered;

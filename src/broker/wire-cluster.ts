@@ -85,7 +85,7 @@ export interface Cluster {
   start(): void;
   /** Differences between the brokers that an operator should know of. */
   getWarnings(): readonly string[];
-  readonly moves: Pick<MoveQueue, "renew">;
+  readonly moves: Pick<MoveQueue, "renew" | "list">;
   /** Stops balancing and moves. */
   beginDrain(): void;
   /**

@@ -1,4 +1,5 @@
 /** Constructs the handlers of Kafka's requests from the parts that the other `wire-` files return. */
+import type { FigureSources } from "../api/figures/figure-sources.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { createApiHandlers } from "../api/registry.ts";
 import type { Fencing } from "../api/services.ts";
@@ -30,6 +31,7 @@ export interface HandlerInputs {
   readonly traffic: ZoneTraffic;
   readonly relay: Relay | undefined;
   readonly decompress: Decompress;
+  readonly figures: FigureSources;
 }
 
 export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
@@ -55,6 +57,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     clientZones: inputs.traffic.clientZones,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
+    figures: inputs.figures,
     groups,
     transactions,
     gate,

@@ -45,6 +45,7 @@ import { wireConsole } from "./wire-console.ts";
 import { wireCoordinators } from "./wire-coordinators.ts";
 import { wireCopies } from "./wire-copies.ts";
 import { wireFencing, wireLease } from "./wire-fencing.ts";
+import { type GetReadiness, wireFigures } from "./wire-figures.ts";
 import { wireHandlers } from "./wire-handlers.ts";
 import { wireMaintenance } from "./wire-maintenance.ts";
 import { wireMirror } from "./wire-mirror.ts";
@@ -196,7 +197,18 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const owned = ownPartitions({ config, world, nodeId, metadata, wasKnown, clusterStore, opened });
     const fencing = wireFencing({ config, world, metadata, peers, server, lease, wal, device });
     const shared = { config, world, metadata, peers, owned, server, fencing };
-    const services = wireServices({ ...shared, isShared, membership, logins, authenticator, traffic, clusterStore, holder: copies.holder });
+    const getReadiness = () => ({ problems: getProblems(), warnings: started?.getWarnings() ?? [] });
+    const services = wireServices({
+      ...shared,
+      getReadiness,
+      isShared,
+      membership,
+      logins,
+      authenticator,
+      traffic,
+      clusterStore,
+      holder: copies.holder,
+    });
     consoleApp = wireConsole({ ...shared, security: services.security });
     started = new Broker({ ...shared, ...services, store, http, lease, sides, mirror });
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
@@ -221,6 +233,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
 
 interface ServicesStep extends Pick<BrokerParts, "config" | "world" | "metadata" | "peers" | "owned" | "fencing" | "server"> {
   readonly isShared: boolean;
+  readonly getReadiness: GetReadiness;
   readonly membership: Membership;
   readonly holder: CopyHolder;
   readonly logins: Logins;
@@ -229,7 +242,10 @@ interface ServicesStep extends Pick<BrokerParts, "config" | "world" | "metadata"
   readonly authenticator: HttpAuthenticator | undefined;
 }
 
-type Services = Pick<BrokerParts, "recovered" | "waiters" | "cluster" | "security" | "coordinators" | "maintenance" | "relay" | "handlers">;
+type Services = Pick<
+  BrokerParts,
+  "recovered" | "waiters" | "cluster" | "security" | "coordinators" | "maintenance" | "relay" | "figures" | "handlers"
+>;
 
 function wireServices(step: ServicesStep): Services {
   const { config, world, metadata, peers, owned, server, isShared, membership, logins, authenticator, fencing, traffic } = step;
@@ -252,7 +268,9 @@ function wireServices(step: ServicesStep): Services {
   const cluster = wireCluster({ config, world, metadata, peers, isShared, membership, owned, holder: step.holder });
   const security = wireSecurity({ config, world, metadata, server, logins, authenticator });
   const relay = isShared ? wireRelay({ config, world, metadata, peers, owned, cluster, store: step.clusterStore }) : undefined;
+  const figures = wireFigures({ ...step, cluster });
   const handlers = wireHandlers({
+    figures,
     relay,
     config,
     world,
@@ -270,5 +288,5 @@ function wireServices(step: ServicesStep): Services {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});
   });
-  return { recovered, waiters, cluster, security, coordinators, maintenance, relay, handlers };
+  return { recovered, waiters, cluster, security, coordinators, maintenance, relay, figures, handlers };
 }

@@ -40,8 +40,18 @@ export interface Destination {
   /** Undefined: the controller chooses for each partition. */
   readonly toNodeId?: number | undefined;
   readonly cause?: MoveCause | undefined;
+  /** The reason in words, for the console. */
+  readonly why?: string | undefined;
   /** In bytes a second. The controller weighs the partitions by it. */
   readonly getWork?: (id: StreamId) => number;
+}
+
+/** A batch that is moving or has moved. */
+export interface HandOverNote {
+  readonly toNodeId: number | undefined;
+  readonly why: string;
+  readonly partitions: readonly StreamId[];
+  readonly end?: { readonly atMs: number; readonly pauseMs: number };
 }
 
 export interface HandOverResult {
@@ -67,6 +77,7 @@ const MAX_ROUNDS = 12;
 const UPLOAD_LIMIT_MS = 60_000;
 /** The object store is too slow for a pause: appends go on here. */
 const FREEZE_LIMIT_MS = 2_000;
+const NOTES_MAX = 20;
 
 interface Batch {
   readonly frozen: readonly FrozenPartition[];
@@ -81,9 +92,15 @@ interface Batch {
 
 export class HandOver {
   readonly #options: HandOverOptions;
+  #notes: readonly HandOverNote[] = [];
 
   constructor(options: HandOverOptions) {
     this.#options = options;
+  }
+
+  /** The last batches, the newest first. */
+  get notes(): readonly HandOverNote[] {
+    return this.#notes;
   }
 
   /**
@@ -91,11 +108,21 @@ export class HandOver {
    * when nothing was moved, for example because the object store is away; then all are served here as before.
    */
   async handOver(partitions: readonly StreamId[], destination: Destination = {}): Promise<HandOverResult> {
-    await this.#openRecovered(partitions);
-    await this.#uploadMost(partitions);
-    const result = await this.#move(partitions, destination, FREEZE_LIMIT_MS);
+    const { toNodeId, cause, why = "the broker is leaving" } = destination;
+    const note = { toNodeId, why, partitions };
+    if (cause?.kind !== "renewal") this.#notes = [note, ...this.#notes];
+    let result: HandOverResult;
+    try {
+      await this.#openRecovered(partitions);
+      await this.#uploadMost(partitions);
+      result = await this.#move(partitions, destination, FREEZE_LIMIT_MS);
+    } finally {
+      this.#notes = this.#notes.filter((other) => other !== note);
+    }
     const fields = { moved: result.moved.length, kept: result.kept.length, pauseMs: result.pauseMs };
-    if (destination.cause?.kind === "renewal") return result;
+    if (cause?.kind === "renewal") return result;
+    const end = { atMs: this.#options.clock.wallMs(), pauseMs: result.pauseMs };
+    if (result.moved.length > 0) this.#notes = [{ ...note, partitions: result.moved, end }, ...this.#notes].slice(0, NOTES_MAX);
     const text =
       result.moved.length > 0 ? "partitions were handed over to other brokers; clients follow them" : "no partition has another owner now";
     this.#options.logger.info("partition.handed-over", text, fields);

@@ -20,6 +20,7 @@ import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
 import type { FetchWaiter } from "./fetch-waiter.ts";
+import { Flow, type Flows } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
 import { getLastOffset, NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerEntry, ProducerState } from "./producer-state.ts";
@@ -74,6 +75,7 @@ export interface PartitionLogOptions {
   readonly term: number;
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
+  readonly flows?: Flows;
   /** Default CHECKPOINT_BATCHES. */
   readonly checkpointBatches?: number | undefined;
   /** `transaction.partition.verification.enable`; default true. */
@@ -91,6 +93,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Long polls that want to know of the next release. Owned by `fetch-waiters.ts`. */
   readonly waiters = new Set<FetchWaiter>();
   readonly traffic = new Traffic();
+  readonly flow: Flow;
 
   readonly #crc32c: Crc32c;
   readonly #checkpointBatches: number;
@@ -122,6 +125,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.topicId = options.topicId;
     this.partition = options.partition;
     this.term = options.term;
+    this.flow = new Flow(options.topicId, options.flows);
     this.#logStartOffset = options.logStartOffset;
     this.#crc32c = options.crc32c;
     this.#checkpointBatches = options.checkpointBatches ?? CHECKPOINT_BATCHES;
@@ -284,6 +288,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const baseOffset = this.stream.nextOffset;
     const lastOffset = baseOffset + batch.recordCount - 1;
     this.#write(batch.bytes, lastOffset, batch.maxTimestampMs, reservation);
+    this.flow.countProduced(batch.bytes.length, batch.recordCount);
     if (producerId >= 0) this.#noteProduced(batch, baseOffset, lastOffset, nowMs);
     return { kind: "appended", baseOffset };
   }

@@ -20,6 +20,7 @@ import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey
 import type { Logger } from "../telemetry/telemetry.ts";
 import { Arrivals } from "./arrivals.ts";
 import { decodeCheckpoint } from "./checkpoint-format.ts";
+import { Flows } from "./flows.ts";
 import { cutCheckpoint } from "./forking.ts";
 import type { Ownership } from "./ownership.ts";
 import { forEachHeader, PartitionLog } from "./partition-log.ts";
@@ -72,6 +73,7 @@ const BUSY_MS = 10_000;
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
 
 export class PartitionRegistry {
+  readonly flows = new Flows();
   readonly #options: PartitionRegistryOptions;
   /** By topic id, then partition. */
   readonly #logs = new Map<string, Map<number, PartitionLog>>();
@@ -307,6 +309,7 @@ export class PartitionRegistry {
       term,
       logStartOffset,
       crc32c,
+      flows: this.flows,
       checkpointBatches,
       isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
       isLogAppendTime: () => this.#isLogAppendTime(topicId),

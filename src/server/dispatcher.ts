@@ -20,7 +20,7 @@ import { type RequestPrefix, readClientId, readRequestPrefix, tryReadClientId } 
 const API_VERSIONS_KEY = 18;
 /** An answer that has made the writer grow beyond this keeps its memory, and is not copied. */
 const KEPT_WRITER_BYTES = 256 * 1024;
-const LATENCY_BUCKETS_SECONDS = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+export const LATENCY_BUCKETS_SECONDS = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 export interface RoutedRequest {
   readonly kind: "routed";
@@ -82,6 +82,11 @@ export class Dispatcher {
         },
       });
     }
+  }
+
+  /** The requests of one API since the start, in each bucket of their latency. */
+  countLatencies(apiKey: number): ArrayLike<number> {
+    return this.#handlers.get(apiKey)?.metrics.seconds.counts ?? [];
   }
 
   route(frame: Uint8Array): RoutedRequest | Rejection {

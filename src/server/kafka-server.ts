@@ -280,6 +280,15 @@ export class KafkaServer {
     this.#tasks.close();
   }
 
+  countLatencies(apiKey: number): ArrayLike<number> {
+    return this.dispatcher.countLatencies(apiKey);
+  }
+
+  /** The connections of the HTTP API's visitors are left out. */
+  countClients(): number {
+    return [...this.connections].filter(({ listenerName }) => listenerName !== VISIT_LISTENER).length;
+  }
+
   get connectionCount(): number {
     return this.connections.size;
   }

@@ -20,6 +20,8 @@ export interface Gauge {
 export interface Histogram {
   /** In the unit that the metric's name ends with (seconds, bytes). */
   observe(value: number): void;
+  /** Observations in each bucket, not cumulative. The last is for values above all bounds. Absent: they are not kept. */
+  readonly counts?: ArrayLike<number>;
 }
 
 /** One sample of a metric whose labels are known only when it is scraped. */

@@ -182,6 +182,7 @@ export class FetchHandler implements SerialHandler<FetchRequest, FetchResponse> 
       // The owner counts what this broker relays.
       if (slice === undefined || log === undefined) continue;
       log.traffic.countFetch(slice.sizeBytes);
+      if (slice.sizeBytes > 0) log.flow.countFetched(slice.sizeBytes, slice.nextOffset - slice.firstOffset);
       if (topic !== undefined) this.#services.zoneTraffic.topics.countFetched(context, topic, slice.sizeBytes);
     }
     return response;

@@ -1,6 +1,7 @@
 /**
  * DescribeCluster (key 60), versions 0-2: brokers of the listener that was asked, fenced ones from v2 when wanted. There is no controller endpoint. `weir cluster brokers`,
- * `cost` and `balance` ask for more (`protocol/broker-report.ts`, `protocol/cost-report.ts`, `protocol/balance-report.ts`).
+ * `cost` and `balance` ask for more (`protocol/broker-report.ts`, `protocol/cost-report.ts`, `protocol/balance-report.ts`),
+ * and so does the console (`protocol/figure-report.ts`).
  */
 
 import { listMarks } from "../../metadata/balance/marks.ts";
@@ -10,6 +11,7 @@ import { readBalanceQuestion, tagBalance } from "../../protocol/balance-report.t
 import { asksForReports, type BrokerReportFields, tagReports } from "../../protocol/broker-report.ts";
 import { asksForCosts, tagCosts } from "../../protocol/cost-report.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { readFigureQuestion, tagFigures } from "../../protocol/figure-report.ts";
 import {
   type DescribeClusterRequest,
   type DescribeClusterResponse,
@@ -82,7 +84,12 @@ export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequ
       response.clusterAuthorizedOperations = listClusterOperations(this.#services, context, RIGHTS[60].reports);
     }
     const isVisible = (name: string): boolean => isAllowed(this.#services, context, RIGHTS[60].topic, name, true);
-    if (asksForReports(request)) response.unknownTaggedFields = tagReports(await this.#report());
+    const { figures } = this.#services;
+    const ofFigures = readFigureQuestion(request);
+    if (ofFigures !== undefined && figures !== undefined) {
+      const { reportFigures }: typeof import("../figures/report-figures.ts") = require("../figures/report-figures.ts");
+      response.unknownTaggedFields = tagFigures(reportFigures(this.#services, figures, context, ofFigures));
+    } else if (asksForReports(request)) response.unknownTaggedFields = tagReports(await this.#report());
     else if (asksForCosts(request)) response.unknownTaggedFields = tagCosts(reportCosts(this.#services, isVisible));
     else if (question !== undefined) {
       const balance = await reportBalance(this.#services, question, isVisible);

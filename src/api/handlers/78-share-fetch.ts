@@ -195,6 +195,8 @@ export class ShareFetchHandler implements SerialHandler<ShareFetchRequest, Share
     fetch.throttleMs = quotas.countFetched(fetch.context, sizeBytes);
     this.#bytesOut.add(sizeBytes);
     log.traffic.countFetch(sizeBytes);
+    const records = delivery.acquired.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
+    log.flow.countFetched(sizeBytes, records);
   }
 }
 

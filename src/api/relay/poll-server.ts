@@ -116,6 +116,7 @@ export class PollServer {
     target.told = ends;
     if (bytes > 0 && topic !== undefined) {
       log?.traffic.countFetch(slice?.sizeBytes ?? 0);
+      log?.flow.countFetched(bytes, slice === undefined ? 0 : slice.nextOffset - slice.firstOffset);
       this.#services.zoneTraffic.topics.countFetched(context, topic, bytes);
     }
     if (bytes === 0 && divergingEpoch === undefined && ends !== undefined && isSame(ends, told)) return undefined;

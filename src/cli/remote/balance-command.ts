@@ -1,62 +1,22 @@
 /** `weir cluster balance`, and the mark that `weir cluster drain --keep-empty` sets and `weir cluster undrain` removes. */
-import { Trouble } from "../../base/trouble.ts";
-import { expectNone } from "../../client/client-troubles.ts";
-import {
-  askForBalance,
-  type BalanceReport,
-  type MarkOrder,
-  type NamedPartition,
-  readBalance,
-  readMarkOrder,
-  tagMarkOrder,
-} from "../../protocol/balance-report.ts";
-import {
-  alterPartitionReassignmentsApi,
-  newAlterPartitionReassignmentsRequest,
-} from "../../protocol/messages/alter-partition-reassignments.ts";
-import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { describeBalance, orderMark } from "../../client/admin/brokers.ts";
+import type { BalanceReport, NamedPartition } from "../../protocol/balance-report.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
-const TIMEOUT_MS = 20_000;
 const NAMED_PARTITIONS = 5;
 const MODES = { load: "by load", joins: "only for brokers that join", off: "off" } as const;
 
 export async function showBalance({ client, output, print }: BrokerSession, isExplained: boolean): Promise<number> {
-  const report = await client.retrying(async () => {
-    const request = newDescribeClusterRequest({ unknownTaggedFields: askForBalance({ isExplained }) });
-    const answer = await (await client.any()).request(describeClusterApi, request);
-    expectNone(answer.errorCode, "the balance cannot be described", answer.errorMessage);
-    return readBalance(answer);
-  });
-  if (report === undefined) throw unsupported("report its balance");
+  const report = await describeBalance(client, isExplained);
   await print(output === "json" ? renderJson(report) : renderBalance(report));
   return 0;
 }
 
-export async function orderMark({ client }: BrokerSession, order: MarkOrder): Promise<void> {
-  const answer = await client.retrying(async () => {
-    const request = newAlterPartitionReassignmentsRequest({ topics: [], timeoutMs: TIMEOUT_MS, unknownTaggedFields: tagMarkOrder(order) });
-    const answered = await (await client.any()).request(alterPartitionReassignmentsApi, request);
-    expectNone(answered.errorCode, `the mark of broker ${order.nodeId} cannot be changed`, answered.errorMessage);
-    return answered;
-  });
-  if (readMarkOrder(answer) === undefined) throw unsupported("keep a broker empty");
-}
-
 export async function undrainBroker(session: BrokerSession, nodeId: number): Promise<number> {
-  await orderMark(session, { nodeId, isKeptEmpty: false });
+  await orderMark(session.client, { nodeId, isKeptEmpty: false });
   await session.print(session.output === "json" ? renderJson({ undrained: nodeId }) : `broker ${nodeId} is not kept empty any more\n`);
   return 0;
-}
-
-function unsupported(what: string): Trouble {
-  return new Trouble({
-    code: "server-unsupported",
-    message: `the server cannot ${what}: it is an earlier release of Weir, or another product`,
-    remedy: "upgrade the brokers",
-    retryable: false,
-  });
 }
 
 const percent = (use: number | null): string | null => (use === null ? null : `${(use * 100).toFixed(1)} %`);

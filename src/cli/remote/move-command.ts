@@ -1,49 +1,21 @@
 /** `weir cluster move` and `weir cluster drain`: reassigns partitions as Kafka's tools do, and waits until the new owners serve them. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { orderMark } from "../../client/admin/brokers.ts";
+import { type LedTopic, type Move, prepareDrain, submitMoves } from "../../client/admin/moves.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askForReports, readReports } from "../../protocol/broker-report.ts";
-import {
-  alterPartitionReassignmentsApi,
-  newAlterPartitionReassignmentsRequest,
-  newReassignablePartition,
-  newReassignableTopic,
-} from "../../protocol/messages/alter-partition-reassignments.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { describeLogDirsApi, newDescribeLogDirsRequest } from "../../protocol/messages/describe-log-dirs.ts";
 import {
   listPartitionReassignmentsApi,
   newListPartitionReassignmentsRequest,
 } from "../../protocol/messages/list-partition-reassignments.ts";
-import { askForOwnerMove } from "../../protocol/owner-move.ts";
 import { invalidValue, renderJson } from "../output.ts";
 import { writeLine } from "../terminal.ts";
-import { orderMark } from "./balance-command.ts";
 import type { BrokerSession } from "./broker-session.ts";
-import { readHomeZones } from "./topic-zones.ts";
 
-interface Move {
-  readonly topic: string;
-  readonly partition: number;
-  readonly to: number;
-}
-
-/** What of a topic a drain must know. */
-export interface LedTopic {
-  readonly name: string;
-  readonly partitions: readonly { readonly partition: number; readonly leaderId: number }[];
-}
-
-interface Receiver {
-  readonly nodeId: number;
-  readonly rack: string | null;
-  readonly marks: readonly string[];
-}
-
-type Homes = ReadonlyMap<string, readonly number[]>;
-
-const TIMEOUT_MS = 30_000;
 const POLL_MS = 200;
 /** The broker that is asked may learn of a new owner a moment after the move has ended. */
 const MAX_GONE_POLLS = 25;
@@ -70,14 +42,10 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
   let moved = 0;
   let hiddenBefore = 0;
   for (let round = 0; round < MAX_DRAIN_ROUNDS; round++) {
-    const { brokers } = await client.retrying(() => client.metadata([]));
-    if (!brokers.some((broker) => broker.nodeId === nodeId))
-      throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
-    const topics = await client.retrying(() => client.owners(null));
-    const others = await client.retrying(() => listOthers(client, brokers, nodeId));
-    const homes = await client.retrying(() => findHomes(client, topics, others, nodeId));
-    const moves = planDrain(topics, preferUnmarked(others), nodeId, homes);
-    if (isKeptEmpty && round === 0) await orderMark(session, { nodeId, isKeptEmpty });
+    const plan = await prepareDrain(client, nodeId);
+    if (plan === undefined) throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
+    const { topics, moves } = plan;
+    if (isKeptEmpty && round === 0) await orderMark(client, { nodeId, isKeptEmpty });
     const hidden = moves.length === 0 ? await client.retrying(() => countRemaining(client, nodeId, topics)) : 0;
     // They may be of a topic that was created a moment ago, which the next round sees.
     if (hidden > 0 && hiddenBefore > 0) throw hiddenTrouble(nodeId, hidden, moved);
@@ -98,42 +66,6 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
     remedy: "stop the broker: it hands its partitions over before it ends",
     retryable: false,
   });
-}
-
-/** The other brokers that are not leaving. */
-async function listOthers(
-  client: KafkaClient,
-  brokers: readonly Omit<Receiver, "marks">[],
-  drainedId: number,
-): Promise<readonly Receiver[]> {
-  const request = newDescribeClusterRequest({ unknownTaggedFields: askForReports() });
-  const reports = readReports(await (await client.any()).request(describeClusterApi, request));
-  const marksOf = (wanted: number): readonly string[] => reports?.find(({ id }) => id === wanted)?.marks ?? [];
-  return brokers
-    .map(({ nodeId, rack }) => ({ nodeId, rack, marks: marksOf(nodeId) }))
-    .filter(({ nodeId, marks }) => nodeId !== drainedId && !marks.includes("leaving"));
-}
-
-/** The ids of those without a mark, or of all if each has one. */
-function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
-  const unmarked = receivers.filter(({ marks }) => marks.length === 0);
-  return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
-}
-
-/** By topic name: the receivers in its `weir.zone`, if there are any. */
-async function findHomes(client: KafkaClient, topics: readonly LedTopic[], others: readonly Receiver[], nodeId: number): Promise<Homes> {
-  if (new Set(others.map(({ rack }) => rack)).size < 2) return new Map();
-  const led = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId === nodeId));
-  const zones = await readHomeZones(
-    client,
-    led.map(({ name }) => name),
-  );
-  return new Map(
-    [...zones].flatMap(([name, zone]) => {
-      const home = others.filter(({ rack, marks }) => rack === zone && !marks.includes("operator"));
-      return home.length === 0 ? [] : [[name, preferUnmarked(home)] as const];
-    }),
-  );
 }
 
 /** How many partitions the broker still has when it owns none of `visible`. Metadata leaves out the topics that this user may not describe. */
@@ -162,44 +94,6 @@ function hiddenTrouble(nodeId: number, hidden: number, moved: number): Trouble {
   });
 }
 
-/** Each partition of the broker goes to the other one that has the fewest then. A topic in `homes` has its own receivers. */
-export function planDrain(
-  topics: readonly LedTopic[],
-  brokerIds: readonly number[],
-  nodeId: number,
-  homes: Homes = new Map(),
-): readonly Move[] {
-  const counts = new Map(
-    [brokerIds, ...homes.values()]
-      .flat()
-      .filter((id) => id !== nodeId)
-      .map((id) => [id, 0]),
-  );
-  const led: Omit<Move, "to">[] = [];
-  for (const { name, partitions } of topics) {
-    for (const { partition, leaderId } of partitions) {
-      if (leaderId === nodeId) led.push({ topic: name, partition });
-      else if (counts.has(leaderId)) counts.set(leaderId, (counts.get(leaderId) ?? 0) + 1);
-    }
-  }
-  return led.map((partition) => {
-    const receivers = homes.get(partition.topic) ?? brokerIds;
-    const [fewest] = [...counts]
-      .filter(([id]) => receivers.includes(id))
-      .sort(([leftId, left], [rightId, right]) => left - right || leftId - rightId);
-    if (fewest === undefined)
-      throw new Trouble({
-        code: "no-other-broker",
-        message: `no other broker is running that could take the partitions of broker ${nodeId}`,
-        remedy: "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
-        retryable: false,
-      });
-    const [to, held] = fewest;
-    counts.set(to, held + 1);
-    return { ...partition, to };
-  });
-}
-
 /** "orders" or "orders:0,3". Throws Trouble "usage". */
 function parseName(text: string): { readonly topic: string; readonly partitions: readonly number[] | undefined } {
   const [topic = "", list, ...rest] = text.split(":");
@@ -209,23 +103,7 @@ function parseName(text: string): { readonly topic: string; readonly partitions:
 }
 
 async function moveAll(session: BrokerSession, moves: readonly Move[], isDrain = false): Promise<void> {
-  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) =>
-    newReassignableTopic({
-      name,
-      partitions: ofTopic.map(({ partition, to }) => newReassignablePartition({ partitionIndex: partition, replicas: [to] })),
-    }),
-  );
-  await session.client.retrying(async () => {
-    const connection = await session.client.any();
-    const answer = await connection.request(
-      alterPartitionReassignmentsApi,
-      newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: askForOwnerMove(isDrain) }),
-    );
-    expectNone(answer.errorCode, "the partitions cannot be moved", answer.errorMessage);
-    for (const { name, partitions } of answer.responses)
-      for (const { partitionIndex, errorCode, errorMessage } of partitions)
-        expectNone(errorCode, `partition ${partitionIndex} of topic ${name} cannot be moved`, errorMessage);
-  });
+  await submitMoves(session.client, moves, isDrain);
   await awaitMoves(session, moves);
 }
 

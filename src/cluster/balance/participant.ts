@@ -73,7 +73,7 @@ export class Participant {
 
   async #give({ toNodeId, reason, why, partitions }: Batch): Promise<number> {
     const { metadata, moves, logger } = this.#options;
-    const moved = await moves.give(partitions, toNodeId);
+    const moved = await moves.give(partitions, toNodeId, why);
     this.#given.get(reason)?.add(moved.length);
     const names = moved
       .slice(0, NAMED_PARTITIONS)

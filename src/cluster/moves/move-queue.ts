@@ -47,6 +47,7 @@ const PIN_WITHIN_MS = 3_000;
 /** One batch of the balancer. */
 interface Plan {
   readonly expiresMs: number;
+  readonly why: string;
   readonly end: (moved: readonly StreamId[]) => void;
 }
 
@@ -58,6 +59,11 @@ interface QueuedMove extends PartitionMove {
 }
 
 const isPlanned = (move: QueuedMove | undefined): move is QueuedMove & { readonly origin: Plan } => typeof move?.origin === "object";
+
+function explain({ origin }: QueuedMove): string {
+  if (typeof origin === "object") return origin.why;
+  return origin === "drain" ? "an operator drains the broker" : "an operator has asked for it";
+}
 
 export class MoveQueue {
   readonly #options: MoveQueueOptions;
@@ -127,8 +133,8 @@ export class MoveQueue {
   }
 
   /** Moves one batch for the balancer. Resolves with the partitions that have moved. */
-  give(partitions: readonly Held[], toNodeId: number): Promise<readonly StreamId[]> {
-    return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId);
+  give(partitions: readonly Held[], toNodeId: number, why?: string): Promise<readonly StreamId[]> {
+    return toNodeId === this.#options.nodeId ? Promise.resolve([]) : this.#plan(partitions, toNodeId, why);
   }
 
   /** Hands partitions over to this broker itself, which raises their terms. It is tried once, like a move of the balancer. */
@@ -138,12 +144,12 @@ export class MoveQueue {
     }
   }
 
-  #plan(partitions: readonly Held[], toNodeId: number): Promise<readonly StreamId[]> {
+  #plan(partitions: readonly Held[], toNodeId: number, why = "the balancer has planned it"): Promise<readonly StreamId[]> {
     const { clock, onBug } = this.#options;
     const free = partitions.filter((held) => !this.#waiting.has(streamKey(held)));
     if (free.length === 0 || this.#isClosed) return Promise.resolve([]);
     const { promise, resolve } = Promise.withResolvers<readonly StreamId[]>();
-    const origin = { expiresMs: clock.monotonicMs() + PLAN_VALID_MS, end: resolve };
+    const origin = { expiresMs: clock.monotonicMs() + PLAN_VALID_MS, why, end: resolve };
     this.#plans.add(origin);
     for (const held of free) this.#waiting.set(streamKey(held), { ...held, toNodeId, origin });
     if (!this.#isRunning) this.#run().catch(onBug);
@@ -267,7 +273,7 @@ export class MoveQueue {
     try {
       const { moved, kept } = await handOver.handOver(
         batch.map(({ topicId, partition }) => ({ topicId, partition })),
-        { toNodeId, cause: this.#findCause(batch[0]!) },
+        { toNodeId, cause: this.#findCause(batch[0]!), why: explain(batch[0]!) },
       );
       const keptKeys = new Set(kept.map(streamKey));
       for (const move of batch) if (!keptKeys.has(streamKey(move))) this.#waiting.delete(streamKey(move));

@@ -4,6 +4,9 @@ import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { Visits } from "../visits/visits.ts";
 import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
+import { addBrokerRoutes } from "./cluster/broker-routes.ts";
+import { addClusterRoutes } from "./cluster/cluster-routes.ts";
+import { addEventRoutes } from "./cluster/event-routes.ts";
 import { ApiProblem } from "./problems.ts";
 import { addAccessRoutes } from "./rights/access-routes.ts";
 import { addAclRoutes } from "./rights/acl-routes.ts";
@@ -25,6 +28,9 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   // groups
 
   // cluster
+  addClusterRoutes,
+  addBrokerRoutes,
+  addEventRoutes,
 
   // access
   addAccessRoutes,

@@ -1,5 +1,6 @@
 /** Turns what a route throws into an answer: a status, and JSON with a stable code, a message and perhaps a remedy. */
 import { HTTPException } from "hono/http-exception";
+import { nameVisitedBrokers } from "../../api/visit-endpoint.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -30,13 +31,13 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^throttling-quota-exceeded$/, 429],
 ];
 
-function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
+export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof HTTPException) return new ApiProblem(error.status, "invalid-request", error.message);
   if (error instanceof Trouble) {
     // The remedies of the client name options of the command line.
     const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
-    return new ApiProblem(status, error.code, error.message);
+    return new ApiProblem(status, error.code, nameVisitedBrokers(error.message));
   }
   if (error instanceof AssertionFailure) onBug(error);
   else logger.error("request.failed", "an HTTP request failed", { error: stackOf(error) });

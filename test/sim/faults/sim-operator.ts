@@ -5,7 +5,7 @@
  *   needless-election  Metadata names another controller, although nothing breaks
  *   uninvited-broker   Metadata lists a broker that the cluster had to refuse
  */
-import { type LedTopic, planDrain } from "../../../src/cli/remote/move-command.ts";
+import { type LedTopic, planDrain } from "../../../src/client/admin/moves.ts";
 import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { tagMarkOrder } from "../../../src/protocol/balance-report.ts";
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { planDrain } from "../../../../src/cli/remote/move-command.ts";
+import { planDrain } from "../../../../src/client/admin/moves.ts";
 
 const topic = (name: string, ...leaders: number[]) => ({
   name,

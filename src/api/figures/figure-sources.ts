@@ -1,0 +1,15 @@
+/** What a broker knows of itself for the console, apart from the services that all handlers have. */
+import type { HandOverNote } from "../../partition/hand-over.ts";
+import type { VitalFields } from "../../protocol/figure-report.ts";
+import type { StreamId } from "../../storage/types.ts";
+import type { FigureSampler } from "./figure-sampler.ts";
+
+export interface FigureSources {
+  readonly sampler: FigureSampler;
+  getVitals(): Omit<VitalFields, "latencies" | "moves">;
+  /** Bytes of a partition that are not uploaded yet. */
+  getTailBytes(id: StreamId): number;
+  listHandOvers(): readonly HandOverNote[];
+  /** The moves that clients have asked for, until they have ended. */
+  listRequestedMoves(): readonly (StreamId & { readonly toNodeId: number })[];
+}

@@ -1,0 +1,137 @@
+/** Answers the console's question for live figures. Rights are asked for quietly, and before anything is added up. */
+import { isRunning } from "../../metadata/broker-status.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import {
+  addTo,
+  type FigureQuestion,
+  type FigureReport,
+  type HistoryFields,
+  type MoveFields,
+  type SurveyFields,
+  type TopicRowFields,
+} from "../../protocol/figure-report.ts";
+import { type StreamId, streamKey } from "../../storage/types.ts";
+import { HIDDEN_TOPICS } from "../cost-report.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+import type { FigureSources } from "./figure-sources.ts";
+import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-survey.ts";
+
+const BUSIEST_TOPICS = 20;
+/** A client that may not see all topics gets the sum of the histories of its own, if they are not more. */
+const SUMMED_TOPICS_MAX = 50;
+const NAMED_PARTITIONS = 5;
+const NO_RATES = [0, 0, 0, 0] as const;
+
+interface Asked {
+  readonly services: ApiServices;
+  readonly figures: FigureSources;
+  readonly mayDescribeCluster: boolean;
+  /** Undefined: it is gone or hidden. */
+  findById(topicId: string): TopicView | undefined;
+  findByName(name: string): TopicView | undefined;
+  survey(): TopicSurvey;
+}
+
+export function reportFigures(
+  services: ApiServices,
+  figures: FigureSources,
+  context: RequestContext,
+  question: FigureQuestion,
+): FigureReport {
+  const { image } = services.metadata;
+  const isVisible = (name: string): boolean => isAllowed(services, context, RIGHTS[60].topic, name, true);
+  const ifVisible = (topic: TopicView | undefined) => (topic !== undefined && isVisible(topic.name) ? topic : undefined);
+  const asked: Asked = {
+    services,
+    figures,
+    mayDescribeCluster: isAllowedOnCluster(services, context, RIGHTS[60].reports, true),
+    findById: (topicId) => ifVisible(image.getTopicById(topicId)),
+    findByName: (name) => ifVisible(image.getTopic(name)),
+    survey: () => surveyTopics(services, context.connection, isVisible),
+  };
+  const { rates, latencies } = figures.sampler.readRecent();
+  const tails = countTails(asked);
+  const active = [...new Set([...rates.keys(), ...tails.keys()])].flatMap((topicId) => asked.findById(topicId) ?? []);
+  const summed = active.filter(({ isInternal }) => !isInternal);
+  const toRow = (topic: TopicView): TopicRowFields => ({
+    name: topic.name,
+    rates: rates.get(topic.topicId) ?? NO_RATES,
+    uploadedBytes: countUploadedBytes(services, topic),
+    tailBytes: tails.get(topic.topicId) ?? 0,
+  });
+  const bytesOf = ({ topicId }: TopicView): number => (rates.get(topicId)?.[0] ?? 0) + (rates.get(topicId)?.[2] ?? 0);
+  const pickTopics = ({ topics = [], isSurveyed }: FigureQuestion): readonly TopicView[] => {
+    if (topics === "all") return isSurveyed ? [...image.topics()].filter(({ name }) => isVisible(name)) : active;
+    if (topics === "busiest") return summed.toSorted((left, right) => bytesOf(right) - bytesOf(left)).slice(0, BUSIEST_TOPICS);
+    return [...new Set(topics)].flatMap((name) => asked.findByName(name) ?? []);
+  };
+  return {
+    rates: summed.reduce((sum, { topicId }) => addTo(sum, rates.get(topicId) ?? NO_RATES), [...NO_RATES] as number[]),
+    tailBytes: summed.reduce((sum, { topicId }) => sum + (tails.get(topicId) ?? 0), 0),
+    topics: pickTopics(question)
+      .map(toRow)
+      .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
+    survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
+    vitals: asked.mayDescribeCluster ? { ...figures.getVitals(), latencies, moves: question.hasMoves ? listMoves(asked) : [] } : undefined,
+    history: question.history === undefined ? undefined : reportHistory(asked, question.history),
+  };
+}
+
+/** By topic id. */
+function countTails({ services, figures }: Asked): ReadonlyMap<string, number> {
+  const tails = new Map<string, number>();
+  for (const { topicId, stream } of services.partitions.listOpen()) {
+    if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + figures.getTailBytes(stream.id));
+  }
+  return tails;
+}
+
+function reportSurvey({ services: { metadata, admin }, survey }: Asked): SurveyFields {
+  const { topicIds, partitions: byOwner, uploadedBytes } = survey();
+  const leaders = metadata.image.brokers().filter((broker) => isRunning(broker) && !admin.isDown(broker.nodeId));
+  const partitions = [...byOwner.values()].reduce((sum, count) => sum + count, 0);
+  const offlinePartitions = leaders.reduce((left, { nodeId }) => left - (byOwner.get(nodeId) ?? 0), partitions);
+  return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, uploadedBytes };
+}
+
+function reportHistory(asked: Asked, name: string | null): HistoryFields | undefined {
+  const { sampler } = asked.figures;
+  if (name !== null) {
+    const topic = asked.findByName(name);
+    return topic && sampler.watch(topic.topicId);
+  }
+  const { topicIds, hasHidden } = asked.survey();
+  // The totals also contain topics that were deleted, so they belong to the cluster.
+  if (!hasHidden && asked.mayDescribeCluster) return sampler.readTotals();
+  if (topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX) return undefined;
+  const histories = topicIds.map((topicId) => sampler.watch(topicId));
+  const sums = new Map<number, number[]>();
+  for (const [step, ...counts] of histories.flatMap(({ rows }) => rows)) sums.set(step!, addTo(sums.get(step!) ?? [], counts));
+  return { firstStep: Math.min(...histories.map(({ firstStep }) => firstStep)), rows: [...sums].map(([step, sum]) => [step, ...sum]) };
+}
+
+function listMoves({ figures, findById }: Asked): readonly MoveFields[] {
+  const name = (ids: readonly StreamId[]) => ({
+    count: ids.length,
+    partitions: ids
+      .slice(0, NAMED_PARTITIONS)
+      .map(({ topicId, partition }) => ({ topic: findById(topicId)?.name ?? HIDDEN_TOPICS, partition })),
+  });
+  const notes = figures.listHandOvers();
+  const running = new Set(notes.flatMap(({ end, partitions }) => (end === undefined ? partitions.map(streamKey) : [])));
+  const waiting = figures.listRequestedMoves().filter((move) => !running.has(streamKey(move)));
+  return [
+    ...notes.map(({ toNodeId, why, partitions, end }): MoveFields => {
+      const state = end === undefined ? "running" : "done";
+      return { state, atMs: end?.atMs ?? null, to: toNodeId ?? null, why, ...name(partitions), pauseMs: end?.pauseMs ?? null };
+    }),
+    ...Array.from(
+      Map.groupBy(waiting, ({ toNodeId }) => toNodeId),
+      ([to, moves]): MoveFields => {
+        return { state: "waiting", atMs: null, to, why: "an operator has asked for it", ...name(moves), pauseMs: null };
+      },
+    ),
+  ];
+}

@@ -1,0 +1,53 @@
+/** Counts and sizes of the topics that one client may describe. It is computed again only when the metadata log has changed. */
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ApiServices } from "../services.ts";
+
+type Surveyed = Pick<ApiServices, "metadata" | "ranges">;
+
+/** Internal topics are left out. */
+export interface TopicSurvey {
+  readonly slot: number;
+  readonly topicIds: readonly string[];
+  readonly hasHidden: boolean;
+  readonly uploadedBytes: number;
+  /** By the node id of their owner. */
+  readonly partitions: ReadonlyMap<number, number>;
+}
+
+/** By the token of a partition's ranges. */
+const bytesOfRanges = new WeakMap<object, number>();
+/** By connection. ACLs are in the metadata log, so a survey ends with a change of them too. */
+const surveys = new WeakMap<object, TopicSurvey>();
+
+export function countUploadedBytes({ ranges }: Surveyed, { topicId, partitionCount }: TopicView): number {
+  let bytes = 0;
+  for (let partition = 0; partition < partitionCount; partition++) {
+    const id = { topicId, partition };
+    const add = (): number => ranges.getRanges(id).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const token = ranges.getRangesToken?.(id);
+    bytes += token === undefined ? add() : bytesOfRanges.getOrInsertComputed(token, add);
+  }
+  return bytes;
+}
+
+export function surveyTopics(services: Surveyed, connection: object, isVisible: (name: string) => boolean): TopicSurvey {
+  const { image } = services.metadata;
+  const known = surveys.get(connection);
+  if (known?.slot === image.slot) return known;
+  const survey = { slot: image.slot, topicIds: [] as string[], hasHidden: false, uploadedBytes: 0, partitions: new Map<number, number>() };
+  for (const topic of image.topics()) {
+    if (topic.isInternal) continue;
+    if (!isVisible(topic.name)) {
+      survey.hasHidden = true;
+      continue;
+    }
+    survey.topicIds.push(topic.topicId);
+    survey.uploadedBytes += countUploadedBytes(services, topic);
+    for (let partition = 0; partition < topic.partitionCount; partition++) {
+      const owner = image.getPartition(topic.topicId, partition)?.ownerNodeId ?? -1;
+      survey.partitions.set(owner, (survey.partitions.get(owner) ?? 0) + 1);
+    }
+  }
+  surveys.set(connection, survey);
+  return survey;
+}

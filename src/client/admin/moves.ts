@@ -1,0 +1,161 @@
+/** Plans the drain of a broker, and asks for moves of partitions. */
+import { Trouble } from "../../base/trouble.ts";
+import { askForReports, readReports } from "../../protocol/broker-report.ts";
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import {
+  alterPartitionReassignmentsApi,
+  newAlterPartitionReassignmentsRequest,
+  newReassignablePartition,
+  newReassignableTopic,
+} from "../../protocol/messages/alter-partition-reassignments.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
+import { askForOwnerMove } from "../../protocol/owner-move.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+
+export interface Move {
+  readonly topic: string;
+  readonly partition: number;
+  readonly to: number;
+}
+
+/** What of a topic a drain must know. */
+export interface LedTopic {
+  readonly name: string;
+  readonly partitions: readonly { readonly partition: number; readonly leaderId: number }[];
+}
+
+interface Receiver {
+  readonly nodeId: number;
+  readonly rack: string | null;
+  readonly marks: readonly string[];
+}
+
+type Homes = ReadonlyMap<string, readonly number[]>;
+
+export const ZONE_SETTING = "weir.zone";
+const TIMEOUT_MS = 30_000;
+
+/** The moves that empty a broker of the `topics` that this user may describe. Undefined: the broker is not running. */
+export async function prepareDrain(
+  client: KafkaClient,
+  nodeId: number,
+): Promise<{ readonly topics: readonly LedTopic[]; readonly moves: readonly Move[] } | undefined> {
+  const { brokers } = await client.retrying(() => client.metadata([]));
+  if (!brokers.some((broker) => broker.nodeId === nodeId)) return undefined;
+  const topics = await client.retrying(() => client.owners(null));
+  const others = await client.retrying(() => listOthers(client, brokers, nodeId));
+  const homes = await client.retrying(() => findHomes(client, topics, others, nodeId));
+  return { topics, moves: planDrain(topics, preferUnmarked(others), nodeId, homes) };
+}
+
+/** Resolves when the owners have taken the moves, which go on after that. */
+export async function submitMoves(client: KafkaClient, moves: readonly Move[], isDrain: boolean): Promise<void> {
+  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) =>
+    newReassignableTopic({
+      name,
+      partitions: ofTopic.map(({ partition, to }) => newReassignablePartition({ partitionIndex: partition, replicas: [to] })),
+    }),
+  );
+  await client.retrying(async () => {
+    const connection = await client.any();
+    const answer = await connection.request(
+      alterPartitionReassignmentsApi,
+      newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: askForOwnerMove(isDrain) }),
+    );
+    expectNone(answer.errorCode, "the partitions cannot be moved", answer.errorMessage);
+    for (const { name, partitions } of answer.responses)
+      for (const { partitionIndex, errorCode, errorMessage } of partitions)
+        expectNone(errorCode, `partition ${partitionIndex} of topic ${name} cannot be moved`, errorMessage);
+  });
+}
+
+/** The other brokers that are not leaving. */
+async function listOthers(
+  client: KafkaClient,
+  brokers: readonly Omit<Receiver, "marks">[],
+  drainedId: number,
+): Promise<readonly Receiver[]> {
+  const request = newDescribeClusterRequest({ unknownTaggedFields: askForReports() });
+  const reports = readReports(await (await client.any()).request(describeClusterApi, request));
+  const marksOf = (wanted: number): readonly string[] => reports?.find(({ id }) => id === wanted)?.marks ?? [];
+  return brokers
+    .map(({ nodeId, rack }) => ({ nodeId, rack, marks: marksOf(nodeId) }))
+    .filter(({ nodeId, marks }) => nodeId !== drainedId && !marks.includes("leaving"));
+}
+
+/** The ids of those without a mark, or of all if each has one. */
+function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
+  const unmarked = receivers.filter(({ marks }) => marks.length === 0);
+  return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
+}
+
+/** By topic name: the receivers in its `weir.zone`, if there are any. */
+async function findHomes(client: KafkaClient, topics: readonly LedTopic[], others: readonly Receiver[], nodeId: number): Promise<Homes> {
+  if (new Set(others.map(({ rack }) => rack)).size < 2) return new Map();
+  const led = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId === nodeId));
+  const zones = await readHomeZones(
+    client,
+    led.map(({ name }) => name),
+  );
+  return new Map(
+    [...zones].flatMap(([name, zone]) => {
+      const home = others.filter(({ rack, marks }) => rack === zone && !marks.includes("operator"));
+      return home.length === 0 ? [] : [[name, preferUnmarked(home)] as const];
+    }),
+  );
+}
+
+/** By topic name. It lacks topics whose settings this user may not read. The balancer brings their partitions home later. */
+async function readHomeZones(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  if (names.length === 0) return new Map();
+  const resources = names.map((resourceName) =>
+    newDescribeConfigsResource({ resourceType: ConfigResourceType.TOPIC, resourceName, configurationKeys: [ZONE_SETTING] }),
+  );
+  const { results } = await (await client.any()).request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
+  return new Map(
+    results.flatMap(({ resourceName, configs }) => {
+      const zone = configs.find(({ name }) => name === ZONE_SETTING)?.value?.trim();
+      return zone ? [[resourceName, zone] as const] : [];
+    }),
+  );
+}
+
+/** Each partition of the broker goes to the other one that has the fewest then. A topic in `homes` has its own receivers. */
+export function planDrain(
+  topics: readonly LedTopic[],
+  brokerIds: readonly number[],
+  nodeId: number,
+  homes: Homes = new Map(),
+): readonly Move[] {
+  const counts = new Map(
+    [brokerIds, ...homes.values()]
+      .flat()
+      .filter((id) => id !== nodeId)
+      .map((id) => [id, 0]),
+  );
+  const led: Omit<Move, "to">[] = [];
+  for (const { name, partitions } of topics) {
+    for (const { partition, leaderId } of partitions) {
+      if (leaderId === nodeId) led.push({ topic: name, partition });
+      else if (counts.has(leaderId)) counts.set(leaderId, (counts.get(leaderId) ?? 0) + 1);
+    }
+  }
+  return led.map((partition) => {
+    const receivers = homes.get(partition.topic) ?? brokerIds;
+    const [fewest] = [...counts]
+      .filter(([id]) => receivers.includes(id))
+      .sort(([leftId, left], [rightId, right]) => left - right || leftId - rightId);
+    if (fewest === undefined)
+      throw new Trouble({
+        code: "no-other-broker",
+        message: `no other broker is running that could take the partitions of broker ${nodeId}`,
+        remedy: "start another broker first; or stop this one: its partitions are there again when it, or another broker, starts",
+        retryable: false,
+      });
+    const [to, held] = fewest;
+    counts.set(to, held + 1);
+    return { ...partition, to };
+  });
+}

@@ -1,0 +1,85 @@
+/** Says what in a cluster needs an operator, and so how healthy it is. Pure. */
+import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../metadata/cluster-format.ts";
+import type { BrokerReportFields } from "../../../protocol/broker-report.ts";
+import type { VitalFields } from "../../../protocol/figure-report.ts";
+import type { MissingBroker } from "../figures/figure-schemas.ts";
+import type { Attention, ClusterOverview } from "./cluster-schemas.ts";
+
+const FULL_WAL_SHARE = 0.8;
+const SEVERITIES = ["error", "warning", "info"] as const;
+
+export interface ClusterFacts {
+  readonly offlinePartitions: number;
+  readonly missing: readonly MissingBroker[];
+  /** Undefined: the visitor may not describe the cluster. */
+  readonly cluster:
+    | {
+        readonly formatLevel: number;
+        readonly brokers: readonly BrokerReportFields[];
+        readonly vitals: ReadonlyMap<number, Pick<VitalFields, "problems" | "warnings" | "walUsedBytes" | "walCapacityBytes">>;
+      }
+    | undefined;
+}
+
+type Note = (severity: Attention["severity"], code: string, message: string, remedy?: string) => void;
+
+const partitionsHave = (count: number): string => (count === 1 ? "1 partition has" : `${count} partitions have`);
+
+export function judgeCluster({ offlinePartitions, missing, cluster }: ClusterFacts): Pick<ClusterOverview, "health" | "attention"> {
+  const attention: Attention[] = [];
+  const noteOf =
+    (broker: number | null): Note =>
+    (severity, code, message, remedy) =>
+      attention.push({ severity, code, message, remedy: remedy ?? null, broker });
+  if (offlinePartitions > 0) {
+    const remedy = "The brokers log the reason and the remedy at partitions.offline.";
+    noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
+  }
+  if (cluster === undefined) return { attention, health: { status: "unknown", reasons: attention.map(({ message }) => message) } };
+  for (const broker of cluster.brokers) {
+    const note = noteOf(broker.id);
+    judgeBroker(broker, note);
+    judgeVitals(broker.id, cluster.vitals.get(broker.id), note);
+    const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
+    if (reason !== undefined) note("info", "figures-partial", `The figures lack broker ${broker.id}: ${reason}.`);
+  }
+  if (cluster.formatLevel < NEWEST_FORMAT) {
+    const remedy = `When no broker needs to go back to an earlier release, run: weir features upgrade ${FORMAT_FEATURE}=${NEWEST_FORMAT}`;
+    noteOf(null)("info", "format-old", `The cluster has format ${cluster.formatLevel}, so some features are off.`, remedy);
+  }
+  attention.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
+  const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
+  const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
+  return { attention, health: { status, reasons } };
+}
+
+function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, marks = [] }: BrokerReportFields, note: Note): void {
+  if (state === "silent") note("error", "broker-silent", `Broker ${id} does not answer.`, "Check its machine and its log.");
+  if (state === "draining") note("info", "broker-leaving", `Broker ${id} is handing over its partitions before it stops.`);
+  if (takeover?.phase === "suspected") note("warning", "takeover", `Broker ${id} is suspected to have failed.`);
+  if (takeover?.phase === "evacuating") {
+    const remedy = takeover.attempt > 1 ? "Look for takeover.failed in the logs of all brokers." : undefined;
+    note("warning", "takeover", `Broker ${id} is being taken over (attempt ${takeover.attempt}).`, remedy);
+  }
+  for (const { walId, partitions } of waiting) {
+    const remedy = `Start broker ${id} with its volume, or run weir wal evacuate where the volume is.`;
+    note("error", "wal-awaited", `${partitionsHave(partitions)} the newest records in WAL ${walId} of broker ${id}.`, remedy);
+  }
+  if (degraded) note("warning", "wal-degraded", `The WAL of broker ${id} is degraded: ${degraded}.`);
+  if (survives === "nothing") {
+    note("info", "wal-volatile", `The WAL of broker ${id} is in memory.`, "A crash loses the records that are not uploaded yet.");
+  }
+  if (marks.includes("slow")) note("warning", "broker-slow", `Broker ${id} commits much more slowly than the others.`, "Check its volume.");
+  if (marks.includes("notice")) note("warning", "broker-notice", `The cloud has announced that the machine of broker ${id} may end.`);
+  if (marks.includes("operator")) note("info", "broker-kept-empty", `Broker ${id} is kept empty.`, "Stop it, or undrain it.");
+}
+
+function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
+  if (vitals === undefined) return;
+  for (const problem of vitals.problems) note("error", "broker-unready", `Broker ${id} is not ready: ${problem}.`);
+  for (const warning of vitals.warnings) note("warning", "broker-warning", `Broker ${id} warns: ${warning}.`);
+  const share = vitals.walUsedBytes / vitals.walCapacityBytes;
+  if (share < FULL_WAL_SHARE) return;
+  const remedy = "Uploads do not keep up. Check the object store, or use a larger WAL.";
+  note("warning", "wal-filling", `The WAL of broker ${id} is ${Math.round(share * 100)} % full.`, remedy);
+}

@@ -1,0 +1,88 @@
+/** The routes for brokers. */
+import { createRoute, z } from "@hono/zod-openapi";
+import { describeBrokers, orderMark } from "../../../client/admin/brokers.ts";
+import { prepareDrain, submitMoves } from "../../../client/admin/moves.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { ApiProblem } from "../problems.ts";
+import { BrokerList, DrainStart } from "./cluster-schemas.ts";
+import { readBrokers } from "./read-brokers.ts";
+
+const params = z.object({ id: z.coerce.number().int().min(0).max(0x7fff_ffff).openapi({ example: 1 }) });
+const DrainOrder = z.object({
+  keepEmpty: z
+    .boolean()
+    .default(true)
+    .openapi({ description: "Marks the broker, so that it receives no partitions until it is undrained." }),
+});
+
+export function addBrokerRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/brokers",
+      operationId: "listBrokers",
+      summary: "List the brokers with their load and their WALs, and the moves of partitions",
+      tags: ["Cluster"],
+      responses: { 200: answers(BrokerList, "By node id."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka, openKafka, services, visitor } = context.var;
+      return context.json(await readBrokers(kafka, openKafka, services, visitor), 200);
+    },
+  );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/brokers/{id}/drain",
+      operationId: "drainBroker",
+      summary: "Move all partitions of a broker to the other brokers",
+      tags: ["Cluster"],
+      request: { params, body: body(DrainOrder, "How to drain.") },
+      responses: { 202: answers(DrainStart, "The moves go on. GET /brokers shows them, and the partitions that are left."), ...PROBLEMS },
+    }),
+    async (context) =>
+      context.json(await drain(context.var.kafka, context.req.valid("param").id, context.req.valid("json").keepEmpty), 202),
+  );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/brokers/{id}/undrain",
+      operationId: "undrainBroker",
+      summary: "Let a broker that is kept empty receive partitions again",
+      tags: ["Cluster"],
+      request: { params },
+      responses: { 204: { description: "The mark is removed. Moves that have begun go on." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      const { id } = context.req.valid("param");
+      await findServing(context.var.kafka, id);
+      await orderMark(context.var.kafka, { nodeId: id, isKeptEmpty: false });
+      return context.body(null, 204);
+    },
+  );
+}
+
+const notServing = (id: number, state: string): ApiProblem => new ApiProblem(409, "broker-not-serving", `broker ${id} is ${state}`);
+
+async function findServing(kafka: KafkaClient, id: number) {
+  const brokers = await describeBrokers(kafka);
+  const broker = brokers.find((each) => each.id === id);
+  if (broker === undefined) throw new ApiProblem(404, "broker-not-found", `there is no broker ${id}`);
+  if (broker.state !== "serving") throw notServing(id, broker.state === "left" ? "gone" : broker.state);
+  return { broker, hasOthers: brokers.some((other) => other !== broker && other.state === "serving") };
+}
+
+async function drain(kafka: KafkaClient, id: number, isKeptEmpty: boolean): Promise<DrainStart> {
+  const { broker, hasOthers } = await findServing(kafka, id);
+  if (!hasOthers) {
+    throw new ApiProblem(409, "no-other-broker", `no other broker could take the partitions of broker ${id}`, {
+      remedy: "start another broker first",
+    });
+  }
+  const plan = await prepareDrain(kafka, id);
+  if (plan === undefined) throw notServing(id, "not running");
+  if (isKeptEmpty) await orderMark(kafka, { nodeId: id, isKeptEmpty });
+  await submitMoves(kafka, plan.moves, true);
+  return { moving: plan.moves.length, hidden: Math.max(0, (broker.partitions ?? 0) - plan.moves.length) };
+}

@@ -1,0 +1,39 @@
+/** The routes for the cluster as a whole. */
+import { createRoute, z } from "@hono/zod-openapi";
+import { type ApiRouter, answers, PROBLEMS, TopicName } from "../api-router.ts";
+import { History } from "../figures/figure-schemas.ts";
+import { readHistory } from "../figures/read-figures.ts";
+import { ClusterOverview } from "./cluster-schemas.ts";
+import { readOverview } from "./read-overview.ts";
+
+export function addClusterRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/cluster",
+      operationId: "describeCluster",
+      summary: "Show the cluster's health, its totals and what needs attention",
+      tags: ["Cluster"],
+      responses: { 200: answers(ClusterOverview, "The cluster now."), ...PROBLEMS },
+    }),
+    async (context) => context.json(await readOverview(context.var.kafka, context.var.services), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/cluster/history",
+      operationId: "readHistory",
+      summary: "Show the rates and the latency of the last hour",
+      description: "The history of a topic begins with the first request for it, and ends ten minutes after the last.",
+      tags: ["Cluster"],
+      request: { query: z.object({ topic: TopicName.optional() }) },
+      responses: { 200: answers(History, "Of the topic, or of all topics that the visitor may describe."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { topic } = context.req.valid("query");
+      // Refuses a topic that is unknown or hidden.
+      if (topic !== undefined) await context.var.kafka.topics([topic]);
+      return context.json(await readHistory(context.var.kafka, topic), 200);
+    },
+  );
+}

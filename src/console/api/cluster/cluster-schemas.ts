@@ -1,0 +1,136 @@
+/** The cluster as a whole, and its brokers. */
+import { z } from "@hono/zod-openapi";
+import { Latency, MissingBroker, NamedTopicFigures, Rates, TopicFigures } from "../figures/figure-schemas.ts";
+
+const count = z.number().int();
+const nodeId = z.number().int();
+/** A reference to a named schema cannot be null. */
+const orNull = <Schema extends z.ZodType>(schema: Schema) => z.union([schema, z.null()]);
+
+export const Attention = z
+  .object({
+    severity: z.enum(["error", "warning", "info"]),
+    code: z.string().openapi({ description: "Stable.", example: "broker-silent" }),
+    message: z.string(),
+    remedy: z.string().nullable(),
+    broker: nodeId.nullable(),
+  })
+  .openapi("Attention");
+export type Attention = z.infer<typeof Attention>;
+
+const WalUse = z.object({ usedBytes: z.number(), capacityBytes: z.number() });
+
+export const ClusterOverview = z
+  .object({
+    atMs: z.number(),
+    clusterId: z.string(),
+    version: z.string(),
+    health: z.object({
+      status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).openapi({ description: "Unknown without DESCRIBE on the cluster." }),
+      reasons: z.array(z.string()),
+    }),
+    attention: z.array(Attention).openapi({ description: "The most severe first." }),
+    totals: orNull(TopicFigures).openapi({ description: "Of the topics that the visitor may describe, without internal topics." }),
+    latency: Latency.nullable(),
+    counts: z.object({
+      topics: count.nullable(),
+      partitions: count.nullable(),
+      offlinePartitions: count.nullable(),
+      brokers: count.nullable(),
+      servingBrokers: count.nullable(),
+      connections: count.nullable(),
+    }),
+    wal: WalUse.nullable().openapi({ description: "The fullest." }),
+    busiestTopics: z.array(NamedTopicFigures),
+    missing: z.array(MissingBroker),
+  })
+  .openapi("ClusterOverview", { description: "What the visitor may not describe is null." });
+export type ClusterOverview = z.infer<typeof ClusterOverview>;
+
+export const WalSide = z
+  .object({
+    kind: z.enum(["device", "bucket", "peer"]),
+    place: z.string().nullable().openapi({ description: "Of a device or a bucket." }),
+    holder: nodeId.nullable().openapi({ description: "The broker that stores a peer side." }),
+    holderZone: z.string().nullable(),
+  })
+  .openapi("WalSide");
+export type WalSide = z.infer<typeof WalSide>;
+
+export const Broker = z
+  .object({
+    id: nodeId,
+    zone: z.string().nullable(),
+    state: z.string().openapi({ description: "serving, draining, silent, stopped or left." }),
+    isController: z.boolean(),
+    addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
+    version: z.string().nullable(),
+    sinceMs: z.number().nullable(),
+    partitions: count.openapi({ description: "Also of internal topics." }),
+    marks: z.array(z.string()).openapi({ description: "leaving, operator (kept empty), slow or notice." }),
+    problems: z.array(z.string()).openapi({ description: "Why /readyz fails." }),
+    warnings: z.array(z.string()),
+    rates: orNull(Rates),
+    latency: Latency.nullable(),
+    connections: count.nullable(),
+    load: z
+      .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
+      .nullable()
+      .openapi({ description: "As the balancer sees it. Work and capacity are a second, and a use of 1 is the capacity." }),
+    wal: z.object({
+      id: z.string(),
+      use: WalUse.nullable(),
+      sides: z.array(WalSide),
+      survives: z.string().nullable().openapi({ description: "The loss of: nothing, process, machine, zone or all-machines." }),
+      caveat: z.string().nullable(),
+      degraded: z.string().nullable(),
+    }),
+    takeover: z.object({ phase: z.enum(["suspected", "evacuating"]), by: nodeId.nullable(), attempt: count }).nullable(),
+    waitingPartitions: count.openapi({ description: "Nobody serves them, and their newest records are in a WAL of this broker." }),
+  })
+  .openapi("Broker", { description: "What a broker must report itself is null if it does not." });
+export type Broker = z.infer<typeof Broker>;
+
+export const PartitionMove = z
+  .object({
+    state: z.enum(["running", "waiting", "planned", "done"]),
+    from: nodeId,
+    to: nodeId.nullable().openapi({ description: "Null: the controller chooses a broker for each partition." }),
+    why: z.string(),
+    count,
+    partitions: z.array(z.object({ topic: z.string(), partition: count })).openapi({ description: "The first five." }),
+    atMs: z.number().nullable().openapi({ description: "When it ended." }),
+    pauseMs: z.number().nullable().openapi({ description: "How long producers waited." }),
+  })
+  .openapi("PartitionMove");
+export type PartitionMove = z.infer<typeof PartitionMove>;
+
+export const BrokerList = z
+  .object({
+    atMs: z.number(),
+    brokers: z.array(Broker),
+    mayAlter: z.boolean().openapi({ description: "The visitor may drain brokers." }),
+    balance: z
+      .object({
+        mode: z.enum(["load", "joins", "off", "single", "unknown"]).openapi({
+          description: "joins: only for brokers that join. single: cluster.brokers=one. unknown: the planner does not answer.",
+        }),
+        planner: nodeId.nullable(),
+        clusterUse: z.number().nullable(),
+        brokersWanted: count.nullable(),
+        holds: z.array(z.object({ rule: z.string(), message: z.string() })).openapi({ description: "The rules that hold moves back." }),
+      })
+      .openapi("Balance"),
+    moves: z.array(PartitionMove).openapi({ description: "A broker remembers its last 20 batches while it runs." }),
+    missing: z.array(MissingBroker),
+  })
+  .openapi("BrokerList");
+export type BrokerList = z.infer<typeof BrokerList>;
+
+export const DrainStart = z
+  .object({
+    moving: count.openapi({ description: "Partitions whose moves have begun." }),
+    hidden: count.openapi({ description: "Partitions that were not moved, because ACLs hide their topics from the visitor." }),
+  })
+  .openapi("DrainStart");
+export type DrainStart = z.infer<typeof DrainStart>;

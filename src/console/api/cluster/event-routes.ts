@@ -1,0 +1,93 @@
+/** The one event stream of a browser tab. Each round asks the handlers again, so a revoked right counts from the next event on. */
+import { createRoute, z } from "@hono/zod-openapi";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { Operation } from "../../../security/authorizer.ts";
+import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
+import { openEventStream, type ServerEvent } from "../figures/event-stream.ts";
+import { TopicsEvent } from "../figures/figure-schemas.ts";
+import { readTopicFigures } from "../figures/read-figures.ts";
+import { ApiProblem, toProblem } from "../problems.ts";
+import { mayOnCluster, readBrokers } from "./read-brokers.ts";
+import { readOverview } from "./read-overview.ts";
+
+const LOGIN_ENDED: ServerEvent = ["end", { code: "login-ended", message: "the login has ended", remedy: "log in again" }];
+const DESCRIPTION = `Sends at once, and then every two seconds, the events \`cluster\` (ClusterOverview), \`brokers\` (BrokerList) and \`topics\` (TopicsEvent).
+\`problem\` (Problem) replaces an event that cannot be made. \`skipped\` counts the rounds that a slow reader has missed.
+\`end\` (Problem) is the last event when the login has ended.`;
+
+const EventQuery = z.object({
+  watch: z
+    .string()
+    .regex(/^((cluster|brokers)(,(cluster|brokers))?)?$/, "use cluster, brokers, both with a comma, or nothing")
+    .default("cluster"),
+  topics: z
+    .string()
+    .regex(/^([\w.-]{1,249}(,[\w.-]{1,249}){0,99})?$/, "use at most 100 names of topics, with commas")
+    .default(""),
+  rounds: z.coerce.number().int().min(1).max(1e9).optional().openapi({ description: "Ends the stream after so many rounds." }),
+});
+
+export function addEventRoutes(api: ApiRouter): void {
+  api.openAPIRegistry.register("TopicsEvent", TopicsEvent);
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/events",
+      operationId: "followFigures",
+      summary: "Follow live figures as server-sent events",
+      description: DESCRIPTION,
+      tags: ["Cluster"],
+      request: { query: EventQuery },
+      responses: { 200: { description: "The events.", content: { "text/event-stream": { schema: z.string() } } }, ...PROBLEMS },
+    }),
+    (context) => {
+      const { rounds = Number.POSITIVE_INFINITY, ...query } = context.req.valid("query");
+      const variables = context.var;
+      const stream = openEventStream({
+        clock: variables.services.clock,
+        signal: context.req.raw.signal,
+        rounds,
+        findEnd: () => (variables.visitor.isValid() ? undefined : LOGIN_ENDED),
+        begin(ended) {
+          const kafka = variables.openKafka(ended);
+          return () => makeRound(variables, kafka, query, ended);
+        },
+      });
+      const headers = { "content-type": "text/event-stream", "cache-control": "no-store", "x-accel-buffering": "no" };
+      return context.body(stream, 200, headers);
+    },
+  );
+}
+
+async function makeRound(
+  { services, visitor, openKafka }: ApiEnv["Variables"],
+  kafka: KafkaClient,
+  { watch, topics }: Pick<z.infer<typeof EventQuery>, "watch" | "topics">,
+  ended: AbortSignal,
+): Promise<readonly ServerEvent[]> {
+  const readers = {
+    cluster: () => readOverview(kafka, services),
+    brokers() {
+      if (mayOnCluster(services, visitor, Operation.DESCRIBE)) return readBrokers(kafka, openKafka, services, visitor);
+      // The handler would log its refusal in every round.
+      throw new ApiProblem(403, "cluster-authorization-failed", "the brokers are shown only with DESCRIBE on the cluster");
+    },
+    async topics(): Promise<TopicsEvent> {
+      const names = [...new Set(topics.split(","))];
+      const { get, missing } = await readTopicFigures(kafka, names);
+      return { atMs: services.clock.wallMs(), topics: names.map((name) => ({ name, ...get(name) })), missing };
+    },
+  };
+  const events: ServerEvent[] = [];
+  for (const [name, read] of Object.entries(readers)) {
+    if (name === "topics" ? topics === "" : !watch.includes(name)) continue;
+    try {
+      events.push([name, await read()]);
+    } catch (error) {
+      if (ended.aborted) break;
+      const { code, message, remedy } = toProblem(error, services);
+      events.push(["problem", { code, message, remedy }]);
+    }
+  }
+  return events.length > 0 ? events : [["heartbeat", {}]];
+}

@@ -1,0 +1,114 @@
+/** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
+import { formatHostAndPort, hostOf } from "../../../base/ip-address.ts";
+import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import type { ImageView } from "../../../metadata/cluster-metadata.ts";
+import type { BalanceReport, BrokerBalance } from "../../../protocol/balance-report.ts";
+import type { BrokerReportFields, SideReport } from "../../../protocol/broker-report.ts";
+import type { FigureReport } from "../../../protocol/figure-report.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import type { Visitor } from "../../visits/visitor.ts";
+import { estimateLatency, nameRates } from "../figures/add-figures.ts";
+import { askBrokers, tryInTime } from "../figures/ask-brokers.ts";
+import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
+
+const MOVES_MAX = 50;
+const NAMED_PARTITIONS = 5;
+const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
+
+/** Asks quietly. The handlers still decide. */
+export function mayOnCluster({ authorizer }: ConsoleServices, { principal, remoteAddress }: Visitor, operation: Operation): boolean {
+  return authorizer.isAllowed({ principal, host: hostOf(remoteAddress) }, operation, AclResource.CLUSTER, CLUSTER_NAME, true);
+}
+
+/** `openKafka`: the planner may be slow, and the requests of one connection are answered in order. */
+export async function readBrokers(
+  kafka: KafkaClient,
+  openKafka: (signal: AbortSignal) => KafkaClient,
+  services: ConsoleServices,
+  visitor: Visitor,
+): Promise<BrokerList> {
+  const { clock, config, metadata } = services;
+  const listed = await describeBrokers(kafka);
+  const isSingle = config.get("cluster.brokers") !== "many";
+  const asked = new AbortController();
+  const [{ reports, missing }, balance] = await Promise.all([
+    askBrokers(kafka, { hasMoves: true }),
+    isSingle ? undefined : tryInTime(clock, describeBalance(openKafka(asked.signal), true)),
+  ]).finally(() => asked.abort());
+  const loadOf = (wanted: number) => balance?.brokers.find(({ id }) => id === wanted);
+  return {
+    atMs: clock.wallMs(),
+    brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
+    mayAlter: mayOnCluster(services, visitor, Operation.ALTER),
+    balance: {
+      mode: balance?.mode ?? (isSingle ? "single" : "unknown"),
+      planner: balance?.planner ?? null,
+      clusterUse: balance?.clusterUse ?? null,
+      brokersWanted: balance?.brokersWanted ?? null,
+      holds: (balance?.holds ?? []).map(({ rule, message, partition }) => ({
+        rule,
+        message: partition ? `${message} (${partition.topic}:${partition.partition})` : message,
+      })),
+    },
+    moves: listMoves(reports, balance),
+    missing,
+  };
+}
+
+function describeBroker(listed: BrokerReportFields, image: ImageView, report?: FigureReport, load?: BrokerBalance): Broker {
+  const { id, state, sinceMs, sides = [], waiting = [] } = listed;
+  const vitals = report?.vitals;
+  const { work = null, capacity = null, use = null, isSaturated = false } = load ?? {};
+  const listeners = image.brokers().find(({ nodeId }) => nodeId === id)?.listeners ?? [];
+  return {
+    id,
+    zone: listed.rack,
+    state,
+    isController: id === image.controllerNodeId && state === "serving",
+    addresses: listeners.map(({ name, host, port, securityProtocol }) => ({
+      listener: name,
+      address: formatHostAndPort(host, port),
+      protocol: securityProtocol,
+    })),
+    version: vitals?.version ?? null,
+    sinceMs,
+    partitions: listed.partitions ?? 0,
+    marks: [...(listed.marks ?? [])],
+    problems: [...(vitals?.problems ?? [])],
+    warnings: [...(vitals?.warnings ?? [])],
+    rates: report ? nameRates(report.rates) : null,
+    latency: vitals ? estimateLatency(vitals.latencyBoundsMs, vitals.latencies) : null,
+    connections: vitals?.connections ?? null,
+    load: work === null || capacity === null || use === null ? null : { workBytes: work, capacityBytes: capacity, use, isSaturated },
+    wal: {
+      id: listed.walId,
+      use: vitals ? { usedBytes: vitals.walUsedBytes, capacityBytes: vitals.walCapacityBytes } : null,
+      sides: sides.map(describeSide),
+      survives: listed.survives ?? null,
+      caveat: listed.caveat ?? null,
+      degraded: listed.degraded ?? null,
+    },
+    takeover: listed.takeover ?? null,
+    waitingPartitions: waiting.reduce((sum, { partitions }) => sum + partitions, 0),
+  };
+}
+
+function describeSide(side: SideReport): WalSide {
+  if (side.kind === "peer") return { kind: "peer", place: null, holder: side.holder, holderZone: side.holderRack };
+  return { kind: side.kind, place: side.place, holder: null, holderZone: null };
+}
+
+function listMoves(reports: ReadonlyMap<number, FigureReport>, balance: BalanceReport | undefined): PartitionMove[] {
+  const reported = [...reports].flatMap(([from, { vitals }]) =>
+    (vitals?.moves ?? []).map((move): PartitionMove => ({ ...move, from, partitions: [...move.partitions] })),
+  );
+  const planned = (balance?.nextRound ?? []).map(({ from, to, why, partitions }): PartitionMove => {
+    const named = partitions.slice(0, NAMED_PARTITIONS);
+    return { state: "planned", from, to, why, count: partitions.length, partitions: named, atMs: null, pauseMs: null };
+  });
+  return [...reported, ...planned]
+    .sort((left, right) => STATES.indexOf(left.state) - STATES.indexOf(right.state) || (right.atMs ?? 0) - (left.atMs ?? 0))
+    .slice(0, MOVES_MAX);
+}

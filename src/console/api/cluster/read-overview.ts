@@ -1,0 +1,54 @@
+/** The Overview: health, totals and counts, as far as the visitor may know them. */
+import { describeBrokers } from "../../../client/admin/brokers.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { addTo } from "../../../protocol/figure-report.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import { addTopics, estimateLatency, nameRates } from "../figures/add-figures.ts";
+import { askBrokers } from "../figures/ask-brokers.ts";
+import type { Rates } from "../figures/figure-schemas.ts";
+import { judgeCluster } from "./attention.ts";
+import type { ClusterOverview } from "./cluster-schemas.ts";
+
+const BUSIEST_TOPICS = 5;
+
+const bytesOf = ({ producedBytes, fetchedBytes }: Rates): number => producedBytes + fetchedBytes;
+const sum = (values: readonly number[]): number => values.reduce((left, right) => left + right, 0);
+const addAll = (lists: readonly (readonly number[])[]): number[] => lists.reduce<number[]>(addTo, []);
+
+export async function readOverview(kafka: KafkaClient, { clock, version, metadata }: ConsoleServices): Promise<ClusterOverview> {
+  const { home, reports, missing } = await askBrokers(kafka, { topics: "busiest", isSurveyed: true });
+  const survey = home.survey!;
+  // Without the right, the request would be refused, and each refusal is logged.
+  const brokers = home.vitals && (await describeBrokers(kafka)).filter(({ state, waiting }) => state !== "left" || waiting?.length);
+  const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
+  const cluster = brokers && { brokers, vitals, formatLevel: metadata.image.formatLevel };
+  const seesAny = brokers !== undefined || survey.topics > 0;
+  const shares = [...reports.values()];
+  const ofBrokers = [...vitals.values()];
+  const [fullest] = ofBrokers.toSorted(
+    (left, right) => right.walUsedBytes / right.walCapacityBytes - left.walUsedBytes / left.walCapacityBytes,
+  );
+  const storedBytes = survey.uploadedBytes + sum(shares.map(({ tailBytes }) => tailBytes));
+  return {
+    atMs: clock.wallMs(),
+    clusterId: survey.clusterId,
+    version,
+    ...judgeCluster({ offlinePartitions: survey.offlinePartitions, missing, cluster }),
+    totals: seesAny ? { ...nameRates(addAll(shares.map(({ rates }) => rates))), storedBytes } : null,
+    latency: estimateLatency(home.vitals?.latencyBoundsMs ?? [], addAll(ofBrokers.map(({ latencies }) => latencies))),
+    counts: {
+      topics: seesAny ? survey.topics : null,
+      partitions: seesAny ? survey.partitions : null,
+      offlinePartitions: seesAny ? survey.offlinePartitions : null,
+      brokers: brokers?.length ?? null,
+      servingBrokers: brokers?.filter(({ state }) => state === "serving").length ?? null,
+      connections: brokers ? sum(ofBrokers.map(({ connections }) => connections)) : null,
+    },
+    wal: fullest ? { usedBytes: fullest.walUsedBytes, capacityBytes: fullest.walCapacityBytes } : null,
+    busiestTopics: Array.from(addTopics(shares), ([name, figures]) => ({ name, ...figures }))
+      .filter((topic) => bytesOf(topic) > 0)
+      .sort((left, right) => bytesOf(right) - bytesOf(left))
+      .slice(0, BUSIEST_TOPICS),
+    missing: seesAny ? missing : [],
+  };
+}

@@ -1,0 +1,60 @@
+/** Adds up the reports of brokers. Pure. */
+import { addTo, type FigureReport, HISTORY_STEPS, type RateFields, STEP_MS } from "../../../protocol/figure-report.ts";
+import type { History, Latency, Rates, TopicFigures } from "./figure-schemas.ts";
+
+const RATE_COUNT = 4;
+const round = (value: number): number => Math.round(value * 100) / 100;
+
+export function nameRates(rates: RateFields): Rates {
+  const [producedBytes = 0, producedRecords = 0, fetchedBytes = 0, fetchedRecords = 0] = rates.map(round);
+  return { producedBytes, producedRecords, fetchedBytes, fetchedRecords };
+}
+
+/** By name. Every broker knows all that is uploaded, and only its own tails. */
+export function addTopics(reports: Iterable<FigureReport>): Map<string, TopicFigures> {
+  const rows = [...reports].flatMap(({ topics }) => topics);
+  const topics = new Map<string, TopicFigures>();
+  for (const [name, shares] of Map.groupBy(rows, (row) => row.name)) {
+    const rates = shares.reduce<number[]>((sum, share) => addTo(sum, share.rates), []);
+    const storedBytes = shares.reduce((sum, { tailBytes }) => sum + tailBytes, shares[0]!.uploadedBytes);
+    topics.set(name, { ...nameRates(rates), storedBytes });
+  }
+  return topics;
+}
+
+/** Interpolates within a bucket, as Prometheus does. Null without requests. */
+export function estimateLatency(boundsMs: readonly number[], counts: readonly number[]): Latency | null {
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  if (total === 0 || boundsMs.length === 0) return null;
+  const quantile = (share: number): number => {
+    let left = total * share;
+    for (const [bucket, upperMs] of boundsMs.entries()) {
+      const [count, lowerMs] = [counts[bucket] ?? 0, boundsMs[bucket - 1] ?? 0];
+      if (count >= left) return round(lowerMs + ((upperMs - lowerMs) * left) / count);
+      left -= count;
+    }
+    return boundsMs.at(-1)!;
+  };
+  return { p50Ms: quantile(0.5), p99Ms: quantile(0.99) };
+}
+
+export function addHistories(reports: readonly FigureReport[], nowMs: number): Omit<History, "missing"> {
+  const histories = reports.flatMap(({ history }) => history ?? []);
+  const boundsMs = reports[0]?.vitals?.latencyBoundsMs ?? [];
+  const firstStep = Math.min(...histories.map((history) => history.firstStep));
+  const sums = new Map<number, number[]>();
+  for (const [step, ...counts] of histories.flatMap(({ rows }) => rows)) sums.set(step!, addTo(sums.get(step!) ?? [], counts));
+  const steps = Array.from({ length: HISTORY_STEPS }, (_, at) => Math.floor(nowMs / STEP_MS) - HISTORY_STEPS + at);
+  const rateOf = (at: number) => steps.map((step) => (step < firstStep ? null : round(((sums.get(step)?.[at] ?? 0) * 1000) / STEP_MS)));
+  const latencies = steps.map((step) => estimateLatency(boundsMs, sums.get(step)?.slice(RATE_COUNT) ?? []));
+  return {
+    stepMs: STEP_MS,
+    timesMs: steps.map((step) => (step + 1) * STEP_MS),
+    producedBytes: rateOf(0),
+    producedRecords: rateOf(1),
+    fetchedBytes: rateOf(2),
+    fetchedRecords: rateOf(3),
+    produceP50Ms: latencies.map((latency) => latency?.p50Ms ?? null),
+    produceP99Ms: latencies.map((latency) => latency?.p99Ms ?? null),
+  };
+}

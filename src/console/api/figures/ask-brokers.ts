@@ -1,0 +1,63 @@
+/** Asks all brokers for their figures at once. One that does not answer in time is named, and holds up nothing. */
+import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { Trouble } from "../../../base/trouble.ts";
+import type { ClientConnection } from "../../../client/client-connection.ts";
+import { expectNone } from "../../../client/client-troubles.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { askForFigures, type FigureQuestion, type FigureReport, readFigures } from "../../../protocol/figure-report.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../../protocol/messages/describe-cluster.ts";
+import type { MissingBroker } from "./figure-schemas.ts";
+
+const ANSWER_WITHIN_MS = 1_500;
+const NO_ANSWER = "it does not answer, or runs an earlier release";
+const NO_FIGURES = "it runs an earlier release";
+
+export interface BrokerAnswers {
+  /** Of the broker that has the HTTP request. Only it has a survey. */
+  readonly home: FigureReport;
+  /** By node id, with `home`. */
+  readonly reports: ReadonlyMap<number, FigureReport>;
+  readonly missing: MissingBroker[];
+}
+
+/** Undefined: `work` has ended with a Trouble, or is late. */
+export async function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<Result | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.schedule(ANSWER_WITHIN_MS, () => late.resolve(undefined));
+  try {
+    return await Promise.race([work, late.promise]);
+  } catch (error) {
+    if (error instanceof Trouble) return undefined;
+    throw error;
+  } finally {
+    timer.cancel();
+  }
+}
+
+export async function askBrokers(kafka: KafkaClient, question: FigureQuestion): Promise<BrokerAnswers> {
+  const { clock } = kafka.options;
+  const ask = async (connection: ClientConnection, asked: FigureQuestion) => {
+    const answer = await connection.request(describeClusterApi, newDescribeClusterRequest({ unknownTaggedFields: askForFigures(asked) }));
+    expectNone(answer.errorCode, "the figures cannot be read", answer.errorMessage);
+    return answer;
+  };
+  const connection = await kafka.any();
+  const homeId = readVisitedNode(connection.place.host);
+  const first = await ask(connection, question);
+  const home = readFigures(first);
+  if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no figures`, retryable: true });
+  if (first.throttleTimeMs > 0) await clock.sleep(first.throttleTimeMs);
+  const otherIds = first.brokers.map(({ brokerId }) => brokerId).filter((id) => id !== homeId);
+  const askOther = async (id: number) => ask(await kafka.broker(id), { ...question, isSurveyed: false });
+  const answers = await Promise.all(otherIds.map((id) => tryInTime(clock, askOther(id))));
+  const reports = new Map([[homeId, home]]);
+  const missing: MissingBroker[] = [];
+  for (const [at, id] of otherIds.entries()) {
+    const answer = answers[at];
+    const report = answer && readFigures(answer);
+    if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_FIGURES });
+    else reports.set(id, report);
+  }
+  return { home, reports, missing };
+}

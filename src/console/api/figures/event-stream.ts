@@ -1,0 +1,86 @@
+/**
+ * Server-sent events that tell the present state again and again. A reader that is slow misses rounds, and is told how many.
+ * The console's application adds the heartbeats, and bounds the number of streams.
+ */
+import type { Clock } from "../../../base/clock.ts";
+
+export const ROUND_MS = 2_000;
+/** While so many rounds are unread, no more are made. */
+export const QUEUED_ROUNDS_MAX = 4;
+/** A reader that misses so many in a row is gone. */
+export const SKIPPED_ROUNDS_MAX = 60;
+
+export type ServerEvent = readonly [name: string, data: unknown];
+
+export interface EventStreamOptions {
+  readonly clock: Clock;
+  /** The reader has gone. */
+  readonly signal: AbortSignal;
+  /** Called when the reader first asks for bytes. `ended` aborts when the stream ends. Returns what makes the events of a round. */
+  readonly begin: (ended: AbortSignal) => () => Promise<readonly ServerEvent[]>;
+  /** Asked before a round is made, and before it is sent. An event ends the stream. */
+  readonly findEnd: () => ServerEvent | undefined;
+  readonly rounds: number;
+}
+
+const encode = (events: readonly ServerEvent[]): string =>
+  events.map(([name, data]) => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`).join("");
+
+export function openEventStream(options: EventStreamOptions): ReadableStream<Uint8Array> {
+  const { clock, begin, findEnd, rounds } = options;
+  const ending = new AbortController();
+  const ended = AbortSignal.any([ending.signal, options.signal]);
+  const queue: string[] = [];
+  let isStarted = false;
+  let wake = (): void => {};
+  let isCancelled = false;
+  const push = (text: string): void => {
+    queue.push(text);
+    wake();
+  };
+  const run = async (): Promise<void> => {
+    const makeRound = begin(ended);
+    for (let round = 1, skipped = 0; !ended.aborted && skipped < SKIPPED_ROUNDS_MAX && findEnd() === undefined; round++) {
+      if (queue.length >= QUEUED_ROUNDS_MAX) skipped++;
+      else {
+        push(encode([...(skipped > 0 ? [["skipped", { events: skipped }] as const] : []), ...(await makeRound())]));
+        skipped = 0;
+      }
+      if (round >= rounds) return;
+      await clock.sleep(ROUND_MS, ended).catch(() => {});
+    }
+  };
+  const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
+    isStarted = true;
+    run()
+      .catch((error: unknown) => controller.error(error))
+      .finally(() => {
+        ending.abort();
+        wake();
+      });
+  };
+  return new ReadableStream<Uint8Array>(
+    {
+      async pull(controller) {
+        if (!isStarted) start(controller);
+        if (queue.length === 0 && !ended.aborted) {
+          const news = Promise.withResolvers<void>();
+          wake = news.resolve;
+          await news.promise;
+        }
+        if (isCancelled) return;
+        const end = findEnd();
+        const text = end === undefined ? queue.shift() : encode([end]);
+        if (text !== undefined) controller.enqueue(Buffer.from(text));
+        if (text !== undefined && end === undefined) return;
+        ending.abort();
+        controller.close();
+      },
+      cancel() {
+        isCancelled = true;
+        ending.abort();
+      },
+    },
+    { highWaterMark: 0 },
+  );
+}

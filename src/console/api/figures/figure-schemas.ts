@@ -1,0 +1,48 @@
+/** Live figures, as all parts of the API show them. */
+import { z } from "@hono/zod-openapi";
+import { TopicName } from "../api-router.ts";
+
+const rate = z.number().openapi({ description: "A second, as the mean of the last 10 seconds." });
+
+export const Rates = z.object({ producedBytes: rate, producedRecords: rate, fetchedBytes: rate, fetchedRecords: rate }).openapi("Rates");
+export type Rates = z.infer<typeof Rates>;
+
+const storedBytes = z.number().openapi({ description: "Of record batches in the object store and in WALs, before Weir's compression." });
+
+export const TopicFigures = z.object({ ...Rates.shape, storedBytes }).openapi("TopicFigures");
+export type TopicFigures = z.infer<typeof TopicFigures>;
+
+export const NamedTopicFigures = z.object({ name: TopicName, ...TopicFigures.shape }).openapi("NamedTopicFigures");
+export type NamedTopicFigures = z.infer<typeof NamedTopicFigures>;
+
+export const MissingBroker = z
+  .object({ id: z.number().int(), reason: z.string() })
+  .openapi("MissingBroker", { description: "A broker whose share the figures lack." });
+export type MissingBroker = z.infer<typeof MissingBroker>;
+
+export const Latency = z
+  .object({ p50Ms: z.number(), p99Ms: z.number() })
+  .openapi({ description: "Of the Produce requests of the last 10 seconds, estimated from the buckets of weir_request_seconds." });
+export type Latency = z.infer<typeof Latency>;
+
+const column = z.array(z.number().nullable());
+
+export const History = z
+  .object({
+    stepMs: z.number(),
+    timesMs: z.array(z.number()).openapi({ description: "The end of each step." }),
+    producedBytes: column,
+    producedRecords: column,
+    fetchedBytes: column,
+    fetchedRecords: column,
+    produceP50Ms: column,
+    produceP99Ms: column,
+    missing: z.array(MissingBroker),
+  })
+  .openapi("History", { description: "The last hour in columns of equal length. Rates are a second. Null stands for an unknown value." });
+export type History = z.infer<typeof History>;
+
+export const TopicsEvent = z
+  .object({ atMs: z.number(), topics: z.array(NamedTopicFigures), missing: z.array(MissingBroker) })
+  .openapi("TopicsEvent");
+export type TopicsEvent = z.infer<typeof TopicsEvent>;

@@ -1,0 +1,125 @@
+/** What the console asks each broker for its live figures: a tagged field of DescribeCluster, as in `broker-report.ts`. */
+import type { NamedPartition } from "./balance-report.ts";
+import type { UnknownTaggedField } from "./field-types.ts";
+import { findData, readJson, type Tagged, tagJson } from "./own-tags.ts";
+
+const TAG = 10_110;
+const QUESTION_BYTES_MAX = 256 * 1024;
+
+/** A step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
+export const STEP_MS = 10_000;
+export const HISTORY_STEPS = 360;
+
+export interface FigureQuestion {
+  /** Whose rows are wanted. */
+  readonly topics?: "all" | "busiest" | readonly string[] | undefined;
+  /** Also what every broker knows from the metadata log. One broker is asked for it. */
+  readonly isSurveyed?: boolean | undefined;
+  readonly hasMoves?: boolean | undefined;
+  /** Of a topic, or with null of all that the client may describe. */
+  readonly history?: string | null | undefined;
+}
+
+/** Produced bytes, produced records, fetched bytes and fetched records, each a second. */
+export type RateFields = readonly number[];
+
+export interface TopicRowFields {
+  readonly name: string;
+  readonly rates: RateFields;
+  /** In the object store, of all its partitions. */
+  readonly uploadedBytes: number;
+  /** Only in this broker's WAL. */
+  readonly tailBytes: number;
+}
+
+/** Of the topics that the client may describe. Internal topics are left out. */
+export interface SurveyFields {
+  readonly clusterId: string;
+  readonly topics: number;
+  readonly partitions: number;
+  readonly offlinePartitions: number;
+  readonly uploadedBytes: number;
+}
+
+export interface MoveFields {
+  readonly state: "waiting" | "running" | "done";
+  /** Wall time of its end. */
+  readonly atMs: number | null;
+  /** Null: the controller chooses a broker for each partition. */
+  readonly to: number | null;
+  readonly why: string;
+  readonly count: number;
+  /** The first few. */
+  readonly partitions: readonly NamedPartition[];
+  readonly pauseMs: number | null;
+}
+
+export interface VitalFields {
+  readonly version: string;
+  /** As /readyz has them. */
+  readonly problems: readonly string[];
+  readonly warnings: readonly string[];
+  readonly connections: number;
+  readonly walUsedBytes: number;
+  readonly walCapacityBytes: number;
+  /** Upper bounds of the latency buckets. One more bucket has no bound. */
+  readonly latencyBoundsMs: readonly number[];
+  /** Recent Produce requests in each bucket. */
+  readonly latencies: readonly number[];
+  readonly moves: readonly MoveFields[];
+}
+
+export interface HistoryFields {
+  /** Nothing is known of earlier steps. */
+  readonly firstStep: number;
+  /** The steps with traffic: the step, its four counts, and perhaps the requests in each latency bucket. */
+  readonly rows: readonly (readonly number[])[];
+}
+
+/** Everything about topics is filtered by the client's rights before it is added up. */
+export interface FigureReport {
+  /** Without internal topics. */
+  readonly rates: RateFields;
+  readonly tailBytes: number;
+  readonly topics: readonly TopicRowFields[];
+  readonly survey?: SurveyFields | undefined;
+  /** Only with DESCRIBE on the cluster. */
+  readonly vitals?: VitalFields | undefined;
+  readonly history?: HistoryFields | undefined;
+}
+
+export function askForFigures(question: FigureQuestion): UnknownTaggedField[] {
+  return tagJson(TAG, question);
+}
+
+/** Any client can send the field. Undefined: it is absent, or no question. */
+export function readFigureQuestion(request: Tagged): FigureQuestion | undefined {
+  if ((findData(request, TAG)?.length ?? Number.POSITIVE_INFINITY) > QUESTION_BYTES_MAX) return undefined;
+  try {
+    const { topics, isSurveyed, hasMoves, history } = readJson<Record<string, unknown> | null>(request, TAG) ?? {};
+    const names = Array.isArray(topics) ? topics.filter((name) => typeof name === "string") : undefined;
+    return {
+      topics: topics === "all" || topics === "busiest" ? topics : names,
+      isSurveyed: isSurveyed === true,
+      hasMoves: hasMoves === true,
+      history: history === null || typeof history === "string" ? history : undefined,
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+export function tagFigures(report: FigureReport): UnknownTaggedField[] {
+  return tagJson(TAG, report);
+}
+
+/** Undefined: the server does not know the tag. */
+export function readFigures(response: Tagged): FigureReport | undefined {
+  return readJson(response, TAG);
+}
+
+/** Adds `values` to `sum`, which grows as needed. */
+export function addTo(sum: number[], values: ArrayLike<number>): number[] {
+  for (let at = 0; at < values.length; at++) sum[at] = (sum[at] ?? 0) + values[at]!;
+  return sum;
+}
