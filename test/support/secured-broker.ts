@@ -34,7 +34,11 @@ export class SecuredBroker {
       "super.users": `User:${ROOT}`,
       ...more,
     };
-    const args = [ROOT, ...users].flatMap((user) => ["--add-scram", `SCRAM-SHA-512=[name=${user},password=${passwordOf(user)}]`]);
+    const args = [ROOT, ...users].flatMap((user) => {
+      const file = join(folder.path, `${user}.password`);
+      writeFileSync(file, passwordOf(user), { mode: 0o600 });
+      return ["--add-scram", `SCRAM-SHA-512=[name=${user},password-file=${file}]`];
+    });
     return new SecuredBroker(folder, await WeirProcess.start({ folder: folder.path, kafkaPort, settings, args }));
   }
 
