@@ -1,6 +1,105 @@
-/** The page "Access". */
-import { PageHeader } from "../kit/kit.ts";
+/** The page "Access": users, roles, ACLs and quotas, and the rules that are in force. */
+import type { AccessRules } from "../../api/rights/rights-schemas.ts";
+import { Await, Badge, Card, Command, Empty, Notice, PageHeader, useApi } from "../kit/kit.ts";
+import { Acls } from "./acls.tsx";
+import { Quotas } from "./quotas.tsx";
+import { Roles } from "./roles.tsx";
+import { Users } from "./users.tsx";
+import "./access.css";
+
+const SECTIONS = [
+  { name: "users", label: "Users", View: Users, needsAcls: false },
+  { name: "roles", label: "Roles", View: Roles, needsAcls: true },
+  { name: "acls", label: "ACLs", View: Acls, needsAcls: true },
+  { name: "quotas", label: "Quotas", View: Quotas, needsAcls: false },
+];
+
+const STATES = {
+  off: ["neutral", "ACLs are off"],
+  "log-only": ["warning", "ACLs only log"],
+  enforced: ["ok", "ACLs are enforced"],
+} as const;
 
 export function AccessPage({ section = "users" }: { section?: string }) {
-  return <PageHeader title={section} />;
+  const loaded = useApi<AccessRules>("/access");
+  const current = SECTIONS.find(({ name }) => name === section);
+  const state = loaded.data && STATES[loaded.data.acls];
+  return (
+    <>
+      <PageHeader
+        title="Access"
+        description="Who can log in, what they may do, and how much."
+        badges={
+          state && (
+            <Badge dot tone={state[0]}>
+              {state[1]}
+            </Badge>
+          )
+        }
+        tabs={SECTIONS.map(({ name, label }) => ({ href: `/access/${name}`, label, isCurrent: name === section }))}
+      />
+      <Await loaded={loaded}>
+        {(rules) => {
+          if (current === undefined) return <Empty icon="search" title="There is no page at this address" />;
+          if (current.needsAcls && rules.acls === "off") return <WithoutAcls rules={rules} />;
+          return (
+            <>
+              {current.needsAcls && <Exceptions rules={rules} />}
+              <current.View rules={rules} onRightsChange={loaded.reload} />
+            </>
+          );
+        }}
+      </Await>
+    </>
+  );
+}
+
+function Exceptions({ rules }: { rules: AccessRules }) {
+  return (
+    <>
+      {rules.acls === "log-only" && (
+        <Notice tone="warning" title="Nothing is refused">
+          With <code>authorizer.log.only</code>, the log has <code>acl.would-refuse</code> for whatever ACLs would refuse.
+        </Notice>
+      )}
+      {rules.isAllowedWithoutAcl && (
+        <Notice title="A resource without ACLs is open to everybody">
+          Its first ACL closes it for everybody else. The setting is <code>allow.everyone.if.no.acl.found</code>.
+        </Notice>
+      )}
+    </>
+  );
+}
+
+function WithoutAcls({ rules }: { rules: AccessRules }) {
+  return (
+    <Card
+      title="Everybody may do everything"
+      description={`This broker has no authorizer. Whoever ${rules.hasLogins ? "has logged in" : "reaches a listener"} can read, write and delete all topics and groups.`}
+    >
+      <ol class="access-steps">
+        <li>
+          <a href="/access/users">Create a user</a> for yourself, for example <code>admin</code>.
+        </li>
+        {!rules.hasLogins && (
+          <li>
+            Give the brokers a listener with a login, such as <code>SASL_SSL</code>. Without a login, a client is{" "}
+            <code>User:ANONYMOUS</code>.
+          </li>
+        )}
+        <li>
+          Restart each broker with these settings. Nothing is refused yet.
+          <Command text="authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer" />
+          <Command text="super.users=User:admin" />
+          <Command text="authorizer.log.only=true" />
+        </li>
+        <li>
+          Grant roles here until the log has no new <code>acl.would-refuse</code> lines.
+        </li>
+        <li>
+          Restart each broker without <code>authorizer.log.only</code>.
+        </li>
+      </ol>
+    </Card>
+  );
 }

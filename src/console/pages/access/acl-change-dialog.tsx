@@ -1,0 +1,108 @@
+/** Every change of ACLs goes through this dialog. It shows a dry run, and warns before visitors take away their own rights. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { AclChange, AclRow } from "../../api/rights/rights-schemas.ts";
+import { api, Checkbox, ErrorNotice, FormDialog, formatCount, Notice, TextField, toast, UserText, useApi, useLoad } from "../kit/kit.ts";
+
+const TYPING_PAUSE_MS = 200;
+
+export const RESOURCES: Readonly<Record<AclRow["resource"], string>> = {
+  TOPIC: "Topic",
+  GROUP: "Group",
+  CLUSTER: "Cluster",
+  TRANSACTIONAL_ID: "Transactional id",
+  DELEGATION_TOKEN: "Delegation token",
+  USER: "User",
+};
+
+export const toPrincipal = (user: string): string => (user.startsWith("User:") ? user : `User:${user}`);
+
+export function UserField({ value, onChange }: { value: string; onChange: (value: string) => void }) {
+  const users = useApi<{ items: { name: string }[] }>("/access/users", { query: { limit: 1000 } });
+  const suggestions = users.data?.items.map(({ name }) => name) ?? [];
+  const hint = "Also the name in a certificate or a token. * stands for all users.";
+  return <TextField label="User" required {...{ value, onChange, suggestions, hint }} />;
+}
+
+export function Resource({ acl: { resource, name, pattern } }: { acl: AclRow }) {
+  if (resource === "CLUSTER") return <>Cluster</>;
+  if (name === "*" && pattern === "LITERAL") return <>All {RESOURCES[resource].toLowerCase()}s</>;
+  return (
+    <>
+      {pattern === "PREFIXED" ? `${RESOURCES[resource]}s that begin with` : RESOURCES[resource]} <UserText mono text={name} />
+    </>
+  );
+}
+
+interface AclChangeDialogProps {
+  title: string;
+  submitLabel: string;
+  path: string;
+  /** Undefined while the form is incomplete. */
+  body: object | undefined;
+  isRemoval?: boolean;
+  onDone: () => void;
+  onClose: () => void;
+  children?: ComponentChildren;
+}
+
+export function AclChangeDialog({ path, body, isRemoval = false, onDone, children, ...dialog }: AclChangeDialogProps) {
+  const key = JSON.stringify(body);
+  const [acceptedKey, setAcceptedKey] = useState<string>();
+  const dryRun = useLoad(
+    async (signal) => {
+      if (body === undefined) return undefined;
+      if (!isRemoval) await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+      return { key, ...(await api<AclChange>(path, { body: { ...body, dryRun: true }, signal })) };
+    },
+    [key],
+  );
+  const change = dryRun.error === undefined ? dryRun.data : undefined;
+  const isReady =
+    change !== undefined && change.key === key && change.acls.length > 0 && (change.ownLoss === "none" || acceptedKey === key);
+  const submit = async () => {
+    const { acls } = await api<AclChange>(path, { body });
+    toast(`${formatCount(acls.length, "ACL")} ${isRemoval ? "removed" : "added"}`);
+    onDone();
+  };
+  return (
+    <FormDialog {...dialog} danger={isRemoval} canSubmit={isReady} onSubmit={submit}>
+      {children}
+      <div class="stack" aria-live="polite">
+        <ErrorNotice error={dryRun.error} />
+        {change && <Preview acls={change.acls} verb={isRemoval ? "Removes" : "Adds"} />}
+        {change?.warnings.map((warning) => (
+          <Notice key={warning} tone="warning">
+            <UserText text={warning} />
+          </Notice>
+        ))}
+        {change && change.ownLoss !== "none" && (
+          <Notice tone="warning" title={change.ownLoss === "control" ? "You will lock yourself out" : "You will lose rights of your own"}>
+            {change.ownLoss === "control" && <p>You can no longer change ACLs then. Only another admin or a super user can undo this.</p>}
+            <Checkbox label="Give up my access" value={acceptedKey === key} onChange={(isOn) => setAcceptedKey(isOn ? key : undefined)} />
+          </Notice>
+        )}
+      </div>
+    </FormDialog>
+  );
+}
+
+function Preview({ acls, verb }: { acls: readonly AclRow[]; verb: string }) {
+  const byPattern = Map.groupBy(acls, ({ resource, pattern, name }) => `${resource} ${pattern} ${name}`);
+  return (
+    <div class="access-preview">
+      <p class="strong">
+        {verb} {formatCount(acls.length, "ACL")}
+      </p>
+      {[...byPattern].map(([key, same]) => (
+        <p key={key}>
+          <Resource acl={same[0]!} />
+          <br />
+          <span class="small muted">
+            {same[0]!.permission === "DENY" ? "Deny" : "Allow"} {same.map(({ operation }) => operation).join(", ")}
+          </span>
+        </p>
+      ))}
+    </div>
+  );
+}

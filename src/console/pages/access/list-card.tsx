@@ -1,0 +1,63 @@
+/** What the four lists of the page share: a search, a table, its pages, and a button that adds a row. */
+import type { ComponentChildren } from "preact";
+import type { AccessRules } from "../../api/rights/rights-schemas.ts";
+import { Await, Button, Card, type Column, Empty, Pager, type Query, SearchField, Table, useApi, useList } from "../kit/kit.ts";
+
+export interface SectionProps {
+  rules: AccessRules;
+  /** The visitor's own rights may have changed. */
+  onRightsChange: () => void;
+}
+
+export function useRows<Row>(path: string, filters: Query = {}) {
+  const list = useList();
+  const { search, skip, limit } = list;
+  const loaded = useApi<{ items: Row[]; total: number }>(path, { query: { search, skip, limit, ...filters }, refreshMs: 10_000 });
+  return { list, loaded, isFiltered: skip > 0 || [search, ...Object.values(filters)].some(Boolean) };
+}
+
+interface ListCardProps<Row> {
+  /** "users" */
+  things: string;
+  rows: ReturnType<typeof useRows<Row>>;
+  columns: readonly Column<Row>[];
+  /** False: the visitor may not. */
+  add: { label: string; onClick: () => void } | false;
+  filters?: ComponentChildren;
+  /** What it means that there are none. */
+  children: ComponentChildren;
+}
+
+export function ListCard<Row>({ things, rows: { list, loaded, isFiltered }, columns, add, filters, children }: ListCardProps<Row>) {
+  const empty = isFiltered ? (
+    <Empty icon="search" title={`No ${things} match`} />
+  ) : (
+    <Empty icon="access" title={`No ${things} yet`}>
+      {children}
+    </Empty>
+  );
+  const actions = (
+    <>
+      <SearchField label={`Search ${things}`} value={list.search} onChange={list.setSearch} />
+      {filters}
+      <span class="grow" />
+      {add && (
+        <Button kind="primary" icon="plus" onClick={add.onClick}>
+          {add.label}
+        </Button>
+      )}
+    </>
+  );
+  return (
+    <Card flush actions={actions}>
+      <Await loaded={loaded}>
+        {({ items, total }) => (
+          <>
+            <Table label={things} columns={columns} rows={items} rowKey={(row) => JSON.stringify(row)} empty={empty} />
+            <Pager paging={list} total={total} />
+          </>
+        )}
+      </Await>
+    </Card>
+  );
+}

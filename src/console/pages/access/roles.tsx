@@ -1,0 +1,128 @@
+/** Who has which role. */
+import { useState } from "preact/hooks";
+import type { AccessRules, RoleEdit, RoleRow } from "../../api/rights/rights-schemas.ts";
+import { Badge, Button, type Column, Select, TextArea, toSentence, toVisibleText, UserText, withQuery } from "../kit/kit.ts";
+import { AclChangeDialog, RESOURCES, toPrincipal, UserField } from "./acl-change-dialog.tsx";
+import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
+
+const NAMES_SHOWN = 5;
+
+function Names({ names }: { names: readonly string[] }) {
+  if (names.length === 0) return <span class="muted">–</span>;
+  return (
+    <ul class="access-list">
+      {names.slice(0, NAMES_SHOWN).map((name) => (
+        <li key={name}>{name === "*" ? "All" : <UserText mono text={name} />}</li>
+      ))}
+      {names.length > NAMES_SHOWN && <li class="muted">and {names.length - NAMES_SHOWN} more</li>}
+    </ul>
+  );
+}
+
+const COLUMNS: readonly Column<RoleRow>[] = [
+  {
+    title: "Principal",
+    cell: ({ principal }) => (
+      <a href={withQuery("/access/acls", { search: principal })}>
+        <UserText text={principal} />
+      </a>
+    ),
+  },
+  { title: "Role", cell: ({ role }) => (role === null ? <span class="muted">Other ACLs</span> : <Badge>{role}</Badge>) },
+  { title: "Topics", cell: ({ topics }) => <Names names={topics} /> },
+  { title: "Groups", wide: true, cell: ({ groups }) => <Names names={groups} /> },
+  { title: "Transactional ids", wide: true, cell: ({ transactionalIds }) => <Names names={transactionalIds} /> },
+];
+
+export function Roles({ rules, onRightsChange }: SectionProps) {
+  const rows = useRows<RoleRow>("/access/roles");
+  const [task, setTask] = useState<RoleRow | "grant">();
+  const ends = {
+    onClose: () => setTask(undefined),
+    onDone: () => {
+      rows.loaded.reload();
+      onRightsChange();
+    },
+  };
+  const revoke = (row: RoleRow) =>
+    row.role && (
+      <Button
+        kind="quiet"
+        small
+        icon="trash"
+        label={`Revoke ${row.role} from ${toVisibleText(row.principal)}`}
+        onClick={() => setTask(row)}
+      />
+    );
+  return (
+    <>
+      <ListCard
+        things="roles"
+        rows={rows}
+        columns={rules.mayChangeRights ? [...COLUMNS, { title: "", cell: revoke }] : COLUMNS}
+        add={rules.mayChangeRights && { label: "Grant role", onClick: () => setTask("grant") }}
+      >
+        A role stands for the ACLs that one kind of user needs, such as a producer or a consumer.
+      </ListCard>
+      {task === "grant" && <GrantDialog roles={rules.roles} {...ends} />}
+      {typeof task === "object" && (
+        <AclChangeDialog
+          title={`Revoke ${task.role} from ${task.principal}?`}
+          submitLabel="Revoke"
+          isRemoval
+          path="/access/roles/revoke"
+          body={{ role: task.role, principal: task.principal }}
+          {...ends}
+        >
+          <p>ACLs that another role of this user needs are kept.</p>
+        </AclChangeDialog>
+      )}
+    </>
+  );
+}
+
+/** One name a line. */
+function parseNames(text: string) {
+  const names = text.split("\n").map((line) => line.trim());
+  return names
+    .filter(Boolean)
+    .map((name) => (name.length > 1 && name.endsWith("*") ? { name: name.slice(0, -1), pattern: "PREFIXED" } : { name }));
+}
+
+function GrantDialog({ roles, ...ends }: { roles: AccessRules["roles"]; onDone: () => void; onClose: () => void }) {
+  const [user, setUser] = useState("");
+  const [role, setRole] = useState<RoleEdit["role"]>("viewer");
+  const [texts, setTexts] = useState<Readonly<Record<string, string>>>({});
+  const { summary, takes, needs } = roles.find(({ name }) => name === role)!;
+  const scope = takes.flatMap((resource) => parseNames(texts[resource] ?? "").map((each) => ({ resource, ...each })));
+  const isComplete = !["", "User:"].includes(user) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
+  const body = isComplete ? { role, principal: toPrincipal(user), scope } : undefined;
+  return (
+    <AclChangeDialog title="Grant a role" submitLabel="Grant" path="/access/roles/grant" body={body} {...ends}>
+      <UserField value={user} onChange={setUser} />
+      <Select label="Role" options={roles.map(({ name }) => name)} hint={toSentence(summary)} value={role} onChange={setRole} />
+      {takes.length > 0 && (
+        <>
+          <div class="field-row">
+            {takes.map((resource) => (
+              <TextArea
+                key={resource}
+                label={`${RESOURCES[resource]}s`}
+                rows={2}
+                mono
+                required={needs.includes(resource)}
+                placeholder={needs.includes(resource) ? "required" : "optional"}
+                value={texts[resource] ?? ""}
+                onChange={(text) => setTexts((old) => ({ ...old, [resource]: text }))}
+              />
+            ))}
+          </div>
+          <p class="small muted">
+            One name a line. <code>orders-*</code> is a prefix, and <code>*</code> stands for all.
+            {needs.length === 0 && " Without any name, the role is for the whole cluster."}
+          </p>
+        </>
+      )}
+    </AclChangeDialog>
+  );
+}
