@@ -93,7 +93,7 @@ check("an admin creates a user, grants a role, sets a quota, adds an ACL, and is
   await button("Revoke").click();
   await page.getByText("Not allowed").waitFor();
   await button("Grant role").waitFor({ state: "detached" });
-  expect(await page.locator("main").innerText()).not.toContain("CN=a/b");
+  expect(await page.locator("main").textContent()).not.toContain("CN=a/b");
 });
 
 check("without an authorizer the page says what is in force, and how to turn ACLs on", async () => {
@@ -102,6 +102,6 @@ check("without an authorizer the page says what is in force, and how to turn ACL
   await using tab = await Tab.open(browser, `http://${weir.host}:${weir.httpPort}`);
   await tab.page.goto("/access/acls");
   await tab.page.getByText("Everybody may do everything").waitFor();
-  expect(await tab.page.locator("main").innerText()).toContain("authorizer.class.name=");
+  expect(await tab.page.locator("main").textContent()).toContain("authorizer.class.name=");
   await inspect(tab, "off");
 });

@@ -33,7 +33,7 @@ export function Users({ rules }: SectionProps) {
     {
       title: "Name",
       cell: ({ name }) => (
-        <span class="strong">
+        <span class="strong access-name">
           <UserText text={name} /> {isOwn(name) && <Badge tone="info">you</Badge>}
         </span>
       ),
