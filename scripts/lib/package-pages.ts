@@ -1,4 +1,4 @@
-/** The Markdown pages of a package. A link to a page that the package has leads there; any other relative link becomes its text. */
+/** The Markdown pages of a package. A link to a page that the package has leads there; any other relative link becomes its text. Pictures are left out. */
 import { readdirSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
 
@@ -8,11 +8,12 @@ export function placePages(root: string, readme: string, folder: string): Readon
   return new Map([["README.md", readme], ...names.sort().map((name) => [join("docs", name), join(folder, name)] as const)]);
 }
 
+const PICTURE = /^!\[[^\]]*\]\([^)\s]+\)\n+/gm;
 const LINK = /\[([^\]]+)\]\(([^)\s]+)\)/g;
 
 /** `path` is the page's own path in the checkout. */
 export function relinkPage(text: string, path: string, places: ReadonlyMap<string, string>): string {
-  return text.replace(LINK, (link, label: string, target: string) => {
+  return text.replace(PICTURE, "").replace(LINK, (link, label: string, target: string) => {
     if (/^(?:[a-z]+:|#)/.test(target)) return link;
     const [file = "", anchor] = target.split("#");
     const place = places.get(normalize(join(dirname(path), file)));

@@ -56,3 +56,10 @@ test("rooms by path", () => {
   expect(roomOf("src/storage/wal/x.ts")).toBe("storage");
   expect(roomOf("test/unit/x.ts")).toBeUndefined();
 });
+
+test("the console's pages and the broker share only types", () => {
+  const page = (text: string) => checkLayers([file("src/console/pages/a.tsx", text)]);
+  expect(page('import type {\n  A,\n} from "../api/a.ts";\nimport { b } from "./b.ts";')).toEqual([]);
+  expect(page('import type { B } from "./b.ts";\nimport { A } from "../api/a.ts";')).toHaveLength(1);
+  expect(checkLayers([file("src/console/a.ts", 'import { b } from "./pages/b.ts";')])).toHaveLength(1);
+});

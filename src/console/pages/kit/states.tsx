@@ -2,7 +2,8 @@
 import type { ComponentChildren } from "preact";
 import { ApiError } from "./api.ts";
 import { Button } from "./buttons.tsx";
-import type { Tone } from "./cards.tsx";
+import { Badge, type Tone } from "./cards.tsx";
+import { streamState } from "./events.ts";
 import { toSentence } from "./format.ts";
 import type { Loaded } from "./hooks.ts";
 import { Icon, type IconName } from "./icons.tsx";
@@ -14,6 +15,18 @@ export function Loading({ label = "Loading" }: { label?: string }) {
       <span class="spinner" />
       {label}
     </div>
+  );
+}
+
+const STREAM_LOOKS = { connecting: ["neutral", "Connecting"], live: ["ok", "Live"], lost: ["warning", "Reconnecting"] } as const;
+
+/** Whether the figures of the event stream are current. */
+export function LiveBadge() {
+  const [tone, label] = STREAM_LOOKS[streamState.value];
+  return (
+    <Badge dot tone={tone}>
+      {label}
+    </Badge>
   );
 }
 

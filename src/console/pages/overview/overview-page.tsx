@@ -1,6 +1,186 @@
-/** The page "Overview". */
-import { PageHeader } from "../kit/kit.ts";
+/** The first page: health, what needs attention, and the traffic of the last hour. */
+import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
+import {
+  Await,
+  Badge,
+  Card,
+  type Column,
+  Command,
+  Empty,
+  Facts,
+  formatByteRate,
+  formatBytes,
+  formatCompact,
+  formatCount,
+  formatDuration,
+  formatInteger,
+  formatPercent,
+  formatRate,
+  LinkButton,
+  LiveBadge,
+  PageHeader,
+  Stat,
+  Stats,
+  Table,
+  topicUrl,
+  UNKNOWN,
+  UserText,
+  useApi,
+  useServerEvent,
+} from "../kit/kit.ts";
+import { Health } from "./health.tsx";
+import { HistoryCharts } from "./history-charts.tsx";
+import "./overview.css";
+
+const TOPIC_COLUMNS: readonly Column<ClusterOverview["busiestTopics"][number]>[] = [
+  {
+    title: "Topic",
+    cell: ({ name }) => (
+      <a href={topicUrl(name)}>
+        <UserText text={name} truncate />
+      </a>
+    ),
+  },
+  { title: "Produced", numeric: true, cell: (topic) => formatByteRate(topic.producedBytes) },
+  { title: "Consumed", numeric: true, cell: (topic) => formatByteRate(topic.fetchedBytes) },
+  { title: "Records", numeric: true, wide: true, cell: (topic) => formatRate(topic.producedRecords) },
+];
+
+function Totals({ cluster: { totals, latency, counts } }: { cluster: ClusterOverview }) {
+  const records = (rate: number | undefined) => rate !== undefined && `${formatCompact(rate)} records/s`;
+  return (
+    <Stats>
+      <Stat label="Produced" value={formatByteRate(totals?.producedBytes)} hint={records(totals?.producedRecords)} />
+      <Stat label="Consumed" value={formatByteRate(totals?.fetchedBytes)} hint={records(totals?.fetchedRecords)} />
+      <Stat
+        label="Produce latency, p99"
+        value={formatDuration(latency?.p99Ms)}
+        hint={latency && `median ${formatDuration(latency.p50Ms)}`}
+      />
+      <Stat
+        label="Stored"
+        value={formatBytes(totals?.storedBytes)}
+        hint={counts.topics !== null && `in ${formatCount(counts.topics, "topic")}`}
+      />
+    </Stats>
+  );
+}
+
+function BusiestTopics({ topics }: { topics: ClusterOverview["busiestTopics"] }) {
+  const all = (
+    <LinkButton small href="/topics">
+      All topics
+    </LinkButton>
+  );
+  const empty = (
+    <Empty icon="topics" title="All topics are quiet">
+      A topic appears here while it is written or read.
+    </Empty>
+  );
+  return (
+    <Card flush title="Busiest topics" actions={all}>
+      <Table label="Busiest topics" columns={TOPIC_COLUMNS} rows={topics} rowKey={({ name }) => name} empty={empty} />
+    </Card>
+  );
+}
+
+function ClusterFacts({ cluster: { counts, wal, version, clusterId } }: { cluster: ClusterOverview }) {
+  const partitions = (
+    <span class="row">
+      {formatInteger(counts.partitions)}
+      {(counts.offlinePartitions ?? 0) > 0 && <Badge tone="danger">{formatInteger(counts.offlinePartitions)} offline</Badge>}
+    </span>
+  );
+  const all = (
+    <LinkButton small href="/brokers">
+      All brokers
+    </LinkButton>
+  );
+  return (
+    <Card title="Cluster" actions={all}>
+      <div class="overview-facts">
+        <Facts
+          items={[
+            ["Serving brokers", counts.brokers === null ? UNKNOWN : `${formatInteger(counts.servingBrokers)} of ${counts.brokers}`],
+            ["Connections", formatInteger(counts.connections)],
+            ["Topics", formatInteger(counts.topics)],
+            ["Partitions", partitions],
+            ["Fullest WAL", wal ? `${formatPercent(wal.usedBytes / wal.capacityBytes)} of ${formatBytes(wal.capacityBytes)}` : UNKNOWN],
+            ["Version", version],
+            ["Cluster id", clusterId ? <UserText text={clusterId} mono /> : UNKNOWN],
+          ]}
+        />
+      </div>
+    </Card>
+  );
+}
+
+function Welcome() {
+  const create = (
+    <LinkButton kind="primary" icon="plus" href="/topics?create=1">
+      Create a topic
+    </LinkButton>
+  );
+  return (
+    <Card>
+      <Empty icon="topics" title="Welcome to Weir" action={create}>
+        <div class="stack">
+          <p>
+            This cluster has no topics yet. Create one here, or send a first record with any Kafka client. Its traffic then appears on this
+            page.
+          </p>
+          <Command text="echo hello | weir produce greetings" />
+        </div>
+      </Empty>
+    </Card>
+  );
+}
+
+function Content({ cluster }: { cluster: ClusterOverview }) {
+  if (cluster.totals === null) {
+    return (
+      <Card>
+        <Empty icon="access" title="You may not see anything yet">
+          <div class="stack">
+            <p>Your user may describe neither the cluster nor a topic. An administrator can allow it:</p>
+            <Command text="weir acl grant viewer --user NAME" />
+          </div>
+        </Empty>
+      </Card>
+    );
+  }
+  return (
+    <>
+      <Health cluster={cluster} />
+      {cluster.counts.topics === 0 ? (
+        <>
+          <Welcome />
+          <ClusterFacts cluster={cluster} />
+        </>
+      ) : (
+        <>
+          <Totals cluster={cluster} />
+          <HistoryCharts />
+          <div class="columns">
+            <BusiestTopics topics={cluster.busiestTopics} />
+            <ClusterFacts cluster={cluster} />
+          </div>
+        </>
+      )}
+    </>
+  );
+}
 
 export function OverviewPage() {
-  return <PageHeader title="Overview" />;
+  // The request explains a refusal, which the stream cannot.
+  const first = useApi<ClusterOverview>("/cluster");
+  const live = useServerEvent<ClusterOverview>("cluster");
+  return (
+    <>
+      <PageHeader title="Overview" actions={<LiveBadge />} />
+      <Await loaded={live === undefined ? first : { ...first, data: live, error: undefined }}>
+        {(cluster) => <Content cluster={cluster} />}
+      </Await>
+    </>
+  );
 }
