@@ -1,24 +1,11 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
-import { expectNone } from "../../client/client-troubles.ts";
-import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
-import {
-  createTopicsApi,
-  newCreatableTopic,
-  newCreatableTopicConfig,
-  newCreateTopicsRequest,
-} from "../../protocol/messages/create-topics.ts";
-import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../protocol/messages/delete-topics.ts";
+import { Trouble } from "../../base/trouble.ts";
+import * as changes from "../../client/admin/topic-changes.ts";
 import { invalidValue, renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { readKnown, readLogBounds } from "./known-answers.ts";
-import { findZoneWarning } from "./topic-zones.ts";
-
-const TIMEOUT_MS = 30_000;
-/** Version 7 answers with the topic's id and partitions; 6 names topics as objects. */
-const CREATE_TOPICS_MIN_VERSION = 2;
-const DELETE_TOPICS_NAMED_STATES = 6;
+import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 
 export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<number> {
   const all = await client.retrying(() => client.topics(null));
@@ -47,24 +34,13 @@ export interface CreateTopicArguments {
 
 export async function createTopic({ client, output, print }: BrokerSession, args: CreateTopicArguments): Promise<number> {
   const configs = args.configs.map(parseTopicConfig);
-  const topic = newCreatableTopic({
-    name: args.name,
-    numPartitions: args.partitions ?? -1,
-    replicationFactor: args.replicationFactor ?? -1,
-    configs: configs.map(([name, value]) => newCreatableTopicConfig({ name, value })),
-  });
-  const result = await client.retrying(async () => {
-    const controller = await client.controller();
-    const answer = await controller.request(createTopicsApi, newCreateTopicsRequest({ topics: [topic], timeoutMs: TIMEOUT_MS }), {
-      min: CREATE_TOPICS_MIN_VERSION,
+  const result = await client
+    .retrying(() => changes.createTopic(client, { ...args, settings: configs }))
+    .catch((error: unknown) => {
+      if (args.ifNotExists && error instanceof Trouble && error.code === "topic-already-exists") return undefined;
+      throw error;
     });
-    const created = answer.topics[0];
-    if (args.ifNotExists && created?.errorCode === ErrorCodes.TOPIC_ALREADY_EXISTS) return undefined;
-    expectNone(created?.errorCode ?? -1, `topic ${args.name} was not created`, created?.errorMessage);
-    return created;
-  });
-  // The broker says -1 to a user who may not describe the topic's settings.
-  const partitions = result === undefined ? null : result.numPartitions > 0 ? result.numPartitions : (args.partitions ?? null);
+  const partitions = result?.partitions ?? null;
   const fields = {
     topic: args.name,
     created: result !== undefined,
@@ -75,7 +51,7 @@ export async function createTopic({ client, output, print }: BrokerSession, args
   const line = result === undefined ? `topic ${args.name} exists already\n` : `created topic ${args.name}${size}\n`;
   await print(output === "json" ? renderJson(fields) : line);
   const warning = result && (await findZoneWarning(client, configs));
-  if (warning !== undefined) writeLine(2, warning);
+  if (warning !== undefined) writeLine(2, `warning: ${warning}`);
   return 0;
 }
 
@@ -131,36 +107,14 @@ export async function describeTopics(session: BrokerSession, names: readonly str
 
 /** `ifExists`: a topic that does not exist is left out instead of a failure. */
 export async function deleteTopics({ client, output, print }: BrokerSession, names: readonly string[], ifExists: boolean): Promise<number> {
-  const answer = await client.retrying(async () => {
-    const controller = await client.controller();
-    const result = await controller.request(deleteTopicsApi, (version) =>
-      newDeleteTopicsRequest(
-        version >= DELETE_TOPICS_NAMED_STATES
-          ? { topics: names.map((name) => newDeleteTopicState({ name })), timeoutMs: TIMEOUT_MS }
-          : { topicNames: [...names], timeoutMs: TIMEOUT_MS },
-      ),
-    );
-    const responses = result.responses.filter((each) => !ifExists || each.errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
-    for (const each of responses) expectNone(each.errorCode, `topic ${each.name} was not deleted`, each.errorMessage);
-    return responses;
-  });
-  const deleted = answer.map((each) => each.name ?? "");
+  const deleted = await client.retrying(() => changes.deleteTopics(client, names, ifExists));
   await print(output === "json" ? renderJson({ deleted }) : deleted.map((name) => `deleted topic ${name}\n`).join(""));
   return 0;
 }
 
 /** `total`: the new number of partitions, as in Kafka's tool. */
 export async function addPartitions({ client, output, print }: BrokerSession, name: string, total: number): Promise<number> {
-  await client.retrying(async () => {
-    const controller = await client.controller();
-    const request = newCreatePartitionsRequest({
-      topics: [newCreatePartitionsTopic({ name, count: total, assignments: null })],
-      timeoutMs: TIMEOUT_MS,
-    });
-    const answer = await controller.request(createPartitionsApi, request);
-    const result = answer.results[0];
-    expectNone(result?.errorCode ?? -1, `partitions were not added to topic ${name}`, result?.errorMessage);
-  });
+  await client.retrying(() => changes.growTopic(client, name, total));
   await print(output === "json" ? renderJson({ topic: name, partitions: total }) : `topic ${name} has ${total} partitions\n`);
   return 0;
 }

@@ -25,7 +25,8 @@ export function makeRouter(): ApiRouter {
     defaultHook(result) {
       if (result.success) return;
       const reasons = result.error.issues.slice(0, 5).map(({ path, message }) => `${path.join(".") || result.target}: ${message}`);
-      throw new ApiProblem(400, "invalid-request", reasons.join("; "));
+      const field = result.error.issues[0]?.path.join(".");
+      throw new ApiProblem(400, "invalid-request", reasons.join("; "), field ? { field } : {});
     },
   });
 }
@@ -58,6 +59,7 @@ export const Problem = z
     code: z.string().openapi({ description: "Stable. For Kafka's errors, their name.", example: "unknown-topic-or-partition" }),
     message: z.string(),
     remedy: z.string().optional(),
+    field: z.string().optional().openapi({ description: "The input at fault, as a path.", example: "settings.retention.ms" }),
   })
   .openapi("Problem");
 

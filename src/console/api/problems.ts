@@ -10,13 +10,16 @@ export class ApiProblem extends Error {
   readonly status: number;
   readonly code: string;
   readonly remedy: string | undefined;
+  /** The input at fault, as a path: "settings.retention.ms". */
+  readonly field: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
 
-  constructor(status: number, code: string, message: string, more: { remedy?: string; headers?: Record<string, string> } = {}) {
+  constructor(status: number, code: string, message: string, more: { remedy?: string; field?: string; headers?: Record<string, string> } = {}) {
     super(message);
     this.status = status;
     this.code = code;
     this.remedy = more.remedy;
+    this.field = more.field;
     this.headers = more.headers ?? {};
   }
 }
@@ -45,6 +48,6 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
 }
 
 export function answerProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">): Response {
-  const { status, code, message, remedy, headers } = toProblem(error, services);
-  return Response.json({ code, message, remedy }, { status, headers });
+  const { status, code, message, remedy, field, headers } = toProblem(error, services);
+  return Response.json({ code, message, remedy, field }, { status, headers });
 }

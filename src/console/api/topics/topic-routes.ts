@@ -1,25 +1,172 @@
-/** The routes for topics. */
-import { createRoute, z } from "@hono/zod-openapi";
-import { type ApiRouter, answers, PageQuery, PROBLEMS, pageOf, TopicName } from "../api-router.ts";
+/** The routes that list, describe, create, fork and delete topics. */
+import { createRoute } from "@hono/zod-openapi";
+import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
+import { createFork } from "../../../client/admin/fork.ts";
+import { createTopic, deleteTopics } from "../../../client/admin/topic-changes.ts";
+import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
+import { LATEST } from "../../../client/consumer.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { readTopicFigures } from "../figures/read-figures.ts";
+import { addPartitionRoutes, readTopic } from "./partition-routes.ts";
+import { addSettingRoutes } from "./setting-routes.ts";
+import { listTopics, quietRights } from "./topic-list.ts";
+import { change } from "./topic-problems.ts";
+import {
+  CreatedFork,
+  CreatedTopic,
+  NewFork,
+  NewTopic,
+  TopicDetail,
+  TopicList,
+  TopicPath,
+  TopicPrice,
+  TopicQuery,
+} from "./topic-schemas.ts";
 
-export const TopicRow = z.object({ name: TopicName, partitions: z.number().int() }).openapi("TopicRow");
-export type TopicRow = z.infer<typeof TopicRow>;
+const tags = ["Topics"];
+const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
 
 export function addTopicRoutes(api: ApiRouter): void {
+  addReads(api);
+  addChanges(api);
+  addPartitionRoutes(api);
+  addSettingRoutes(api);
+}
+
+function addReads(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "get",
       path: "/topics",
       operationId: "listTopics",
       summary: "List the topics that the visitor may describe",
-      request: { query: PageQuery },
-      responses: { 200: answers(pageOf(TopicRow), "By name."), ...PROBLEMS },
+      tags,
+      request: { query: TopicQuery },
+      responses: { 200: answers(TopicList, "Topics with equal figures are in order of name."), ...PROBLEMS },
+    }),
+    async (context) => context.json(await listTopics(context.var, context.req.valid("query")), 200),
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/topics/{topic}",
+      operationId: "getTopic",
+      summary: "Describe a topic",
+      tags,
+      request: { params: TopicPath },
+      responses: { 200: answers(TopicDetail, "Its size, its rates, and what the visitor may do with it."), ...PROBLEMS },
     }),
     async (context) => {
-      const { search = "", skip, limit } = context.req.valid("query");
-      const found = (await context.var.kafka.topics(null)).filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()));
-      const items = found.slice(skip, skip + limit).map(({ name, partitions }) => ({ name, partitions: partitions.length }));
-      return context.json({ items, total: found.length }, 200);
+      const { kafka } = context.var;
+      const { name, topicId, isInternal, partitions } = await readTopic(kafka, context.req.valid("param").topic);
+      const figures = await readTopicFigures(kafka, [name]);
+      const may = quietRights(context.var);
+      const onTopic = (operation: Operation): boolean => may(operation, AclResource.TOPIC, name);
+      const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
+      const allowed = {
+        read: onTopic(Operation.READ),
+        write: onTopic(Operation.WRITE),
+        delete: onTopic(Operation.DELETE) || onCluster(Operation.DELETE),
+        deleteRecords: onTopic(Operation.DELETE),
+        addPartitions: onTopic(Operation.ALTER),
+        describeSettings: onTopic(Operation.DESCRIBE_CONFIGS),
+        changeSettings: onTopic(Operation.ALTER_CONFIGS),
+        price: onCluster(Operation.DESCRIBE),
+      };
+      const about = { name, id: topicId, isInternal, partitions: partitions.length };
+      return context.json({ ...about, ...figures.get(name), allowed, missing: [...figures.missing] }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/topics/{topic}/price",
+      operationId: "getTopicPrice",
+      summary: "Estimate what a topic costs in the object store for a month",
+      description: "It needs DESCRIBE on the cluster.",
+      tags,
+      request: { params: TopicPath },
+      responses: { 200: answers(TopicPrice, "As `weir cluster cost` has it."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const { name } = await readTopic(kafka, context.req.valid("param").topic);
+      const { topics, elapsedSeconds } = sumCosts(await kafka.retrying(() => readCostReports(kafka)));
+      const { dollarsPerMonth = 0, objectBytes = 0 } = topics.find((topic) => topic.name === name) ?? {};
+      return context.json({ dollarsPerMonth, objectBytes, measuredSeconds: elapsedSeconds }, 200);
+    },
+  );
+}
+
+function addChanges(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/topics",
+      operationId: "createTopic",
+      summary: "Create a topic",
+      tags,
+      request: { body: body(NewTopic, "Settings have Kafka's names, and text as values.") },
+      responses: { 201: answers(CreatedTopic, "The topic exists."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const { name, partitions, settings: given = {} } = context.req.valid("json");
+      const settings = Object.entries(given);
+      const fields = { ...NAME_FIELDS, "invalid-partitions": "partitions", "policy-violation": "partitions" };
+      const created = await change(context.var, { fields, settings: Object.keys(given) }, () =>
+        createTopic(kafka, { name, partitions, settings }),
+      );
+      const warning = (await findZoneWarning(kafka, settings)) ?? null;
+      return context.json({ name, id: created.topicId, partitions: created.partitions, warning }, 201);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/topics/{topic}/forks",
+      operationId: "forkTopic",
+      summary: "Create a topic that begins with the records of this one",
+      description: "No record is copied. The fork has the partitions and the settings of its source.",
+      tags,
+      request: { params: TopicPath, body: body(NewFork, "Its settings go before those of the source.") },
+      responses: { 201: answers(CreatedFork, "The fork exists."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const source = context.req.valid("param").topic;
+      const { name, atMs, settings = {} } = context.req.valid("json");
+      const at = { kind: "place", timestamp: atMs === undefined ? LATEST : BigInt(atMs) } as const;
+      const wanted = { name, at, settings: Object.entries(settings), isUncleaned: false };
+      // An invalid name of the source must not be taken for one of the fork.
+      await readTopic(kafka, source);
+      const fork = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, async () =>
+        createFork(kafka, await readTopic(kafka, source), wanted),
+      );
+      const warning = fork.lacksSettings
+        ? `topic ${name} has none of the settings of ${source}, because this user may not describe them`
+        : ((await findZoneWarning(kafka, wanted.settings)) ?? null);
+      return context.json({ name, forkedAt: fork.forkedAt === undefined ? null : [...fork.forkedAt.values()].map(String), warning }, 201);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "delete",
+      path: "/topics/{topic}",
+      operationId: "deleteTopic",
+      summary: "Delete a topic with its records",
+      tags,
+      request: { params: TopicPath },
+      responses: { 204: { description: "The topic is gone. Its forks stay." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      await change(context.var, {}, () => deleteTopics(context.var.kafka, [context.req.valid("param").topic]));
+      return context.body(null, 204);
     },
   );
 }

@@ -11,8 +11,7 @@ import {
   type RecordPathFields,
   type TopicZoneFields,
   UNKNOWN_ZONE,
-} from "../../../protocol/cost-report.ts";
-import { renderBytes, renderDollars, renderFields, renderTable } from "../../output.ts";
+} from "../../protocol/cost-report.ts";
 
 export const GIGABYTE = 1e9;
 export const MONTH_MS = 30 * 86_400_000;
@@ -30,7 +29,7 @@ interface PairCost {
   dollarsPerMonth: number | null;
 }
 
-interface Relaying {
+export interface Relaying {
   readonly produced: RecordPathFields;
   readonly fetched: RecordPathFields;
   readonly parcelDollarsPerMonth: ByMode;
@@ -133,28 +132,4 @@ function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode
     return `${together} ${together === present ? "pays" : "would pay"} if all topics use it`;
   }
   return present === undefined ? "relaying would not pay" : `${present} does not pay`;
-}
-
-export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics }: ZoneCosts): string {
-  const fields = renderFields([
-    ["fees between zones per month", renderDollars(dollarsPerMonth)],
-    ...(uncountedBrokers === 0
-      ? []
-      : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack, or an earlier release)`] as const]),
-  ]);
-  const ofPairs = pairs
-    .filter(({ from, to }) => from !== to)
-    .map((pair) => [pair.from, pair.to, renderBytes(pair.clientBytes), renderBytes(pair.brokerBytes), renderDollars(pair.dollarsPerMonth)]);
-  const text = `${fields}\n${renderTable(["from", "to", "clients", "brokers", "per month"], ofPairs)}`;
-  if (topics.length === 0) return text;
-  const cellsOf = ({ produced, fetched, savedDollarsPerMonth: saved }: Relaying): string[] => {
-    const { local, crossed, relayed, unknown } = addPaths(produced, fetched);
-    return [...[local, crossed, relayed, unknown].map(renderBytes), renderDollars(saved.reads), renderDollars(saved.all)];
-  };
-  const rows = [
-    ...topics.map((topic) => [topic.name, topic.relay ?? "-", ...cellsOf(topic), topic.advice]),
-    ...(topics.length === 1 ? [] : [["(all topics)", "-", ...cellsOf(allTopics), ""]]),
-  ];
-  const header = ["topic", "relay", "local", "crossed", "relayed", "unknown", "reads saves", "all saves", "advice"];
-  return `${text}\n${renderTable(header, rows)}`;
 }

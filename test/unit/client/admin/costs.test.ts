@@ -1,7 +1,7 @@
 /** Dollars from requests, bytes and prices: every broker has its own time and prices. */
 import { expect, test } from "bun:test";
-import { sumCosts } from "../../../../../src/cli/remote/cost/cost-command.ts";
-import type { CostReportFields } from "../../../../../src/protocol/cost-report.ts";
+import { sumCosts } from "../../../../src/client/admin/costs.ts";
+import type { CostReportFields } from "../../../../src/protocol/cost-report.ts";
 
 const DAY_MS = 86_400_000;
 const REPORT: CostReportFields = {

@@ -1,12 +1,12 @@
-/** What the commands need of the topic setting `weir.zone`. */
+/** What the commands and the console need of the topic setting `weir.zone`. */
 import { Trouble } from "../../base/trouble.ts";
-import { ZONE_SETTING } from "../../client/admin/moves.ts";
-import type { KafkaClient } from "../../client/kafka-client.ts";
+import { ZONE_SETTING } from "./moves.ts";
+import type { KafkaClient } from "../kafka-client.ts";
 
 /** A warning if these settings name a zone without a broker. It is no error, because the zone may be empty only for now. */
 export async function findZoneWarning(
   client: KafkaClient,
-  settings: readonly (readonly [string, string | undefined])[],
+  settings: readonly (readonly [string, string | null | undefined])[],
 ): Promise<string | undefined> {
   const zone = settings.findLast(([name]) => name === ZONE_SETTING)?.[1]?.trim();
   if (!zone) return undefined;
@@ -14,7 +14,7 @@ export async function findZoneWarning(
     const racks = new Set((await client.metadata([])).brokers.flatMap(({ rack }) => rack ?? []));
     if (racks.has(zone)) return undefined;
     const known = racks.size === 0 ? "No broker has one." : `The zones are ${JSON.stringify([...racks].sort())}.`;
-    return `warning: no running broker has the broker.rack ${JSON.stringify(zone)}, so the topic's partitions may be in any zone. ${known}`;
+    return `no running broker has the broker.rack ${JSON.stringify(zone)}, so the topic's partitions may be in any zone. ${known}`;
   } catch (error) {
     // The settings have been stored, so the command has succeeded.
     if (error instanceof Trouble) return undefined;

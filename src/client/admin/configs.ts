@@ -1,0 +1,76 @@
+/** Reads and changes the settings of a topic, a broker or a group. Each function tries once, and rejects with a Trouble. */
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
+import {
+  incrementalAlterConfigsApi,
+  newAlterableConfig,
+  newAlterConfigsResource,
+  newIncrementalAlterConfigsRequest,
+} from "../../protocol/messages/incremental-alter-configs.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+
+/** DescribeConfigsResponse.ConfigSource. */
+const SOURCES: Readonly<Record<number, string>> = {
+  1: "topic",
+  2: "dynamic broker",
+  3: "dynamic default",
+  4: "static broker",
+  5: "default",
+  8: "group",
+};
+const Operation = { SET: 0, DELETE: 1 } as const;
+
+export interface ConfigResource {
+  /** In messages: "topic orders". */
+  readonly title: string;
+  readonly resourceType: number;
+  readonly resourceName: string;
+}
+
+export interface DescribedConfig {
+  readonly name: string;
+  readonly value: string | null;
+  readonly source: string;
+  readonly isSensitive: boolean;
+  readonly isReadOnly: boolean;
+}
+
+/** What is set for one broker is asked of that broker. */
+function connect(client: KafkaClient, { resourceType, resourceName }: ConfigResource) {
+  return resourceType === ConfigResourceType.BROKER && /^\d{1,9}$/.test(resourceName) ? client.broker(Number(resourceName)) : client.any();
+}
+
+/** In order of name. */
+export async function readConfigs(client: KafkaClient, resource: ConfigResource): Promise<readonly DescribedConfig[]> {
+  const { title, resourceType, resourceName } = resource;
+  const resources = [newDescribeConfigsResource({ resourceType, resourceName, configurationKeys: null })];
+  const connection = await connect(client, resource);
+  const [answer] = (await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }))).results;
+  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, title, answer?.errorMessage);
+  return (answer?.configs ?? [])
+    .map((each) => ({
+      name: each.name,
+      value: each.isSensitive ? null : each.value,
+      source: SOURCES[each.configSource] ?? `source ${each.configSource}`,
+      isSensitive: each.isSensitive,
+      isReadOnly: each.readOnly,
+    }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** A value of null goes back to the default. All changes are made, or none. */
+export async function changeConfigs(
+  client: KafkaClient,
+  resource: ConfigResource,
+  changes: readonly (readonly [string, string | null])[],
+): Promise<void> {
+  const { title, resourceType, resourceName } = resource;
+  const configs = changes.map(([name, value]) =>
+    newAlterableConfig({ name, value, configOperation: value === null ? Operation.DELETE : Operation.SET }),
+  );
+  const request = newIncrementalAlterConfigsRequest({ resources: [newAlterConfigsResource({ resourceType, resourceName, configs })] });
+  const [answer] = (await (await connect(client, resource)).request(incrementalAlterConfigsApi, request)).responses;
+  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `the settings of ${title} were not changed`, answer?.errorMessage);
+}

@@ -1,0 +1,72 @@
+/** Requests, bytes and dollars of the object store, for each GB that was produced and for a month at the present rate, and by topic. */
+import { Trouble } from "../../base/trouble.ts";
+import { askForCosts, type CostReportFields, readCosts } from "../../protocol/cost-report.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { GIGABYTE, MONTH_MS, sumZoneCosts } from "./zone-costs.ts";
+
+export interface Spent {
+  readonly count: number;
+  readonly dollars: number;
+  readonly dollarsPerMonth: number;
+}
+
+/** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */
+export async function readCostReports(client: KafkaClient): Promise<readonly CostReportFields[]> {
+  const read = async (nodeId: number): Promise<CostReportFields> => {
+    const connection = await client.broker(nodeId);
+    const answer = await connection.request(describeClusterApi, newDescribeClusterRequest({ unknownTaggedFields: askForCosts() }));
+    expectNone(answer.errorCode, `the costs of broker ${nodeId} cannot be read`, answer.errorMessage);
+    const report = readCosts(answer);
+    if (report !== undefined) return report;
+    const message = `broker ${nodeId} does not report costs`;
+    throw new Trouble({ code: "usage", message, remedy: "upgrade it to this release of Weir", retryable: false, exitCode: 2 });
+  };
+  return Promise.all((await client.listBrokers()).map(read));
+}
+
+export function sumCosts(reports: readonly CostReportFields[]) {
+  const sum = (read: (report: CostReportFields) => number): number => reports.reduce((total, report) => total + read(report), 0);
+  const spend = (kind: "writes" | "reads", countOf = ({ requests }: CostReportFields): number => requests[kind]): Spent => {
+    const dollarsOf = (report: CostReportFields): number => (countOf(report) / 1_000) * report.prices[kind];
+    const monthly = sum((report) => dollarsOf(report) * (MONTH_MS / Math.max(report.elapsedMs, 1)));
+    return { count: sum(countOf), dollars: sum(dollarsOf), dollarsPerMonth: monthly };
+  };
+  const walWrites = spend("writes", (report) => report.walWrites ?? 0);
+  const requests = { writes: spend("writes"), reads: spend("reads"), ...(walWrites.count === 0 ? {} : { walWrites }) };
+  const producedBytes = sum(({ topics }) => topics.reduce((total, topic) => total + topic.producedBytes, 0));
+  const requestDollars = requests.writes.dollars + requests.reads.dollars;
+  const monthlyRequests = requests.writes.dollarsPerMonth + requests.reads.dollarsPerMonth;
+  const topics = new Map<string, { producedBytes: number; objectBytes: number; storageDollars: number }>();
+  for (const { topics: ofBroker, objectShare, prices } of reports) {
+    for (const { name, producedBytes, storedBytes } of ofBroker) {
+      const topic = topics.get(name) ?? { producedBytes: 0, objectBytes: 0, storageDollars: 0 };
+      topics.set(name, topic);
+      topic.producedBytes += producedBytes;
+      topic.objectBytes += Math.round(storedBytes * objectShare);
+      topic.storageDollars += ((storedBytes * objectShare) / GIGABYTE) * prices.storage;
+    }
+  }
+  const rows = [...topics].map(([name, { producedBytes: ofTopic, objectBytes, storageDollars }]) => ({
+    name,
+    producedBytes: ofTopic,
+    objectBytes,
+    // Requests are made for all topics together: each has its share of the bytes.
+    dollarsPerMonth: storageDollars + (producedBytes === 0 ? 0 : (ofTopic / producedBytes) * monthlyRequests),
+  }));
+  rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
+  const storageDollars = [...topics.values()].reduce((total, topic) => total + topic.storageDollars, 0);
+  const zones = sumZoneCosts(reports);
+  return {
+    /** Of the broker that started last. */
+    elapsedSeconds: reports.length === 0 ? 0 : Math.round(Math.min(...reports.map(({ elapsedMs }) => elapsedMs)) / 1_000),
+    producedBytes,
+    sentBytes: sum(({ sentBytes }) => sentBytes),
+    requests,
+    requestDollarsPerGigabyte: producedBytes === 0 ? null : requestDollars / (producedBytes / GIGABYTE),
+    dollarsPerMonth: { requests: monthlyRequests, storage: storageDollars, total: monthlyRequests + storageDollars },
+    topics: rows,
+    ...(zones === undefined ? {} : { zones }),
+  };
+}

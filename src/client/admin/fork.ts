@@ -1,0 +1,63 @@
+/** Forks a topic: the new one begins with its log and shares its objects. The broker's part is in `api/topics/topic-fork.ts`. */
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_INHERITED, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
+import type { CreatableTopicResult } from "../../protocol/messages/create-topics.ts";
+import { byLeader, LATEST, readOffsets } from "../consumer.ts";
+import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
+import { requestTopic, type WantedTopic } from "./topic-changes.ts";
+
+/** By partition. */
+export type Offsets = ReadonlyMap<number, bigint>;
+
+/** The timestamp is a time in ms, or a place such as `LATEST`. */
+export type ForkPoint = { readonly kind: "place"; readonly timestamp: bigint } | { readonly kind: "offset"; readonly offset: bigint };
+
+export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
+  readonly at: ForkPoint;
+  /** With what log compaction has removed. */
+  readonly isUncleaned: boolean;
+}
+
+export interface Fork {
+  /** Undefined: this user may not describe the fork's settings. */
+  readonly forkedAt: Offsets | undefined;
+  readonly completeFrom: Offsets | undefined;
+  /** It has none of the source's settings, because this user may not describe them. */
+  readonly lacksSettings: boolean;
+}
+
+/** Tries once, and rejects with a Trouble. */
+export async function createFork(client: KafkaClient, source: TopicInfo, { name, settings, at, isUncleaned }: WantedFork): Promise<Fork> {
+  const ofFork: [string, string][] = [
+    [FORK_SOURCE, source.name],
+    [FORK_AT, await planEnds(client, source, at)],
+  ];
+  if (isUncleaned) ofFork.push([FORK_UNCLEANED, "true"]);
+  const wanted = { name, settings: [...settings, ...ofFork] };
+  const failure = `topic ${source.name} was not ${isUncleaned ? "restored" : "forked"}`;
+  const leaders = [...byLeader(source).keys()];
+  // Each of several owners uploads what it has; a single one does so when it is asked to fork.
+  if (leaders.length > 1) await Promise.all(leaders.map(async (id) => requestTopic(await client.broker(id), wanted, failure, true)));
+  const created = await requestTopic(await client.controller(), wanted, failure);
+  return {
+    forkedAt: findOffsets(created, FORK_AT),
+    completeFrom: findOffsets(created, FORK_COMPLETE_FROM),
+    lacksSettings: created.configs?.some((setting) => setting.name === FORK_INHERITED) === true,
+  };
+}
+
+function findOffsets(created: CreatableTopicResult, setting: string): Offsets | undefined {
+  const offsets = created.configs?.find(({ name }) => name === setting)?.value?.split(",");
+  return offsets && new Map(offsets.map((offset, partition) => [partition, BigInt(offset)]));
+}
+
+/** In the form of the setting: for each partition an offset, with "+" for its whole log. */
+async function planEnds(client: KafkaClient, topic: TopicInfo, at: ForkPoint): Promise<string> {
+  const ends = await readOffsets(client, topic, LATEST);
+  const places = at.kind === "place" && at.timestamp !== LATEST ? await readOffsets(client, topic, at.timestamp) : undefined;
+  const plan = topic.partitions.map(({ partition }) => {
+    const end = ends.get(partition) ?? 0n;
+    const offset = at.kind === "offset" ? at.offset : (places?.get(partition) ?? -1n);
+    return offset < 0n || offset >= end ? `${end}${offset === end ? "" : "+"}` : `${offset}`;
+  });
+  return plan.join(",");
+}

@@ -1,0 +1,127 @@
+/** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
+import { Trouble } from "../../base/trouble.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
+import {
+  type CreatableTopicResult,
+  createTopicsApi,
+  newCreatableTopic,
+  newCreatableTopicConfig,
+  newCreateTopicsRequest,
+} from "../../protocol/messages/create-topics.ts";
+import {
+  deleteRecordsApi,
+  newDeleteRecordsPartition,
+  newDeleteRecordsRequest,
+  newDeleteRecordsTopic,
+} from "../../protocol/messages/delete-records.ts";
+import { deleteTopicsApi, newDeleteTopicState, newDeleteTopicsRequest } from "../../protocol/messages/delete-topics.ts";
+import type { ClientConnection } from "../client-connection.ts";
+import { expectNone, kafkaTrouble } from "../client-troubles.ts";
+import { byLeader } from "../consumer.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+
+const TIMEOUT_MS = 30_000;
+const CREATE_TOPICS_MIN_VERSION = 2;
+/** This version names topics as objects. */
+const DELETE_TOPICS_NAMED_STATES = 6;
+
+/** The client is above its quota for created and deleted partitions. */
+export class MutationsThrottled extends Trouble {
+  readonly waitMs: number;
+
+  constructor({ code, message, retryable }: Trouble, waitMs: number) {
+    super({ code, message, retryable });
+    this.waitMs = waitMs;
+  }
+}
+
+interface Result {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+function expectDone(result: Result | undefined, failure: string, throttleTimeMs: number): asserts result is Result {
+  const code = result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR;
+  if (code === ErrorCodes.NONE) return;
+  const trouble = kafkaTrouble(code, failure, result?.errorMessage);
+  throw code === ErrorCodes.THROTTLING_QUOTA_EXCEEDED ? new MutationsThrottled(trouble, throttleTimeMs) : trouble;
+}
+
+export interface WantedTopic {
+  readonly name: string;
+  /** undefined: the broker's default. */
+  readonly partitions?: number | undefined;
+  readonly replicationFactor?: number | undefined;
+  readonly settings: readonly (readonly [string, string])[];
+}
+
+/** `failure`: how the message of a Trouble begins. */
+export async function requestTopic(
+  broker: ClientConnection,
+  { name, partitions = -1, replicationFactor = -1, settings }: WantedTopic,
+  failure: string,
+  validateOnly = false,
+): Promise<CreatableTopicResult> {
+  const configs = settings.map(([key, value]) => newCreatableTopicConfig({ name: key, value }));
+  const topics = [newCreatableTopic({ name, numPartitions: partitions, replicationFactor, configs })];
+  const request = newCreateTopicsRequest({ topics, timeoutMs: TIMEOUT_MS, validateOnly });
+  const answer = await broker.request(createTopicsApi, request, { min: CREATE_TOPICS_MIN_VERSION });
+  const [result] = answer.topics;
+  expectDone(result, failure, answer.throttleTimeMs);
+  return result;
+}
+
+export interface CreatedTopic {
+  readonly topicId: string;
+  /** Null: it is the broker's default, and this user may not describe the topic's settings. */
+  readonly partitions: number | null;
+}
+
+export async function createTopic(client: KafkaClient, wanted: WantedTopic): Promise<CreatedTopic> {
+  const { topicId, numPartitions } = await requestTopic(await client.controller(), wanted, `topic ${wanted.name} was not created`);
+  return { topicId, partitions: numPartitions > 0 ? numPartitions : (wanted.partitions ?? null) };
+}
+
+/** Resolves with the deleted names. `ifExists`: a topic that does not exist is left out instead of a failure. */
+export async function deleteTopics(client: KafkaClient, names: readonly string[], ifExists = false): Promise<readonly string[]> {
+  const controller = await client.controller();
+  const answer = await controller.request(deleteTopicsApi, (version) =>
+    newDeleteTopicsRequest(
+      version >= DELETE_TOPICS_NAMED_STATES
+        ? { topics: names.map((name) => newDeleteTopicState({ name })), timeoutMs: TIMEOUT_MS }
+        : { topicNames: [...names], timeoutMs: TIMEOUT_MS },
+    ),
+  );
+  const responses = answer.responses.filter((each) => !ifExists || each.errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
+  for (const each of responses) expectDone(each, `topic ${each.name} was not deleted`, answer.throttleTimeMs);
+  return responses.map((each) => each.name ?? "");
+}
+
+/** `total`: the new number of partitions, as in Kafka's tool. */
+export async function growTopic(client: KafkaClient, name: string, total: number): Promise<void> {
+  const controller = await client.controller();
+  const topics = [newCreatePartitionsTopic({ name, count: total, assignments: null })];
+  const answer = await controller.request(createPartitionsApi, newCreatePartitionsRequest({ topics, timeoutMs: TIMEOUT_MS }));
+  expectDone(answer.results[0], `partitions were not added to topic ${name}`, answer.throttleTimeMs);
+}
+
+/** Deletes the records below `offset`. Resolves with the partition's start offset. */
+export async function deleteRecords(client: KafkaClient, name: string, partition: number, offset: bigint): Promise<bigint> {
+  const failure = `no records of ${name}-${partition} were deleted`;
+  const [topic] = await client.owners([name]);
+  const [ownerId] = topic === undefined ? [] : byLeader(topic, (each) => each === partition).keys();
+  if (ownerId === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, failure, "there is no such partition");
+  const topics = [newDeleteRecordsTopic({ name, partitions: [newDeleteRecordsPartition({ partitionIndex: partition, offset })] })];
+  const answer = await (await client.broker(ownerId)).request(deleteRecordsApi, newDeleteRecordsRequest({ topics, timeoutMs: TIMEOUT_MS }));
+  const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, lowWatermark = -1n } = answer.topics[0]?.partitions[0] ?? {};
+  expectNone(errorCode, failure, DELETION_REFUSALS.get(errorCode));
+  return lowWatermark;
+}
+
+/** The answer has no message of its own. */
+const DELETION_REFUSALS: ReadonlyMap<number, string> = new Map([
+  [ErrorCodes.OFFSET_OUT_OF_RANGE, "the offset is above the partition's end offset"],
+  [ErrorCodes.POLICY_VIOLATION, "the topic's cleanup.policy does not include delete"],
+  [ErrorCodes.INVALID_TOPIC_EXCEPTION, "the topic is internal"],
+]);

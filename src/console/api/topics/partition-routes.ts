@@ -1,0 +1,96 @@
+/** The routes for the partitions of a topic. */
+import { createRoute } from "@hono/zod-openapi";
+import { deleteRecords, growTopic } from "../../../client/admin/topic-changes.ts";
+import { kafkaTrouble } from "../../../client/client-troubles.ts";
+import { EARLIEST, LATEST, readKnownOffsets } from "../../../client/consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { change } from "./topic-problems.ts";
+import {
+  PartitionList,
+  PartitionPath,
+  PartitionQuery,
+  PartitionStart,
+  PartitionTotal,
+  RecordDeletion,
+  TopicPath,
+} from "./topic-schemas.ts";
+
+const tags = ["Topics"];
+
+/** As in Kafka, a visitor who may not describe the name is refused whether the topic exists or not. */
+export async function readTopic(kafka: KafkaClient, name: string): Promise<TopicInfo> {
+  const [topic] = await kafka.retrying(() => kafka.owners([name]));
+  if (topic === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);
+  return topic;
+}
+
+export function addPartitionRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/topics/{topic}/partitions",
+      operationId: "listPartitions",
+      summary: "List the partitions of a topic with their owners and offsets",
+      tags,
+      request: { params: TopicPath, query: PartitionQuery },
+      responses: { 200: answers(PartitionList, "In order of number."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const { skip, limit } = context.req.valid("query");
+      const topic = await readTopic(kafka, context.req.valid("param").topic);
+      const page = { ...topic, partitions: topic.partitions.slice(skip, skip + limit) };
+      // The rows of an owner that does not answer have null as offsets.
+      const read = (place: bigint) => readKnownOffsets(kafka, page, place, () => {});
+      const [starts, ends] = await Promise.all([read(EARLIEST), read(LATEST)]);
+      const items = page.partitions.map(({ partition, leaderId, leaderEpoch }) => ({
+        partition,
+        owner: leaderId < 0 ? null : leaderId,
+        leaderEpoch,
+        startOffset: starts.get(partition)?.toString() ?? null,
+        endOffset: ends.get(partition)?.toString() ?? null,
+      }));
+      return context.json({ items, total: topic.partitions.length }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/topics/{topic}/partitions",
+      operationId: "addPartitions",
+      summary: "Add partitions to a topic",
+      tags,
+      request: { params: TopicPath, body: body(PartitionTotal, "The new number of partitions.") },
+      responses: { 200: answers(PartitionTotal, "The topic has this many partitions."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { total } = context.req.valid("json");
+      const fields = { "invalid-partitions": "total", "policy-violation": "total" };
+      await change(context.var, { fields }, () => growTopic(context.var.kafka, context.req.valid("param").topic, total));
+      return context.json({ total }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/topics/{topic}/partitions/{partition}/delete-records",
+      operationId: "deleteRecords",
+      summary: "Delete the records of a partition before an offset",
+      tags,
+      request: { params: PartitionPath, body: body(RecordDeletion, "The end offset deletes all records.") },
+      responses: { 200: answers(PartitionStart, "Where the partition starts now."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { topic, partition } = context.req.valid("param");
+      const before = BigInt(context.req.valid("json").before);
+      const start = await change(context.var, { fields: { "offset-out-of-range": "before" } }, () =>
+        deleteRecords(context.var.kafka, topic, partition, before),
+      );
+      return context.json({ startOffset: String(start) }, 200);
+    },
+  );
+}

@@ -1,0 +1,20 @@
+/** What a reader needs to know about each setting of a topic. It is the same for all topics and all visitors. */
+import { TOPIC_MEANINGS } from "../../../config/topic-meanings.ts";
+import { getTopicSetting } from "../../../config/topic-settings.ts";
+import type { SettingKind } from "./topic-schemas.ts";
+
+/** Kafka's texts hold these tags. The result is shown as text, so this is for the reader and not for safety. */
+function toPlainText(html: string): string {
+  return html
+    .replace(/<\/?code>/g, "`")
+    .replace(/<\/?(?:a|i)(?: [^>]*)?>/g, "")
+    .replace(/\s*(?:<\/?(?:p|br)>\s*)+/g, "\n")
+    .trim();
+}
+
+export function describeSettingKind(name: string): SettingKind {
+  // A broker of a later release may know more settings.
+  const { type = "string", doc = "" } = getTopicSetting(name) ?? {};
+  const { acts = true, note = "" } = TOPIC_MEANINGS[name] ?? {};
+  return { name, type, documentation: toPlainText(doc), hasEffect: acts, note };
+}

@@ -1,0 +1,78 @@
+/** The routes for the settings of topics. Values are text from the browser to the metadata log, so none is rounded. */
+import { createRoute } from "@hono/zod-openapi";
+import { type ConfigResource, changeConfigs, readConfigs } from "../../../client/admin/configs.ts";
+import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
+import { getBrokerDefault, getTopicSetting, TOPIC_SETTINGS } from "../../../config/topic-settings.ts";
+import { ConfigResourceType } from "../../../protocol/config-resource.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { describeSettingKind } from "./setting-kinds.ts";
+import { change } from "./topic-problems.ts";
+import { ChangedSettings, SettingChanges, SettingKinds, TopicPath, TopicSettings } from "./topic-schemas.ts";
+
+const tags = ["Topics"];
+
+const resourceOf = (name: string): ConfigResource => ({
+  title: `topic ${name}`,
+  resourceType: ConfigResourceType.TOPIC,
+  resourceName: name,
+});
+
+export function addSettingRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/topic-settings",
+      operationId: "listTopicSettingKinds",
+      summary: "List the settings that a topic can have",
+      tags,
+      responses: { 200: answers(SettingKinds, "In order of name."), ...PROBLEMS },
+    }),
+    (context) => {
+      const names = TOPIC_SETTINGS.filter(({ isInternal }) => isInternal !== true).map(({ name }) => name);
+      return context.json({ items: names.sort().map(describeSettingKind) }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/topics/{topic}/settings",
+      operationId: "getTopicSettings",
+      summary: "List the settings of a topic with their sources and defaults",
+      tags,
+      request: { params: TopicPath },
+      responses: { 200: answers(TopicSettings, "In order of name."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka, services } = context.var;
+      const configs = await kafka.retrying(() => readConfigs(kafka, resourceOf(context.req.valid("param").topic)));
+      const items = configs.map(({ name, value, source }) => {
+        // DescribeConfigs tells the same to this visitor, as synonyms in the units of the broker's settings.
+        const known = getTopicSetting(name);
+        const fallback = source !== "topic" ? value : known === undefined ? null : getBrokerDefault(services.config, known);
+        return { ...describeSettingKind(name), value, source, default: fallback };
+      });
+      return context.json({ items }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "patch",
+      path: "/topics/{topic}/settings",
+      operationId: "changeTopicSettings",
+      summary: "Change or reset settings of a topic",
+      tags,
+      request: { params: TopicPath, body: body(SettingChanges, "Null resets a setting. Settings that are not named stay.") },
+      responses: { 200: answers(ChangedSettings, "All changes were made. After an error, none was."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const { settings } = context.req.valid("json");
+      const changes = Object.entries(settings);
+      const resource = resourceOf(context.req.valid("param").topic);
+      await change(context.var, { settings: Object.keys(settings) }, () => changeConfigs(kafka, resource, changes));
+      return context.json({ warning: (await findZoneWarning(kafka, changes)) ?? null }, 200);
+    },
+  );
+}

@@ -1,0 +1,171 @@
+/** What the routes for topics take and answer. */
+import { z } from "@hono/zod-openapi";
+import { Int64, PageQuery, pageOf, TopicName } from "../api-router.ts";
+import { MissingBroker, TopicFigures } from "../figures/figure-schemas.ts";
+
+const PARTITIONS_MAX = 1_000_000;
+const SETTINGS_MAX = 100;
+/** An error quotes the value, and a string of Kafka's protocol has at most 32,767 bytes. */
+const VALUE_LENGTH_MAX = 8_000;
+/** The last moment that a Date can hold. */
+const TIME_MAX_MS = 8.64e15;
+
+const PartitionCount = z.number().int().min(1).max(PARTITIONS_MAX);
+const SettingValue = z.string().max(VALUE_LENGTH_MAX);
+const settingsOf = <Value extends z.ZodType>(value: Value) =>
+  z
+    .record(z.string().max(249), value)
+    .refine((settings) => Object.keys(settings).length <= SETTINGS_MAX, `at most ${SETTINGS_MAX} settings`)
+    .openapi({ maxProperties: SETTINGS_MAX, example: { "retention.ms": "86400000" } });
+const missing = z.array(MissingBroker).openapi({ description: "The figures lack the partitions of these brokers." });
+
+export const TopicPath = z.object({ topic: TopicName });
+export const PartitionPath = TopicPath.extend({ partition: z.coerce.number().int().min(0).max(PARTITIONS_MAX) });
+
+export const TopicQuery = PageQuery.extend({
+  sort: z.enum(["name", "partitions", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
+  order: z.enum(["asc", "desc"]).default("asc"),
+  internal: z.enum(["true", "false"]).default("false").openapi({ description: "Also the topics of the coordinators." }),
+});
+export type TopicQuery = z.infer<typeof TopicQuery>;
+
+export const TopicRow = z
+  .object({ name: TopicName, partitions: z.number().int(), isInternal: z.boolean(), ...TopicFigures.shape })
+  .openapi("TopicRow");
+export type TopicRow = z.infer<typeof TopicRow>;
+
+export const TopicList = pageOf(TopicRow).extend({ missing }).openapi("TopicList");
+export type TopicList = z.infer<typeof TopicList>;
+
+export const TopicDetail = z
+  .object({
+    ...TopicRow.shape,
+    id: z.string(),
+    allowed: z
+      .object({
+        read: z.boolean(),
+        write: z.boolean(),
+        delete: z.boolean(),
+        deleteRecords: z.boolean(),
+        addPartitions: z.boolean(),
+        describeSettings: z.boolean(),
+        changeSettings: z.boolean(),
+        price: z.boolean(),
+      })
+      .openapi({ description: "What the ACLs allow the visitor." }),
+    missing,
+  })
+  .openapi("TopicDetail");
+export type TopicDetail = z.infer<typeof TopicDetail>;
+
+export const NewTopic = z
+  .strictObject({
+    name: TopicName,
+    partitions: PartitionCount.optional().openapi({ description: "Without it, `num.partitions`.", example: 3 }),
+    settings: settingsOf(SettingValue).optional(),
+  })
+  .openapi("NewTopic");
+export type NewTopic = z.infer<typeof NewTopic>;
+
+const warning = z.string().nullable().openapi({ description: "The change was made, but may not do what was meant." });
+
+export const CreatedTopic = z
+  .object({
+    name: TopicName,
+    id: z.string(),
+    partitions: z.number().int().nullable().openapi({ description: "Null: the default, which the visitor may not see." }),
+    warning,
+  })
+  .openapi("CreatedTopic");
+export type CreatedTopic = z.infer<typeof CreatedTopic>;
+
+export const PartitionQuery = PageQuery.omit({ search: true });
+
+export const PartitionRow = z
+  .object({
+    partition: z.number().int(),
+    owner: z.number().int().nullable().openapi({ description: "A node id. Null: the partition is offline." }),
+    leaderEpoch: z.number().int(),
+    startOffset: z.union([Int64, z.null()]).openapi({ description: "Null: the owner does not answer." }),
+    endOffset: z.union([Int64, z.null()]),
+  })
+  .openapi("PartitionRow");
+export type PartitionRow = z.infer<typeof PartitionRow>;
+
+export const PartitionList = pageOf(PartitionRow).openapi("PartitionList");
+export type PartitionList = z.infer<typeof PartitionList>;
+
+export const PartitionTotal = z.strictObject({ total: PartitionCount }).openapi("PartitionTotal");
+export type PartitionTotal = z.infer<typeof PartitionTotal>;
+
+export const RecordDeletion = z
+  .strictObject({
+    before: z
+      .string()
+      .regex(/^\d{1,18}$/, "an offset is a whole number, 0 or more")
+      .openapi({ description: "The first offset that stays, as decimal text.", example: "0" }),
+  })
+  .openapi("RecordDeletion");
+export type RecordDeletion = z.infer<typeof RecordDeletion>;
+
+export const PartitionStart = z.object({ startOffset: Int64 }).openapi("PartitionStart");
+export type PartitionStart = z.infer<typeof PartitionStart>;
+
+export const SettingKind = z
+  .object({
+    name: z.string(),
+    type: z.string().openapi({ description: "Kafka's name of the type.", example: "long" }),
+    documentation: z.string().openapi({ description: "Plain text." }),
+    hasEffect: z.boolean().openapi({ description: "False: Weir stores the setting, and does not need it." }),
+    note: z.string().openapi({ description: "What the setting does in Weir." }),
+  })
+  .openapi("SettingKind");
+export type SettingKind = z.infer<typeof SettingKind>;
+
+export const SettingKinds = z.object({ items: z.array(SettingKind) }).openapi("SettingKinds");
+export type SettingKinds = z.infer<typeof SettingKinds>;
+
+export const TopicSetting = SettingKind.extend({
+  value: z.string().nullable(),
+  source: z.string().openapi({ description: "topic, dynamic broker, dynamic default, static broker or default.", example: "topic" }),
+  default: z.string().nullable().openapi({ description: "The value after a reset." }),
+}).openapi("TopicSetting");
+export type TopicSetting = z.infer<typeof TopicSetting>;
+
+export const TopicSettings = z.object({ items: z.array(TopicSetting) }).openapi("TopicSettings");
+export type TopicSettings = z.infer<typeof TopicSettings>;
+
+export const SettingChanges = z.strictObject({ settings: settingsOf(SettingValue.nullable()) }).openapi("SettingChanges");
+export type SettingChanges = z.infer<typeof SettingChanges>;
+
+export const ChangedSettings = z.object({ warning }).openapi("ChangedSettings");
+export type ChangedSettings = z.infer<typeof ChangedSettings>;
+
+export const TopicPrice = z
+  .object({
+    dollarsPerMonth: z.number().openapi({ description: "Its objects, and its share of the requests at the present rate." }),
+    objectBytes: z.number(),
+    measuredSeconds: z.number().openapi({ description: "The uptime of the broker that started last." }),
+  })
+  .openapi("TopicPrice");
+export type TopicPrice = z.infer<typeof TopicPrice>;
+
+export const NewFork = z
+  .strictObject({
+    name: TopicName.openapi({ example: "orders-copy" }),
+    atMs: z.number().int().min(0).max(TIME_MAX_MS).optional().openapi({
+      description: "Each partition ends before its first batch with a record of this time or later. Without it, at its end.",
+    }),
+    settings: settingsOf(SettingValue).optional(),
+  })
+  .openapi("NewFork");
+export type NewFork = z.infer<typeof NewFork>;
+
+export const CreatedFork = z
+  .object({
+    name: TopicName,
+    forkedAt: z.array(Int64).nullable().openapi({ description: "By partition. Null: the visitor may not describe the fork's settings." }),
+    warning,
+  })
+  .openapi("CreatedFork");
+export type CreatedFork = z.infer<typeof CreatedFork>;

@@ -1,0 +1,227 @@
+/** The API for topics on two brokers with logins and ACLs, compared with what the command line says. */
+import { afterAll, beforeAll, expect } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
+import type {
+  PartitionList,
+  TopicDetail,
+  TopicList,
+  TopicPrice,
+  TopicSettings,
+} from "../../../../src/console/api/topics/topic-schemas.ts";
+import { getFreePortRun } from "../../../support/ports.ts";
+import { TemporaryFolder } from "../../../support/temporary.ts";
+import { mustRunTool, testIf } from "../../../support/tools.ts";
+import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
+
+const USERS = ["root", "shop", "nobody"] as const;
+type User = (typeof USERS)[number];
+const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
+const LONG_MAX = "9223372036854775807";
+
+const folder = new TemporaryFolder("console-topics");
+const brokers: WeirProcess[] = [];
+const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
+
+beforeAll(async () => {
+  if (!hasWeir) return;
+  for (const nodeId of [1, 2]) {
+    const kafkaPort = getFreePortRun(1);
+    const settings = {
+      "node.id": `${nodeId}`,
+      "cluster.brokers": "many",
+      wal: `file:${join(folder.path, `wal-${nodeId}`)}?size=64MiB`,
+      listeners: `SASL_PLAINTEXT://127.0.0.1:${kafkaPort}`,
+      "sasl.enabled.mechanisms": "PLAIN",
+      "listener.name.sasl_plaintext.plain.sasl.jaas.config": `${MODULE} required ${USERS.map((user) => `user_${user}="${user}-pw"`).join(" ")};`,
+      "authorizer.class.name": STANDARD_AUTHORIZER,
+      "super.users": "User:root",
+      "audit.log": `audit-${nodeId}.log`,
+      "log.retention.hours": "48",
+    };
+    brokers.push(await WeirProcess.start({ folder: folder.path, kafkaPort, settings }));
+  }
+  const login = `sasl.jaas.config=${MODULE} required username="root" password="root-pw";`;
+  const lines = [`bootstrap.servers=${brokers[0]!.bootstrap}`, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", login];
+  writeFileSync(join(folder.path, "root.properties"), lines.join("\n"));
+  await weir("acl add --allow-principal User:shop --operation All --topic shop- --resource-pattern-type prefixed");
+}, 60_000);
+
+afterAll(async () => {
+  for (const broker of brokers) await broker.kill();
+  folder[Symbol.dispose]();
+});
+
+const weir = async (command: string) =>
+  JSON.parse(
+    await mustRunTool([weirExecutable, ...command.split(" "), "--output", "json", "--command-config", join(folder.path, "root.properties")]),
+  );
+
+/** Broker 2 is not the controller, so changes go through another broker than the one that answers. */
+async function call(request: string, body?: unknown, user: User = "root") {
+  const [method = "", path] = request.split(" ");
+  const answer = await fetch(`http://127.0.0.1:${brokers[1]!.httpPort}/api/v1${path}`, {
+    method,
+    headers: { authorization: `Basic ${btoa(`${user}:${user}-pw`)}`, ...(body !== undefined && { "content-type": "application/json" }) },
+    ...(body !== undefined && { body: JSON.stringify(body) }),
+  });
+  const text = await answer.text();
+  return { status: answer.status, headers: answer.headers, body: text === "" ? undefined : JSON.parse(text) };
+}
+
+async function must<Answer>(request: string, body?: unknown, user?: User): Promise<Answer> {
+  const answer = await call(request, body, user);
+  expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
+  return answer.body;
+}
+
+const kafka = () =>
+  new Kafka({
+    brokers: [brokers[0]!.bootstrap],
+    logLevel: logLevel.NOTHING,
+    sasl: { mechanism: "plain", username: "root", password: "root-pw" },
+  });
+
+/** One batch for each time. */
+async function produce(topic: string, partition: number, timesMs: readonly number[]): Promise<void> {
+  const producer = kafka().producer();
+  await producer.connect();
+  for (const time of timesMs) await producer.send({ topic, messages: [{ partition, value: "x".repeat(100), timestamp: `${time}` }] });
+  await producer.disconnect();
+}
+
+const names = async (query: string, user?: User) =>
+  (await must<TopicList>(`GET /topics?${query}`, undefined, user)).items.map(({ name }) => name);
+const setting = async (topic: string, name: string) =>
+  (await must<TopicSettings>(`GET /topics/${topic}/settings`)).items.find((each) => each.name === name);
+const NOW_MS = Date.now();
+
+check("partitions, owners and offsets are those of weir topic describe, also after growth and deletion of records", async () => {
+  expect(await must("POST /topics", { name: "orders", partitions: 3 })).toMatchObject({ name: "orders", partitions: 3, warning: null });
+  await must("POST /topics/orders/partitions", { total: 4 });
+  await produce("orders", 1, [NOW_MS - 3000, NOW_MS - 2000, NOW_MS - 1000]);
+  await produce("orders", 2, [NOW_MS - 3000]);
+  expect(await must<object>("POST /topics/orders/partitions/2/delete-records", { before: "1" })).toEqual({ startOffset: "1" });
+  const { items } = await must<PartitionList>("GET /topics/orders/partitions");
+  const [described] = await weir("topic describe orders");
+  expect(items).toEqual(
+    described.partitions.map((each: Record<string, number>) => ({
+      partition: each.partition,
+      owner: each.leaderId,
+      leaderEpoch: each.leaderEpoch,
+      startOffset: `${each.startOffset}`,
+      endOffset: `${each.endOffset}`,
+    })),
+  );
+  expect(items.map(({ startOffset, endOffset }) => `${startOffset}-${endOffset}`)).toEqual(["0-0", "0-3", "1-1", "0-0"]);
+  expect(new Set(items.map(({ owner }) => owner))).toEqual(new Set([1, 2]));
+  expect(await must<object>("GET /topics/orders/partitions?skip=1&limit=2")).toEqual({ items: items.slice(1, 3), total: 4 });
+  expect(await must("GET /topics/orders")).toMatchObject({ id: described.topicId, partitions: 4, missing: [] });
+});
+
+check("a fork ends now or at a time, and has a price like every topic", async () => {
+  expect(await must("POST /topics/orders/forks", { name: "orders-now" })).toMatchObject({ forkedAt: ["0", "3", "1", "0"] });
+  await must("POST /topics/orders/forks", { name: "orders-then", atMs: NOW_MS - 1500 });
+  expect((await must<PartitionList>("GET /topics/orders-then/partitions")).items[1]).toMatchObject({ endOffset: "2" });
+  const price = await must<TopicPrice>("GET /topics/orders/price");
+  expect(price.dollarsPerMonth).toBeGreaterThan(0);
+  expect((await weir("cluster cost")).topics).toContainEqual(expect.objectContaining({ name: "orders", objectBytes: price.objectBytes }));
+});
+
+check("the list is searched, sorted and paged, and has internal topics only on request", async () => {
+  await must("POST /topics", { name: "Audit", partitions: 7 });
+  await must("POST /topics", { name: "__consumer_offsets", partitions: 1 });
+  expect(await names("")).toEqual(["Audit", "orders", "orders-now", "orders-then"]);
+  expect(await names("internal=true&search=_")).toEqual(["__consumer_offsets"]);
+  expect(await names("search=aUD")).toEqual(["Audit"]);
+  expect(await names("sort=partitions")).toEqual(["orders", "orders-now", "orders-then", "Audit"]);
+  expect((await names("sort=storedBytes&order=desc")).slice(2)).toEqual(["orders-then", "Audit"]);
+  expect(await must("GET /topics?order=desc&skip=1&limit=1")).toMatchObject({ items: [{ name: "orders-now" }], total: 4 });
+});
+
+check("settings are those of weir config describe, unrounded, and a reset gives the default", async () => {
+  await must("PATCH /topics/orders/settings", { settings: { "retention.ms": LONG_MAX } });
+  expect(await setting("orders", "retention.ms")).toMatchObject({ value: LONG_MAX, source: "topic", default: "172800000" });
+  const { items } = await must<TopicSettings>("GET /topics/orders/settings");
+  const essence = ({ name, value, source }: Record<string, unknown>) => ({ name, value, source });
+  expect(items.map(essence)).toEqual((await weir("config describe topic orders --all")).configs.map(essence));
+  expect(items.filter(({ documentation }) => /<\/?[a-z]/.test(documentation))).toEqual([]);
+  await must("PATCH /topics/orders/settings", { settings: { "retention.ms": null } });
+  expect(await setting("orders", "retention.ms")).toMatchObject({ value: "172800000", default: "172800000" });
+  expect(await must("PATCH /topics/Audit/settings", { settings: { "weir.zone": "<b>" } })).toMatchObject({
+    warning: expect.stringContaining("no running broker"),
+  });
+});
+
+check("an error names the field at fault", async () => {
+  const cases: [string, unknown, number, string][] = [
+    ["POST /topics", { name: "orders" }, 409, "name"],
+    ["POST /topics", { name: "a b" }, 400, "name"],
+    ["POST /topics", { name: ".." }, 400, "name"],
+    ["POST /topics", { name: "a", partitions: 10_001 }, 400, "partitions"],
+    ["POST /topics", { name: "a", settings: { "retention.ms": "1", "segment.ms": "retention.ms" } }, 400, "settings.segment.ms"],
+    ["POST /topics", { name: "a", settings: { "retention.ms": "1", retention: "1" } }, 400, "settings.retention"],
+    ["POST /topics/orders/forks", { name: "Audit" }, 409, "name"],
+    ["POST /topics/orders/partitions", { total: 2 }, 400, "total"],
+    ["POST /topics/orders/partitions/1/delete-records", { before: "4" }, 400, "before"],
+    ["POST /topics/orders/partitions/1/delete-records", { before: "-1" }, 400, "before"],
+    ["PATCH /topics/orders/settings", { settings: { "retention.ms": "9223372036854775808" } }, 400, "settings.retention.ms"],
+    ["PATCH /topics/orders/settings", { settings: { "cleanup.policy": "€".repeat(8000) } }, 400, "settings.cleanup.policy"],
+  ];
+  for (const [request, body, status, field] of cases) expect(await call(request, body), request).toMatchObject({ status, body: { field } });
+  expect((await call("POST /topics/orders/partitions/4/delete-records", { before: "0" })).status).toBe(404);
+  expect((await call("GET /topics/absent")).status).toBe(404);
+});
+
+check("a user sees only the own topics, and cannot tell a hidden topic from a missing one", async () => {
+  await must("POST /topics", { name: "shop-carts" }, "shop");
+  for (const query of ["internal=true", "sort=storedBytes"]) {
+    expect(await must<object>(`GET /topics?${query}`, undefined, "nobody")).toEqual({ items: [], total: 0, missing: [] });
+    expect(await must(`GET /topics?${query}`, undefined, "shop")).toMatchObject({ items: [{ name: "shop-carts" }], total: 1 });
+  }
+  expect((await must<TopicDetail>("GET /topics/shop-carts", undefined, "shop")).allowed).toMatchObject({ delete: true, price: false });
+  expect((await call("GET /topics/shop-carts/price", undefined, "shop")).status).toBe(403);
+  const requests: [string, unknown?][] = [
+    ["GET /topics/NAME"],
+    ["GET /topics/NAME/partitions"],
+    ["GET /topics/NAME/settings"],
+    ["GET /topics/NAME/price"],
+    ["PATCH /topics/NAME/settings", { settings: { "retention.ms": "1" } }],
+    ["POST /topics/NAME/partitions", { total: 9 }],
+    ["POST /topics/NAME/partitions/99/delete-records", { before: "1" }],
+    ["POST /topics/NAME/forks", { name: "shop-loot" }],
+    ["DELETE /topics/NAME"],
+  ];
+  for (const [request, body] of requests) {
+    const ask = async (name: string) => {
+      const answer = await call(request.replace("NAME", name), body, "shop");
+      return `${answer.status} ${JSON.stringify(answer.body).replaceAll(name, "NAME")}`;
+    };
+    expect(await ask("orders"), request).toStartWith("403 ");
+    expect(await ask("orders"), request).toBe(await ask("absent"));
+  }
+});
+
+check("each change is in the audit log under the visitor's name", async () => {
+  await must("PATCH /topics/shop-carts/settings", { settings: { "retention.ms": "60000" } }, "shop");
+  await must("POST /topics/shop-carts/partitions", { total: 2 }, "shop");
+  await must("POST /topics/shop-carts/partitions/0/delete-records", { before: "0" }, "shop");
+  await must("POST /topics/shop-carts/forks", { name: "shop-copy" }, "shop");
+  await must("DELETE /topics/shop-carts", undefined, "shop");
+  expect(await names("", "shop")).toEqual(["shop-copy"]);
+  const readDeeds = () =>
+    [1, 2]
+      .flatMap((nodeId) => readFileSync(join(folder.path, `audit-${nodeId}.log`), "utf8").split("\n"))
+      .flatMap((line) => /User:shop\W+ did (\w+: [\w-]+)/.exec(line)?.[1] ?? []);
+  while (readDeeds().length < 6) await Bun.sleep(10);
+  expect(readDeeds().sort()).toEqual([
+    "CreatePartitions: shop-carts",
+    "CreateTopics: shop-carts",
+    "CreateTopics: shop-copy",
+    "DeleteRecords: shop-carts-0",
+    "DeleteTopics: shop-carts",
+    "IncrementalAlterConfigs: shop-carts",
+  ]);
+});
