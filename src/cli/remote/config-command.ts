@@ -1,11 +1,11 @@
 /** `weir config`: what is set for a topic, a broker or a group, and changing it while everything runs. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { type ConfigResource, changeConfigs, readConfigs } from "../../client/admin/configs.ts";
+import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { invalidValue, renderJson, renderTable, usage } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
-import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 
 const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   topic: ConfigResourceType.TOPIC,

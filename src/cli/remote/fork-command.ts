@@ -1,9 +1,9 @@
 /** `weir topic fork` and `restore-uncleaned`: a new topic that begins with the log of another one and shares its objects. The fork itself is made by `client/admin/fork.ts`. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { createFork, type Fork, type Offsets } from "../../client/admin/fork.ts";
 import { readCommitted } from "../../client/admin/groups/committed-offsets.ts";
 import { alterShareStarts, readShareStarts } from "../../client/admin/groups/share-offsets.ts";
-import { createFork, type Fork, type Offsets } from "../../client/admin/fork.ts";
 import { expectNone } from "../../client/client-troubles.ts";
 import { LATEST, readOffsets } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -39,8 +39,7 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
     );
   }
   // Whoever may not see settings sees the fork's end.
-  const forkedAt =
-    fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
+  const forkedAt = fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
   const { completeFrom } = fork;
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));
   const partitions = [...forkedAt]

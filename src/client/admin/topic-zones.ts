@@ -1,7 +1,7 @@
 /** What the commands and the console need of the topic setting `weir.zone`. */
 import { Trouble } from "../../base/trouble.ts";
-import { ZONE_SETTING } from "./moves.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { ZONE_SETTING } from "./moves.ts";
 
 /** A warning if these settings name a zone without a broker. It is no error, because the zone may be empty only for now. */
 export async function findZoneWarning(

@@ -35,6 +35,11 @@ export async function listTopics(visit: Visit, { search = "", skip, limit, sort,
   if (page.length === 0) return { items: [], total: found.length, missing: [] };
   const names = page.map(({ name }) => name);
   const figures = ofAll ?? (await readTopicFigures(visit.kafka, names));
-  const items = page.map(({ name, partitionCount, isInternal }) => ({ ...figures.get(name), name, partitions: partitionCount, isInternal }));
+  const items = page.map(({ name, partitionCount, isInternal }) => ({
+    ...figures.get(name),
+    name,
+    partitions: partitionCount,
+    isInternal,
+  }));
   return { items, total: found.length, missing: [...figures.missing] };
 }

@@ -1,6 +1,6 @@
 /** The records of a topic. */
-import { TopicHeader } from "../topics/topic-header.tsx";
+import { TopicFrame } from "../topics/topic-frame.tsx";
 
 export function MessagesPage({ topic = "" }: { topic?: string }) {
-  return <TopicHeader topic={topic} />;
+  return <TopicFrame topic={topic}>{() => null}</TopicFrame>;
 }

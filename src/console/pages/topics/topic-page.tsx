@@ -1,6 +1,149 @@
-/** The partitions of a topic. */
-import { TopicHeader } from "./topic-header.tsx";
+/** One topic: its figures, its price and its partitions. */
+import { useState } from "preact/hooks";
+import type { History, TopicsEvent } from "../../api/figures/figure-schemas.ts";
+import type { PartitionList, PartitionRow, TopicDetail, TopicPrice } from "../../api/topics/topic-schemas.ts";
+import {
+  Await,
+  Badge,
+  Button,
+  Card,
+  type Column,
+  formatByteRate,
+  formatBytes,
+  formatCompact,
+  formatCount,
+  formatDuration,
+  formatInteger,
+  Pager,
+  Stat,
+  Stats,
+  Table,
+  TimeChart,
+  topicUrl,
+  UNKNOWN,
+  useApi,
+  useList,
+  useServerEvent,
+} from "../kit/kit.ts";
+import { MissingFigures } from "./notices.tsx";
+import { AddPartitionsDialog, DeleteRecordsDialog } from "./topic-dialogs.tsx";
+import { TopicFrame } from "./topic-frame.tsx";
 
-export function TopicPage({ topic = "" }: { topic?: string }) {
-  return <TopicHeader topic={topic} />;
+const OFFSETS_MS = 5000;
+const TOPIC_MS = 30_000;
+const HISTORY_MS = 10_000;
+const PRICE_MS = 60_000;
+
+const cents = new Intl.NumberFormat("en", { style: "currency", currency: "USD" });
+const formatDollars = (dollars: number): string => (dollars > 0 && dollars < 0.01 ? "< $0.01" : cents.format(dollars));
+
+function Price({ name }: { name: string }) {
+  const { data, error } = useApi<TopicPrice>(`${topicUrl(name)}/price`, { refreshMs: PRICE_MS });
+  const hint = error ? "Not available now" : data && `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`;
+  return <Stat label="S3 for a month" value={data ? formatDollars(data.dollarsPerMonth) : UNKNOWN} hint={hint} />;
+}
+
+function Figures({ topic }: { topic: TopicDetail }) {
+  const event = useServerEvent<TopicsEvent>("topics", { topics: [topic.name] });
+  const live = event?.topics.find(({ name }) => name === topic.name) ?? topic;
+  return (
+    <>
+      <MissingFigures missing={(event ?? topic).missing} />
+      <Stats>
+        <Stat label="Size" value={formatBytes(live.storedBytes)} hint={`In ${formatCount(topic.partitions, "partition")}`} />
+        <Stat label="Produced" value={formatByteRate(live.producedBytes)} hint={`${formatCompact(live.producedRecords)} records/s`} />
+        <Stat label="Consumed" value={formatByteRate(live.fetchedBytes)} hint={`${formatCompact(live.fetchedRecords)} records/s`} />
+        {topic.allowed.price && <Price name={topic.name} />}
+      </Stats>
+    </>
+  );
+}
+
+function Throughput({ name }: { name: string }) {
+  const history = useApi<History>("/cluster/history", { query: { topic: name }, refreshMs: HISTORY_MS });
+  return (
+    <Card title="Throughput">
+      <Await loaded={history}>
+        {({ timesMs, producedBytes, fetchedBytes }) => (
+          <TimeChart
+            label="Bytes a second in the last hour"
+            timesMs={timesMs}
+            series={[
+              { label: "Produced", values: producedBytes },
+              { label: "Consumed", values: fetchedBytes },
+            ]}
+            format={formatByteRate}
+            height={150}
+          />
+        )}
+      </Await>
+    </Card>
+  );
+}
+
+const spanOf = ({ startOffset, endOffset }: PartitionRow): bigint | null =>
+  startOffset === null || endOffset === null ? null : BigInt(endOffset) - BigInt(startOffset);
+
+const COLUMNS: readonly Column<PartitionRow>[] = [
+  { title: "Partition", cell: (row) => row.partition },
+  {
+    title: "Owner",
+    cell: ({ owner }) => (owner === null ? <Badge tone="danger">Offline</Badge> : <span class="nowrap">Broker {owner}</span>),
+  },
+  { title: "Start", numeric: true, cell: (row) => formatInteger(row.startOffset) },
+  { title: "End", numeric: true, cell: (row) => formatInteger(row.endOffset) },
+  { title: "Offsets in between", numeric: true, wide: true, cell: (row) => formatInteger(spanOf(row)) },
+];
+
+function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () => void }) {
+  const list = useList();
+  const query = { skip: list.skip, limit: list.limit };
+  const partitions = useApi<PartitionList>(`${topicUrl(topic.name)}/partitions`, { query, refreshMs: OFFSETS_MS });
+  const [dialog, setDialog] = useState<"add" | PartitionRow>();
+  const onDone = () => {
+    partitions.reload();
+    onChanged();
+  };
+  const shared = { topic, onDone, onClose: () => setDialog(undefined) };
+  const trim: Column<PartitionRow> = {
+    title: "",
+    cell: (row) => (
+      <Button kind="quiet" small icon="trash" label={`Delete records of partition ${row.partition}`} onClick={() => setDialog(row)} />
+    ),
+  };
+  const columns = topic.allowed.deleteRecords && !topic.isInternal ? [...COLUMNS, trim] : COLUMNS;
+  const add = topic.allowed.addPartitions && !topic.isInternal && (
+    <Button small icon="plus" onClick={() => setDialog("add")}>
+      Add partitions
+    </Button>
+  );
+  return (
+    <>
+      <Card title="Partitions and offsets" actions={add} flush>
+        <Await loaded={partitions}>
+          {({ items, total }) => (
+            <>
+              <Table label="Partitions" columns={columns} rows={items} rowKey={(row) => row.partition} />
+              <Pager paging={list} total={total} />
+            </>
+          )}
+        </Await>
+      </Card>
+      {dialog === "add" ? <AddPartitionsDialog {...shared} /> : dialog && <DeleteRecordsDialog {...shared} row={dialog} />}
+    </>
+  );
+}
+
+export function TopicPage({ topic: name = "" }: { topic?: string }) {
+  return (
+    <TopicFrame topic={name} refreshMs={TOPIC_MS}>
+      {(topic, reload) => (
+        <>
+          <Figures topic={topic} />
+          <Throughput name={name} />
+          <Partitions topic={topic} onChanged={reload} />
+        </>
+      )}
+    </TopicFrame>
+  );
 }

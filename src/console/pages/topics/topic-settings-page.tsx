@@ -1,6 +1,213 @@
-/** The settings of a topic. */
-import { TopicHeader } from "./topic-header.tsx";
+/** The settings of a topic. A value is text all the way, so it is never rounded. */
+import { useState } from "preact/hooks";
+import type { ChangedSettings, TopicDetail, TopicSetting, TopicSettings } from "../../api/topics/topic-schemas.ts";
+import {
+  Await,
+  api,
+  Badge,
+  Button,
+  Card,
+  type Column,
+  ConfirmDialog,
+  Empty,
+  FormDialog,
+  formatBytes,
+  formatDuration,
+  SearchField,
+  Segmented,
+  Select,
+  Table,
+  TextField,
+  topicUrl,
+  UserText,
+  useApi,
+  useQuery,
+} from "../kit/kit.ts";
+import { useFieldErrors } from "./field-errors.ts";
+import { reportDone } from "./notices.tsx";
+import { TopicFrame } from "./topic-frame.tsx";
 
-export function TopicSettingsPage({ topic = "" }: { topic?: string }) {
-  return <TopicHeader topic={topic} />;
+const SOURCES: Readonly<Record<string, string>> = {
+  topic: "This topic",
+  "dynamic broker": "This broker",
+  "dynamic default": "All brokers",
+  "static broker": "Broker's start",
+  default: "Default",
+};
+
+const VIEWS = [
+  ["effective", "In effect"],
+  ["own", "Changed"],
+  ["all", "All"],
+] as const;
+
+/** A reading aid beside the exact value. */
+function inHumanUnit(name: string, value: string | null): string | undefined {
+  if (value === "-1" && name.startsWith("retention.")) return "no limit";
+  if (!/^\d{4,14}$/.test(value ?? "")) return undefined;
+  if (name.endsWith(".ms")) return formatDuration(Number(value));
+  return name.endsWith(".bytes") ? formatBytes(Number(value)) : undefined;
+}
+
+function Value({ name, value }: { name: string; value: string | null }) {
+  if (value === null) return <span class="muted">Unknown</span>;
+  return (
+    <span class="topics-value">
+      <UserText text={value} mono /> <span class="muted small nowrap">{inHumanUnit(name, value)}</span>
+    </span>
+  );
+}
+
+function Documentation({ setting: { documentation, note, hasEffect } }: { setting: TopicSetting }) {
+  const withCode = (text: string) => text.split("`").map((part, index) => (index % 2 === 0 ? part : <code>{part}</code>));
+  return (
+    <div class="topics-documentation small">
+      <p class="muted">{withCode(documentation)}</p>
+      {note && (
+        <p>
+          <b>{hasEffect ? "In Weir:" : "No effect in Weir:"}</b> {withCode(note)}
+        </p>
+      )}
+    </div>
+  );
+}
+
+const COLUMNS: readonly Column<TopicSetting>[] = [
+  {
+    title: "Setting",
+    cell: (setting) => (
+      <details class="topics-setting">
+        <summary>
+          <span class="mono">{setting.name}</span> {!setting.hasEffect && <Badge>No effect</Badge>}
+        </summary>
+        <Documentation setting={setting} />
+      </details>
+    ),
+  },
+  { title: "Value", cell: ({ name, value }) => <Value name={name} value={value} /> },
+  {
+    title: "Source",
+    wide: true,
+    cell: ({ source }) =>
+      source === "default" ? (
+        <span class="muted">{SOURCES[source]}</span>
+      ) : (
+        <Badge tone={source === "topic" ? "info" : "neutral"}>{SOURCES[source] ?? source}</Badge>
+      ),
+  },
+  {
+    title: "Default",
+    wide: true,
+    cell: (setting) =>
+      setting.source === "topic" ? <Value name={setting.name} value={setting.default} /> : <span class="muted">Same</span>,
+  },
+];
+
+interface DialogProps {
+  setting: TopicSetting;
+  save: (value: string | null) => Promise<void>;
+  onClose: () => void;
+}
+
+function EditDialog({ setting, save, onClose }: DialogProps) {
+  const { name, type } = setting;
+  const [value, setValue] = useState(setting.value ?? "");
+  const errors = useFieldErrors();
+  const field = { label: "Value", value, onChange: setValue, error: errors.at(`settings.${name}`) };
+  return (
+    <FormDialog
+      title={`Change ${name}`}
+      submitLabel="Save"
+      onSubmit={() => errors.submit([`settings.${name}`], () => save(value))}
+      onClose={onClose}
+    >
+      {type === "boolean" ? (
+        <Select {...field} options={["true", "false"]} />
+      ) : (
+        <TextField {...field} hint={inHumanUnit(name, value) ?? `Type: ${type}`} mono />
+      )}
+      <p>
+        Default: <Value name={name} value={setting.default} />
+      </p>
+      <Documentation setting={setting} />
+    </FormDialog>
+  );
+}
+
+/** It is confirmed, because a shorter retention deletes records. */
+function ResetDialog({ setting: { name, value, default: fallback }, save, onClose }: DialogProps) {
+  return (
+    <ConfirmDialog title={`Reset ${name}`} confirmLabel="Reset" onConfirm={() => save(null)} onClose={onClose}>
+      <p>
+        The value changes from <Value name={name} value={value} /> to <Value name={name} value={fallback} />, and then follows the broker's
+        default.
+      </p>
+    </ConfirmDialog>
+  );
+}
+
+function Settings({ topic }: { topic: TopicDetail }) {
+  const path = `${topicUrl(topic.name)}/settings`;
+  const settings = useApi<TopicSettings>(path);
+  const [{ search, view }, change] = useQuery({ search: "", view: "effective" });
+  const [open, setOpen] = useState<{ setting: TopicSetting; Dialog: typeof EditDialog }>();
+  const save = async (name: string, value: string | null) => {
+    const answer = await api<ChangedSettings>(path, { method: "PATCH", body: { settings: { [name]: value } } });
+    reportDone(`${value === null ? "Reset" : "Changed"} ${name}`, answer);
+    settings.reload();
+  };
+  const isShown = ({ name, source, hasEffect }: TopicSetting) =>
+    name.includes(search.trim().toLowerCase()) && (view === "all" || source === "topic" || (view !== "own" && hasEffect));
+  const actions: Column<TopicSetting> = {
+    title: "",
+    cell: (setting) => (
+      <div class="row">
+        {setting.source === "topic" && (
+          <Button
+            kind="quiet"
+            small
+            icon="refresh"
+            label={`Reset ${setting.name}`}
+            onClick={() => setOpen({ setting, Dialog: ResetDialog })}
+          />
+        )}
+        <Button kind="quiet" small icon="edit" label={`Change ${setting.name}`} onClick={() => setOpen({ setting, Dialog: EditDialog })} />
+      </div>
+    ),
+  };
+  const columns = topic.allowed.changeSettings ? [...COLUMNS, actions] : COLUMNS;
+  const empty = (
+    <Empty
+      icon="search"
+      title="No setting matches"
+      action={<Button onClick={() => change({ search: "", view: "all" })}>Show all settings</Button>}
+    />
+  );
+  return (
+    <>
+      <Card flush>
+        <div class="toolbar">
+          <SearchField label="Search settings" value={search} onChange={(text) => change({ search: text })} />
+          <Segmented<string> label="Settings to show" options={VIEWS} value={view} onChange={(next) => change({ view: next })} />
+        </div>
+        <Await loaded={settings}>
+          {({ items }) => (
+            <Table label="Settings" columns={columns} rows={items.filter(isShown)} rowKey={(row) => row.name} empty={empty} />
+          )}
+        </Await>
+      </Card>
+      {open && <open.Dialog setting={open.setting} save={(value) => save(open.setting.name, value)} onClose={() => setOpen(undefined)} />}
+    </>
+  );
+}
+
+export function TopicSettingsPage({ topic: name = "" }: { topic?: string }) {
+  const refusal = (
+    <Card>
+      <Empty icon="access" title="Not allowed">
+        The settings need the right DESCRIBE_CONFIGS on this topic.
+      </Empty>
+    </Card>
+  );
+  return <TopicFrame topic={name}>{(topic) => (topic.allowed.describeSettings ? <Settings topic={topic} /> : refusal)}</TopicFrame>;
 }

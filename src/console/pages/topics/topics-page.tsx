@@ -1,6 +1,117 @@
 /** The page "Topics". */
-import { PageHeader } from "../kit/kit.ts";
+import { useState } from "preact/hooks";
+import type { TopicList, TopicRow } from "../../api/topics/topic-schemas.ts";
+import {
+  Await,
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  type Column,
+  Empty,
+  formatByteRate,
+  formatBytes,
+  formatCount,
+  formatInteger,
+  type List,
+  PageHeader,
+  Pager,
+  SearchField,
+  Table,
+  topicUrl,
+  UserText,
+  useApi,
+  useList,
+  useQuery,
+} from "../kit/kit.ts";
+import { CreateTopicDialog } from "./create-topic-dialog.tsx";
+import { MissingFigures } from "./notices.tsx";
+import "./topics.css";
+
+const REFRESH_MS = 5000;
+
+/** Busy topics stand out. */
+const figure = (value: number, format: (value: number) => string) => <span class={value === 0 ? "muted" : undefined}>{format(value)}</span>;
+
+const COLUMNS: readonly Column<TopicRow>[] = [
+  {
+    title: "Name",
+    sort: "name",
+    cell: ({ name, isInternal }) => (
+      <div class="row">
+        <a href={topicUrl(name)}>
+          <UserText text={name} truncate />
+        </a>
+        {isInternal && <Badge>Internal</Badge>}
+      </div>
+    ),
+  },
+  { title: "Partitions", sort: "partitions", numeric: true, cell: (row) => formatInteger(row.partitions) },
+  { title: "Size", sort: "storedBytes", numeric: true, cell: (row) => figure(row.storedBytes, formatBytes) },
+  { title: "Produced", sort: "producedBytes", numeric: true, wide: true, cell: (row) => figure(row.producedBytes, formatByteRate) },
+  { title: "Consumed", sort: "fetchedBytes", numeric: true, wide: true, cell: (row) => figure(row.fetchedBytes, formatByteRate) },
+];
+
+function NoTopics({ list, total, onCreate }: { list: List; total: number; onCreate: () => void }) {
+  if (total > 0) return <Empty icon="topics" title="The list ends before this page" />;
+  if (list.search !== "") {
+    return (
+      <Empty
+        icon="search"
+        title="No topic has this in its name"
+        action={<Button onClick={() => list.setSearch("")}>Clear the search</Button>}
+      />
+    );
+  }
+  return (
+    <Empty icon="topics" title="No topics to show" action={<Button onClick={onCreate}>Create the first topic</Button>}>
+      A topic is a named log of records. This list has the topics that you may describe.
+    </Empty>
+  );
+}
 
 export function TopicsPage() {
-  return <PageHeader title="Topics" />;
+  const list = useList({ sort: "name" });
+  const [{ internal }, change] = useQuery({ internal: "false", page: "1" });
+  const topics = useApi<TopicList>("/topics", { query: { ...list.query, internal }, refreshMs: REFRESH_MS });
+  const [isCreating, setCreating] = useState(false);
+  const create = () => setCreating(true);
+  return (
+    <>
+      <PageHeader
+        title="Topics"
+        actions={
+          <Button kind="primary" icon="plus" onClick={create}>
+            Create topic
+          </Button>
+        }
+      />
+      <Card flush>
+        <div class="toolbar">
+          <SearchField label="Search topics" value={list.search} onChange={list.setSearch} />
+          <Checkbox label="Internal topics" value={internal === "true"} onChange={(is) => change({ internal: String(is), page: "1" })} />
+          <span class="muted topics-count" role="status">
+            {topics.data && formatCount(topics.data.total, "topic")}
+          </span>
+        </div>
+        <Await loaded={topics}>
+          {({ items, total, missing }) => (
+            <>
+              <MissingFigures missing={missing} />
+              <Table
+                label="Topics"
+                columns={COLUMNS}
+                rows={items}
+                rowKey={(row) => row.name}
+                sorting={list}
+                empty={<NoTopics list={list} total={total} onCreate={create} />}
+              />
+              <Pager paging={list} total={total} />
+            </>
+          )}
+        </Await>
+      </Card>
+      {isCreating && <CreateTopicDialog onClose={() => setCreating(false)} />}
+    </>
+  );
 }

@@ -4,13 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
-import type {
-  PartitionList,
-  TopicDetail,
-  TopicList,
-  TopicPrice,
-  TopicSettings,
-} from "../../../../src/console/api/topics/topic-schemas.ts";
+import type { PartitionList, TopicDetail, TopicList, TopicPrice, TopicSettings } from "../../../../src/console/api/topics/topic-schemas.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../../support/tools.ts";
@@ -27,6 +21,10 @@ const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirM
 
 beforeAll(async () => {
   if (!hasWeir) return;
+  const args = USERS.flatMap((user) => {
+    writeFileSync(join(folder.path, user), `${user}-password`, { mode: 0o600 });
+    return ["--add-scram", `SCRAM-SHA-256=[name=${user},password-file=${user}]`];
+  });
   for (const nodeId of [1, 2]) {
     const kafkaPort = getFreePortRun(1);
     const settings = {
@@ -35,18 +33,17 @@ beforeAll(async () => {
       wal: `file:${join(folder.path, `wal-${nodeId}`)}?size=64MiB`,
       listeners: `SASL_PLAINTEXT://127.0.0.1:${kafkaPort}`,
       "sasl.enabled.mechanisms": "PLAIN",
-      "listener.name.sasl_plaintext.plain.sasl.jaas.config": `${MODULE} required ${USERS.map((user) => `user_${user}="${user}-pw"`).join(" ")};`,
       "authorizer.class.name": STANDARD_AUTHORIZER,
       "super.users": "User:root",
       "audit.log": `audit-${nodeId}.log`,
       "log.retention.hours": "48",
     };
-    brokers.push(await WeirProcess.start({ folder: folder.path, kafkaPort, settings }));
+    brokers.push(await WeirProcess.start({ folder: folder.path, kafkaPort, settings, args }));
   }
-  const login = `sasl.jaas.config=${MODULE} required username="root" password="root-pw";`;
+  const login = `sasl.jaas.config=${MODULE} required username="root" password="root-password";`;
   const lines = [`bootstrap.servers=${brokers[0]!.bootstrap}`, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", login];
   writeFileSync(join(folder.path, "root.properties"), lines.join("\n"));
-  await weir("acl add --allow-principal User:shop --operation All --topic shop- --resource-pattern-type prefixed");
+  await run("acl add --allow-principal User:shop --operation All --topic shop- --resource-pattern-type prefixed");
 }, 60_000);
 
 afterAll(async () => {
@@ -54,17 +51,16 @@ afterAll(async () => {
   folder[Symbol.dispose]();
 });
 
-const weir = async (command: string) =>
-  JSON.parse(
-    await mustRunTool([weirExecutable, ...command.split(" "), "--output", "json", "--command-config", join(folder.path, "root.properties")]),
-  );
+const run = (command: string) =>
+  mustRunTool([weirExecutable, ...command.split(" "), "--command-config", join(folder.path, "root.properties")]);
+const weir = async (command: string) => JSON.parse(await run(`${command} --output json`));
 
 /** Broker 2 is not the controller, so changes go through another broker than the one that answers. */
 async function call(request: string, body?: unknown, user: User = "root") {
   const [method = "", path] = request.split(" ");
   const answer = await fetch(`http://127.0.0.1:${brokers[1]!.httpPort}/api/v1${path}`, {
     method,
-    headers: { authorization: `Basic ${btoa(`${user}:${user}-pw`)}`, ...(body !== undefined && { "content-type": "application/json" }) },
+    headers: { authorization: `Basic ${btoa(`${user}:${user}-password`)}`, ...(body !== undefined && { "content-type": "application/json" }) },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
   const text = await answer.text();
@@ -81,7 +77,7 @@ const kafka = () =>
   new Kafka({
     brokers: [brokers[0]!.bootstrap],
     logLevel: logLevel.NOTHING,
-    sasl: { mechanism: "plain", username: "root", password: "root-pw" },
+    sasl: { mechanism: "plain", username: "root", password: "root-password" },
   });
 
 /** One batch for each time. */
@@ -194,14 +190,16 @@ check("a user sees only the own topics, and cannot tell a hidden topic from a mi
     ["POST /topics/NAME/forks", { name: "shop-loot" }],
     ["DELETE /topics/NAME"],
   ];
-  for (const [request, body] of requests) {
-    const ask = async (name: string) => {
-      const answer = await call(request.replace("NAME", name), body, "shop");
-      return `${answer.status} ${JSON.stringify(answer.body).replaceAll(name, "NAME")}`;
-    };
-    expect(await ask("orders"), request).toStartWith("403 ");
-    expect(await ask("orders"), request).toBe(await ask("absent"));
-  }
+  const askAbout = (name: string) =>
+    Promise.all(
+      requests.map(async ([request, body]) => {
+        const answer = await call(request.replace("NAME", name), body, "shop");
+        return { request, status: answer.status, text: JSON.stringify(answer.body).replaceAll(name, "NAME") };
+      }),
+    );
+  const [hidden, missing] = await Promise.all([askAbout("orders"), askAbout("absent")]);
+  expect(hidden.filter(({ status }) => status !== 403)).toEqual([]);
+  expect(hidden).toEqual(missing);
 });
 
 check("each change is in the audit log under the visitor's name", async () => {

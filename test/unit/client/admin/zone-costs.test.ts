@@ -1,7 +1,7 @@
 /** Each broker has run for a month. A GB that crosses costs $0.02, and 1,000 parcels cost $0.005 and $0.0004 for each other zone. */
 import { expect, test } from "bun:test";
-import { sumCosts } from "../../../../src/client/admin/costs.ts";
 import { renderZoneCosts } from "../../../../src/cli/remote/cost/render-zone-costs.ts";
+import { sumCosts } from "../../../../src/client/admin/costs.ts";
 import { MONTH_MS, sumZoneCosts } from "../../../../src/client/admin/zone-costs.ts";
 import type { CostReportFields, TopicZoneFields, ZoneCostFields } from "../../../../src/protocol/cost-report.ts";
 

@@ -1,0 +1,174 @@
+/** The form for a new topic. What is left empty follows the broker's default. */
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { CreatedTopic, NewTopic, SettingKinds } from "../../api/topics/topic-schemas.ts";
+import { api, Button, FormDialog, Select, TextField, topicUrl, useApi, useNavigate } from "../kit/kit.ts";
+import { type FieldErrors, invalidField, useFieldErrors } from "./field-errors.ts";
+import { reportDone } from "./notices.tsx";
+import { SIZE_UNITS, TIME_UNITS, toBaseUnit } from "./units.ts";
+
+const UNITS: Readonly<Record<string, bigint>> = { ...TIME_UNITS, ...SIZE_UNITS };
+const NO_LIMIT = "no limit";
+const DEFAULT = "Broker's default";
+
+const AMOUNTS = [
+  { setting: "retention.ms", label: "Keep records for", unit: "days", units: [...Object.keys(TIME_UNITS), NO_LIMIT] },
+  { setting: "retention.bytes", label: "Keep in each partition", unit: "GB", units: ["MB", "GB", "TB", NO_LIMIT] },
+  { setting: "max.message.bytes", label: "Largest batch", unit: "MB", units: ["kB", "MB"] },
+];
+
+const POLICIES = [
+  ["", DEFAULT],
+  ["delete", "Delete old records"],
+  ["compact", "Keep the newest of each key"],
+  ["compact,delete", "Both"],
+] as const;
+
+type Amount = (typeof AMOUNTS)[number] & { readonly amount: string };
+
+interface Other {
+  readonly key: number;
+  readonly name: string;
+  readonly value: string;
+}
+
+function collectSettings(policy: string, amounts: readonly Amount[], others: readonly Other[]): Record<string, string> {
+  const settings = new Map<string, string>(policy === "" ? [] : [["cleanup.policy", policy]]);
+  for (const { setting, amount, unit } of amounts) {
+    if (unit !== NO_LIMIT && amount.trim() === "") continue;
+    const value = unit === NO_LIMIT ? "-1" : toBaseUnit(amount, UNITS[unit]!);
+    if (value === undefined) throw invalidField(`settings.${setting}`, "write a number such as 7 or 1.5");
+    settings.set(setting, value);
+  }
+  for (const { name, value } of others) {
+    if (settings.has(name.trim())) throw invalidField(`settings.${name.trim()}`, `${name.trim()} is set twice`);
+    settings.set(name.trim(), value);
+  }
+  return Object.fromEntries(settings);
+}
+
+function AmountField({ field, onChange, error }: { field: Amount; onChange: (field: Amount) => void; error: string | undefined }) {
+  const isUnlimited = field.unit === NO_LIMIT;
+  return (
+    <div class="topics-amount">
+      <TextField
+        label={field.label}
+        value={isUnlimited ? "" : field.amount}
+        onChange={(amount) => onChange({ ...field, amount })}
+        placeholder={isUnlimited ? "" : DEFAULT}
+        disabled={isUnlimited}
+        hint={field.setting}
+        error={error}
+      />
+      <Select
+        label={`Unit of ${field.setting}`}
+        hideLabel
+        options={field.units}
+        value={field.unit}
+        onChange={(unit) => onChange({ ...field, unit })}
+      />
+    </div>
+  );
+}
+
+function OtherSettings({ others, onChange, errors }: { others: Other[]; onChange: (others: Other[]) => void; errors: FieldErrors }) {
+  const names = useApi<SettingKinds>("/topic-settings").data?.items.map(({ name }) => name) ?? [];
+  const lastRow = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => lastRow.current?.querySelector("input")?.focus(), [others.length]);
+  const edit = (changed: Other) => onChange(others.map((other) => (other.key === changed.key ? changed : other)));
+  return (
+    <>
+      {others.map((other, index) => {
+        const error = errors.at(`settings.${other.name.trim()}`);
+        const isKnown = names.includes(other.name.trim());
+        return (
+          <div class="topics-other" key={other.key} ref={other === others.at(-1) ? lastRow : null}>
+            <TextField
+              label={`Setting ${index + 1}`}
+              value={other.name}
+              onChange={(name) => edit({ ...other, name })}
+              suggestions={names}
+              error={isKnown ? undefined : error}
+              required
+              mono
+            />
+            <TextField
+              label={`Value ${index + 1}`}
+              value={other.value}
+              onChange={(value) => edit({ ...other, value })}
+              error={isKnown ? error : undefined}
+              mono
+            />
+            <Button kind="quiet" icon="close" label={`Remove setting ${index + 1}`} onClick={() => onChange(others.toSpliced(index, 1))} />
+          </div>
+        );
+      })}
+      <div class="row">
+        <Button small icon="plus" onClick={() => onChange([...others, { key: (others.at(-1)?.key ?? 0) + 1, name: "", value: "" }])}>
+          Add another setting
+        </Button>
+      </div>
+    </>
+  );
+}
+
+export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
+  const [name, setName] = useState("");
+  const [partitions, setPartitions] = useState("");
+  const [policy, setPolicy] = useState("");
+  const [amounts, setAmounts] = useState<Amount[]>(AMOUNTS.map((field) => ({ ...field, amount: "" })));
+  const [others, setOthers] = useState<Other[]>([]);
+  const errors = useFieldErrors();
+  const navigate = useNavigate();
+  const otherNames = others.map((other) => other.name.trim());
+  const shownSettings = ["cleanup.policy", ...AMOUNTS.map(({ setting }) => setting), ...otherNames];
+  const errorOf = (setting: string) => (otherNames.includes(setting) ? undefined : errors.at(`settings.${setting}`));
+  const create = () =>
+    errors.submit(["name", "partitions", ...shownSettings.map((setting) => `settings.${setting}`)], async () => {
+      const settings = collectSettings(policy, amounts, others);
+      const body: NewTopic = { name: name.trim(), partitions: partitions === "" ? undefined : Number(partitions), settings };
+      reportDone(`Created topic ${body.name}`, await api<CreatedTopic>("/topics", { body }));
+      navigate(topicUrl(body.name));
+    });
+  return (
+    <FormDialog title="Create a topic" submitLabel="Create" onSubmit={create} onClose={onClose} wide>
+      <TextField
+        label="Name"
+        value={name}
+        onChange={setName}
+        hint="Letters, digits, dots, underscores and hyphens."
+        error={errors.at("name")}
+        required
+        mono
+      />
+      <div class="topics-grid">
+        <TextField
+          label="Partitions"
+          type="number"
+          min={1}
+          value={partitions}
+          onChange={setPartitions}
+          placeholder={DEFAULT}
+          hint="You can add more later, but remove none."
+          error={errors.at("partitions")}
+        />
+        <Select<string>
+          label="Cleanup"
+          options={POLICIES}
+          value={policy}
+          onChange={setPolicy}
+          hint="cleanup.policy"
+          error={errorOf("cleanup.policy")}
+        />
+        {amounts.map((field, index) => (
+          <AmountField
+            key={field.setting}
+            field={field}
+            onChange={(changed) => setAmounts(amounts.with(index, changed))}
+            error={errorOf(field.setting)}
+          />
+        ))}
+      </div>
+      <OtherSettings others={others} onChange={setOthers} errors={errors} />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,143 @@
+/** The dialogs that change one topic. */
+import { useState } from "preact/hooks";
+import type { CreatedFork, NewFork, PartitionRow, PartitionStart, TopicDetail } from "../../api/topics/topic-schemas.ts";
+import {
+  api,
+  ConfirmDialog,
+  FormDialog,
+  formatCount,
+  formatInteger,
+  formatTime,
+  Notice,
+  Segmented,
+  TextField,
+  toast,
+  topicUrl,
+  useNavigate,
+} from "../kit/kit.ts";
+import { useFieldErrors } from "./field-errors.ts";
+import { reportDone } from "./notices.tsx";
+
+interface Props {
+  topic: TopicDetail;
+  onClose: () => void;
+}
+
+const MOMENTS = [
+  ["now", "As it is now"],
+  ["time", "As of a time"],
+] as const;
+
+export function ForkDialog({ topic, onClose }: Props) {
+  const [name, setName] = useState(`${topic.name}-fork`);
+  const [moment, setMoment] = useState<"now" | "time">("now");
+  const [time, setTime] = useState(() => formatTime(Date.now()).replace(" ", "T"));
+  const errors = useFieldErrors();
+  const navigate = useNavigate();
+  const fork = () =>
+    errors.submit(["name", "atMs"], async () => {
+      const body: NewFork = { name: name.trim(), atMs: moment === "now" ? undefined : new Date(time).getTime() };
+      reportDone(`Forked ${topic.name} as ${body.name}`, await api<CreatedFork>(`${topicUrl(topic.name)}/forks`, { body }));
+      navigate(topicUrl(body.name));
+    });
+  return (
+    <FormDialog title={`Fork ${topic.name}`} submitLabel="Fork" onSubmit={fork} onClose={onClose}>
+      <p class="muted">
+        A fork is a new topic that begins with the records of this one, at the same offsets. Nothing is copied. From then on, each topic has
+        its own records.
+      </p>
+      <TextField label="Name of the fork" value={name} onChange={setName} error={errors.at("name")} required mono />
+      <div class="row">
+        <Segmented label="Where the fork ends" options={MOMENTS} value={moment} onChange={setMoment} />
+      </div>
+      {moment === "time" && (
+        <TextField
+          label="Records before"
+          type="datetime-local"
+          step={1}
+          value={time}
+          onChange={setTime}
+          hint={`Time zone: ${Intl.DateTimeFormat().resolvedOptions().timeZone}. A batch that has a later record is left out whole.`}
+          error={errors.at("atMs")}
+          required
+        />
+      )}
+    </FormDialog>
+  );
+}
+
+export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onClose }: Props) {
+  const navigate = useNavigate();
+  const remove = async () => {
+    await api(topicUrl(name), { method: "DELETE" });
+    toast(`Deleted topic ${name}`);
+    navigate("/topics", true);
+  };
+  return (
+    <ConfirmDialog title={`Delete ${name}`} confirmLabel="Delete topic" typeToConfirm={name} onConfirm={remove} onClose={onClose}>
+      <p>
+        This deletes {formatCount(partitions, "partition")} with all records. It cannot be undone. Forks of the topic keep their records.
+      </p>
+      {isInternal && (
+        <Notice tone="warning">The brokers keep the state of groups or transactions in this topic. That state is lost too.</Notice>
+      )}
+    </ConfirmDialog>
+  );
+}
+
+export function AddPartitionsDialog({ topic, onClose, onDone }: Props & { onDone: () => void }) {
+  const [total, setTotal] = useState(String(topic.partitions + 1));
+  const errors = useFieldErrors();
+  const grow = () =>
+    errors.submit(["total"], async () => {
+      await api(`${topicUrl(topic.name)}/partitions`, { body: { total: Number(total) } });
+      toast(`${topic.name} has ${formatCount(Number(total), "partition")}`);
+      onDone();
+    });
+  return (
+    <FormDialog title="Add partitions" submitLabel="Add" onSubmit={grow} onClose={onClose}>
+      <TextField
+        label="New total"
+        type="number"
+        value={total}
+        onChange={setTotal}
+        hint={`The topic has ${formatCount(topic.partitions, "partition")}.`}
+        error={errors.at("total")}
+        required
+      />
+      <Notice tone="warning">Partitions cannot be removed. New records of a key may go to another partition than its old ones.</Notice>
+    </FormDialog>
+  );
+}
+
+export function DeleteRecordsDialog({ topic, row, onClose, onDone }: Props & { row: PartitionRow; onDone: () => void }) {
+  const [before, setBefore] = useState("");
+  const errors = useFieldErrors();
+  const remove = () =>
+    errors.submit(["before"], async () => {
+      const path = `${topicUrl(topic.name)}/partitions/${row.partition}/delete-records`;
+      // The table shows offsets with commas.
+      const { startOffset } = await api<PartitionStart>(path, { body: { before: before.replace(/[,\s]/g, "") } });
+      toast(`Partition ${row.partition} starts at offset ${formatInteger(startOffset)}`);
+      onDone();
+    });
+  return (
+    <ConfirmDialog
+      title={`Delete records of partition ${row.partition}`}
+      confirmLabel="Delete records"
+      onConfirm={remove}
+      onClose={onClose}
+    >
+      <p>All records before the offset are deleted. This cannot be undone.</p>
+      <TextField
+        label="First offset to keep"
+        value={before}
+        onChange={setBefore}
+        hint={`The partition starts at ${formatInteger(row.startOffset)}. Its end offset, ${formatInteger(row.endOffset)}, deletes all records.`}
+        error={errors.at("before")}
+        required
+        mono
+      />
+    </ConfirmDialog>
+  );
+}

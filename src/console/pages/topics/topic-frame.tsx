@@ -1,0 +1,65 @@
+/** What the pages of one topic share: the header with its tabs and actions, and the state of a topic that is missing or hidden. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
+import { Await, Badge, Button, Card, LinkButton, PageHeader, topicUrl, useApi, withQuery } from "../kit/kit.ts";
+import { DeleteTopicDialog, ForkDialog } from "./topic-dialogs.tsx";
+import "./topics.css";
+
+interface TopicFrameProps {
+  topic: string;
+  /** For a page that shows the number of partitions. */
+  refreshMs?: number;
+  children: (topic: TopicDetail, reload: () => void) => ComponentChildren;
+}
+
+const CRUMBS = [{ href: "/topics", label: "Topics" }];
+
+function TopicActions({ topic }: { topic: TopicDetail }) {
+  const [dialog, setDialog] = useState<"fork" | "delete">();
+  const close = () => setDialog(undefined);
+  return (
+    <>
+      <LinkButton icon="groups" href={withQuery("/groups", { topic: topic.name })}>
+        Its groups
+      </LinkButton>
+      {topic.allowed.read && !topic.isInternal && (
+        <Button icon="fork" onClick={() => setDialog("fork")}>
+          Fork
+        </Button>
+      )}
+      {topic.allowed.delete && (
+        <Button icon="trash" onClick={() => setDialog("delete")}>
+          Delete
+        </Button>
+      )}
+      {dialog === "fork" && <ForkDialog topic={topic} onClose={close} />}
+      {dialog === "delete" && <DeleteTopicDialog topic={topic} onClose={close} />}
+    </>
+  );
+}
+
+export function TopicFrame({ topic, refreshMs, children }: TopicFrameProps) {
+  const url = topicUrl(topic);
+  const loaded = useApi<TopicDetail>(url, refreshMs === undefined ? {} : { refreshMs });
+  const { data, error, reload } = loaded;
+  const content = <Await loaded={loaded}>{(detail) => children(detail, reload)}</Await>;
+  const hasFailed = data === undefined && error !== undefined;
+  const tabs = [
+    { href: `${url}/messages`, label: "Messages" },
+    { href: url, label: "Partitions" },
+    { href: `${url}/settings`, label: "Settings" },
+  ];
+  return (
+    <>
+      <PageHeader
+        title={topic}
+        crumbs={CRUMBS}
+        badges={data?.isInternal && <Badge>Internal</Badge>}
+        actions={data && <TopicActions topic={data} />}
+        {...(hasFailed ? {} : { tabs })}
+      />
+      {hasFailed ? <Card>{content}</Card> : content}
+    </>
+  );
+}

@@ -1,0 +1,139 @@
+/** The pages of topics in Chromium. */
+import { afterAll, beforeAll, expect } from "bun:test";
+import { join } from "node:path";
+import type { Browser, Page } from "playwright-core";
+import { browserMissing, canBrowse, launchBrowser, Tab, type TabOptions } from "../../support/browser.ts";
+import { TemporaryFolder } from "../../support/temporary.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
+import { WeirProcess, weirExecutable } from "../../support/weir-process.ts";
+
+const LONG_MAX = "9223372036854775807";
+const MARKUP = '<img src=x onerror="alert(1)">';
+
+const folder = new TemporaryFolder("console-topic-pages");
+let broker: WeirProcess;
+let browser: Browser;
+
+beforeAll(async () => {
+  if (!canBrowse) return;
+  const settings = { wal: `file:${join(folder.path, "wal")}?size=64MiB` };
+  [broker, browser] = await Promise.all([WeirProcess.start({ folder: folder.path, settings }), launchBrowser()]);
+}, 60_000);
+
+afterAll(async () => {
+  await browser?.close();
+  await broker?.kill();
+  folder[Symbol.dispose]();
+});
+
+const check = (name: string, body: () => Promise<void>) => testIf(canBrowse, browserMissing)(name, body, 120_000);
+const openTab = (options: TabOptions) => Tab.open(browser, `http://127.0.0.1:${broker.httpPort}`, options);
+const weir = (command: string, stdin = "") =>
+  mustRunTool([weirExecutable, ...command.split(" "), "--bootstrap-server", broker.bootstrap], { stdin });
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const readFocus = (page: Page) =>
+  page.evaluate<string>("(document.activeElement.labels?.[0] ?? document.activeElement).textContent.trim()");
+
+async function readSettings(topic: string): Promise<Record<string, string>> {
+  const { configs } = JSON.parse(await weir(`config describe topic ${topic} --output json`));
+  return Object.fromEntries(configs.map(({ name, value }: Record<string, string>) => [name, value]));
+}
+
+async function tabTo(page: Page, name: string): Promise<void> {
+  for (let presses = 0; (await readFocus(page)) !== name; presses++) {
+    if (presses === 40) throw new Error(`the Tab key does not reach "${name}"`);
+    await page.keyboard.press("Tab");
+  }
+}
+
+async function inspect(tab: Tab, picture: string): Promise<void> {
+  expect(await tab.findAxeViolations()).toEqual([]);
+  expect(await tab.overflows()).toBe(false);
+  await tab.screenshot(picture);
+}
+
+check("a topic is created with the keyboard only, and Kafka's error leads to its field", async () => {
+  await using tab = await openTab({ expectedStatuses: [400] });
+  const { page } = tab;
+  const typeInto = async (name: string, text: string) => {
+    await tabTo(page, name);
+    await page.keyboard.type(text);
+  };
+  await page.goto("/topics");
+  await page.getByText("No topics to show").waitFor();
+  await tabTo(page, "Create topic");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor();
+  await typeInto("Name", "orders");
+  await typeInto("Partitions", "3");
+  await typeInto("Keep records for", "1.5");
+  await typeInto("Add another setting", " ");
+  await page.getByLabel("Value 1").waitFor();
+  await page.keyboard.type("compression.type");
+  await typeInto("Value 1", "zip\n");
+  await page.getByText("Invalid value zip for configuration compression.type").waitFor();
+  await page.locator("[aria-invalid]:focus").waitFor();
+  expect(await readFocus(page)).toBe("Value 1");
+  await inspect(tab, "topics-create");
+  await page.keyboard.press("Control+A");
+  await page.keyboard.type("zstd\n");
+  await page.getByText("In 3 partitions").waitFor();
+  expect(await readSettings("orders")).toEqual({ "compression.type": "zstd", "retention.ms": "129600000" });
+});
+
+check("a setting is saved and shown unrounded, markup is text, and a reset removes the setting", async () => {
+  await using tab = await openTab({ scheme: "dark" });
+  const { page } = tab;
+  await page.goto("/topics/orders/settings");
+  for (const [name, value] of Object.entries({ "retention.ms": LONG_MAX, "weir.zone": MARKUP })) {
+    await button(page, `Change ${name}`).click();
+    await page.getByLabel("Value", { exact: true }).fill(value);
+    await button(page, "Save").click();
+    await page.getByRole("table").getByText(value, { exact: true }).waitFor();
+  }
+  expect(await page.locator("img[src=x]").count()).toBe(0);
+  await page.locator("summary", { hasText: "cleanup.policy" }).click();
+  await inspect(tab, "topics-settings");
+  await button(page, "Reset weir.zone").click();
+  await button(page, "Reset").click();
+  await button(page, "Reset weir.zone").waitFor({ state: "detached" });
+  expect(await readSettings("orders")).toEqual({ "compression.type": "zstd", "retention.ms": LONG_MAX });
+});
+
+check("a topic grows, loses records, is forked, and is deleted only after its name was typed", async () => {
+  await weir("produce orders --partition 0", "a\nb\nc\n");
+  await using tab = await openTab({ expectedStatuses: [404, 409] });
+  const { page } = tab;
+  const waitForFirstRow = (cells: RegExp) => page.getByRole("row", { name: cells }).waitFor();
+  await page.goto("/topics/orders");
+  await button(page, "Add partitions").click();
+  await button(page, "Add").click();
+  await page.getByText("In 4 partitions").waitFor();
+  await button(page, "Delete records of partition 0").click();
+  await page.getByLabel("First offset to keep").fill("1");
+  await button(page, "Delete records").click();
+  await waitForFirstRow(/^0 Broker 1 1 3 2/);
+  await inspect(tab, "topics-topic");
+
+  await button(page, "Fork").click();
+  await page.getByLabel("Name of the fork").fill("orders");
+  await page.keyboard.press("Enter");
+  await page.getByText("already exists").waitFor();
+  await page.getByLabel("Name of the fork").fill("replay");
+  await page.getByText("As of a time").click();
+  await page.getByLabel("Records before").fill("2200-01-01T00:00:01");
+  await page.getByLabel("Name of the fork").press("Enter");
+  await page.getByRole("heading", { name: "replay" }).waitFor();
+  await waitForFirstRow(/^0 Broker 1 1 3 2/);
+
+  await page.setViewportSize({ width: 390, height: 800 });
+  await inspect(tab, "topics-topic-narrow");
+  await button(page, "Delete").click();
+  expect(await button(page, "Delete topic").isDisabled()).toBe(true);
+  await page.getByLabel("Type replay to confirm").fill("replay");
+  await button(page, "Delete topic").click();
+  await page.getByText("1 topic", { exact: true }).waitFor();
+  await inspect(tab, "topics-list-narrow");
+  await page.goto("/topics/replay");
+  await page.getByText("Not found").waitFor();
+});
