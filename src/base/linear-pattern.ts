@@ -35,6 +35,16 @@ export class LinearPattern {
   matches(text: string): boolean {
     return this.#expression.testExact(text);
   }
+
+  /** Whether the pattern matches a part of `text`. */
+  isFoundIn(text: string): boolean {
+    return this.#expression.test(text);
+  }
+
+  /** Matching takes at most so many steps for each character. */
+  get programSize(): number {
+    return this.#expression.programSize();
+  }
 }
 
 export function compilePattern(pattern: string): LinearPattern | InvalidPattern {

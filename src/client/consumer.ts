@@ -13,8 +13,10 @@ import {
   batchAttributes,
   batchBaseOffset,
   batchLastOffsetDelta,
+  batchProducerId,
   batchSizeBytes,
   CONTROL_BIT,
+  TRANSACTIONAL_BIT,
 } from "../protocol/record-batch.ts";
 import { type DecodedRecord, iterateRecords } from "../protocol/records.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
@@ -42,10 +44,15 @@ export function byLeader(topic: TopicInfo, wanted: (partition: number) => boolea
 }
 
 /** The first offset whose record is not older than `timestamp` (or a place); -1 when there is none. Rejects with a Trouble. */
-export async function readOffsets(client: KafkaClient, topic: TopicInfo, timestamp: bigint): Promise<Map<number, bigint>> {
+export async function readOffsets(
+  client: KafkaClient,
+  topic: TopicInfo,
+  timestamp: bigint,
+  isCommitted = false,
+): Promise<Map<number, bigint>> {
   const leaders = [...byLeader(topic)];
   const answers = await Promise.all(
-    leaders.map(([leaderId, partitions]) => askLeader(client, topic.name, leaderId, partitions, timestamp)),
+    leaders.map(([leaderId, partitions]) => askLeader(client, topic.name, leaderId, partitions, timestamp, isCommitted)),
   );
   return new Map(answers.flat());
 }
@@ -79,15 +86,83 @@ async function askLeader(
   leaderId: number,
   indexes: readonly number[],
   timestamp: bigint,
+  isCommitted = false,
 ): Promise<readonly (readonly [number, bigint])[]> {
   const leader = await client.broker(leaderId);
   const partitions = indexes.map((partitionIndex) => newListOffsetsPartition({ partitionIndex, timestamp }));
-  const request = newListOffsetsRequest({ replicaId: -1, topics: [newListOffsetsTopic({ name, partitions })] });
+  const request = newListOffsetsRequest({
+    replicaId: -1,
+    isolationLevel: isCommitted ? 1 : 0,
+    topics: [newListOffsetsTopic({ name, partitions })],
+  });
   const answer = await leader.request(listOffsetsApi, request);
   return (answer.topics[0]?.partitions ?? []).map(({ partitionIndex, errorCode, offset }) => {
     expectNone(errorCode, `offsets of ${name}-${partitionIndex}`);
     return [partitionIndex, offset];
   });
+}
+
+export interface FetchAsk {
+  readonly topic: string;
+  readonly offsets: readonly (readonly [partition: number, offset: bigint])[];
+  readonly maxWaitMs: number;
+  readonly maxBytes: number;
+  readonly partitionMaxBytes: number;
+  /** read_committed */
+  readonly isCommitted: boolean;
+}
+
+export interface Fetched {
+  readonly partitions: readonly PartitionData[];
+  readonly throttleTimeMs: number;
+}
+
+/** One Fetch without a session. The partitions' error codes are left to the caller. */
+export async function fetchFrom(client: KafkaClient, nodeId: number, ask: FetchAsk): Promise<Fetched> {
+  const { topic, maxWaitMs, maxBytes, partitionMaxBytes } = ask;
+  const partitions = ask.offsets.map(([partition, fetchOffset]) => newFetchPartition({ partition, fetchOffset, partitionMaxBytes }));
+  const request = newFetchRequest({
+    replicaId: -1,
+    maxWaitMs,
+    minBytes: 1,
+    maxBytes,
+    isolationLevel: ask.isCommitted ? 1 : 0,
+    sessionEpoch: -1,
+    topics: [newFetchTopic({ topic, partitions })],
+  });
+  const answer = await (await client.broker(nodeId)).request(fetchApi, request, { max: FETCH_MAX_VERSION }, maxWaitMs);
+  expectNone(answer.errorCode, `fetch of ${topic}`);
+  return { partitions: answer.responses[0]?.partitions ?? [], throttleTimeMs: answer.throttleTimeMs };
+}
+
+export interface FetchedBatch {
+  readonly bytes: Uint8Array;
+  readonly baseOffset: bigint;
+  readonly nextOffset: bigint;
+  /** A control batch, or one of a transaction that the answer lists as aborted. */
+  readonly isHidden: boolean;
+}
+
+/** The whole batches of an answer, not decompressed. */
+export function listBatches({ records, abortedTransactions }: Pick<PartitionData, "records" | "abortedTransactions">): FetchedBatch[] {
+  if (!(records instanceof Uint8Array)) return [];
+  const ahead = (abortedTransactions ?? []).toSorted((left, right) => Number(right.firstOffset - left.firstOffset));
+  const aborting = new Set<bigint>();
+  const batches: FetchedBatch[] = [];
+  for (let at = 0; records.length - at > BATCH_LOG_OVERHEAD && at + batchSizeBytes(records, at) <= records.length; ) {
+    const bytes = records.subarray(at, at + batchSizeBytes(records, at));
+    const baseOffset = batchBaseOffset(bytes, 0);
+    const nextOffset = baseOffset + BigInt(batchLastOffsetDelta(bytes, 0)) + 1n;
+    while (ahead.length > 0 && ahead.at(-1)!.firstOffset < nextOffset) aborting.add(ahead.pop()!.producerId);
+    const attributes = batchAttributes(bytes, 0);
+    const isControl = (attributes & CONTROL_BIT) !== 0;
+    // A producer has one transaction at a time, so its next marker ends the aborted one.
+    if (isControl) aborting.delete(batchProducerId(bytes, 0));
+    const isAborted = (attributes & TRANSACTIONAL_BIT) !== 0 && aborting.has(batchProducerId(bytes, 0));
+    batches.push({ bytes, baseOffset, nextOffset, isHidden: isControl || isAborted });
+    at += bytes.length;
+  }
+  return batches;
 }
 
 export interface ConsumedRecord extends DecodedRecord {
@@ -150,25 +225,9 @@ export class Consumer {
     maxWaitMs: number,
     partitionMaxBytes: number,
   ): Promise<readonly PartitionData[]> {
-    const leader = await this.#client.broker(leaderId);
-    const request = newFetchRequest({
-      replicaId: -1,
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: MAX_FETCH_BYTES,
-      sessionEpoch: -1,
-      topics: [
-        newFetchTopic({
-          topic: this.#topic.name,
-          partitions: partitions.map((partition) =>
-            newFetchPartition({ partition, fetchOffset: this.#positions.get(partition) ?? 0n, partitionMaxBytes }),
-          ),
-        }),
-      ],
-    });
-    const answer = await leader.request(fetchApi, request, { max: FETCH_MAX_VERSION }, maxWaitMs);
-    expectNone(answer.errorCode, `fetch of ${this.#topic.name}`);
-    return answer.responses[0]?.partitions ?? [];
+    const offsets = partitions.map((partition) => [partition, this.#positions.get(partition) ?? 0n] as const);
+    const ask = { topic: this.#topic.name, offsets, maxWaitMs, maxBytes: MAX_FETCH_BYTES, partitionMaxBytes, isCommitted: false };
+    return (await fetchFrom(this.#client, leaderId, ask)).partitions;
   }
 
   #takeRecords({ partitionIndex: partition, records: bytes }: PartitionData): readonly ConsumedRecord[] {
@@ -182,18 +241,8 @@ export class Consumer {
 
 /** Without control batches. A fetch may end within a batch: that one comes whole with the next. `next`: the offset after the last whole batch, or 0. */
 export function decodeRecords(bytes: Uint8Array, blocks: BlockCodecs): { readonly records: DecodedRecord[]; readonly next: bigint } {
-  const records: DecodedRecord[] = [];
-  let next = 0n;
-  for (let at = 0; bytes.length - at > BATCH_LOG_OVERHEAD; ) {
-    const end = at + batchSizeBytes(bytes, at);
-    if (end > bytes.length) break;
-    if ((batchAttributes(bytes, at) & CONTROL_BIT) === 0) {
-      for (const record of iterateRecords(bytes, at, (codec, payload) => decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blocks))) {
-        records.push(record);
-      }
-    }
-    next = batchBaseOffset(bytes, at) + BigInt(batchLastOffsetDelta(bytes, at)) + 1n;
-    at = end;
-  }
-  return { records, next };
+  const batches = listBatches({ records: bytes, abortedTransactions: null });
+  const expand = (codec: number, payload: Uint8Array) => decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blocks);
+  const records = batches.flatMap((batch) => (batch.isHidden ? [] : [...iterateRecords(batch.bytes, 0, expand)]));
+  return { records, next: batches.at(-1)?.nextOffset ?? 0n };
 }

@@ -7,7 +7,13 @@ import type { Crc32c } from "../base/crc32c.ts";
 import { type BlockCodecs, compress } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../protocol/messages/init-producer-id.ts";
-import { newPartitionProduceData, newProduceRequest, newTopicProduceData, produceApi } from "../protocol/messages/produce.ts";
+import {
+  newPartitionProduceData,
+  newProduceRequest,
+  newTopicProduceData,
+  type ProduceRequest,
+  produceApi,
+} from "../protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
@@ -36,7 +42,7 @@ interface Batch {
 }
 
 /** Versions that name topics; later ones use ids. */
-const PRODUCE_MAX_VERSION = 12;
+export const PRODUCE_MAX_VERSION = 12;
 const TIMEOUT_MS = 30_000;
 /** Well under Kafka's default max.message.bytes of 1,048,588. */
 const MAX_BATCH_BYTES = 512 * 1024;
@@ -57,26 +63,13 @@ export class Producer {
   async send(partition: number, records: readonly RecordInput[]): Promise<void> {
     if (this.#options.isIdempotent) {
       // Sends that begin together share one identity: sequences are counted under it.
-      this.#initialising ??= this.#options.client.retrying(() => this.#initialise());
+      this.#initialising ??= this.#options.client.retrying(() => requestProducerId(this.#options.client));
       this.#identity = await this.#initialising;
     }
     for (const group of splitBySize(records)) {
       const batch = this.#makeBatch(partition, group);
       await this.#options.client.retrying(() => this.#sendBatch(batch));
     }
-  }
-
-  async #initialise(): Promise<ProducerIdentity> {
-    const connection = await this.#options.client.any();
-    const answer = await connection.request(
-      initProducerIdApi,
-      newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 }),
-      {
-        max: 5,
-      },
-    );
-    expectNone(answer.errorCode, "no producer id was assigned");
-    return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
   }
 
   #makeBatch(partition: number, records: readonly RecordInput[]): Batch {
@@ -94,11 +87,7 @@ export class Producer {
   /** After any failure, also one to connect, the leader is looked up again. It may have moved. */
   async #sendBatch({ partition, bytes }: Batch): Promise<void> {
     const { client, topic, acks } = this.#options;
-    const request = newProduceRequest({
-      acks,
-      timeoutMs: TIMEOUT_MS,
-      topicData: [newTopicProduceData({ name: topic, partitionData: [newPartitionProduceData({ index: partition, records: bytes })] })],
-    });
+    const request = makeProduceRequest(topic, partition, bytes, acks);
     try {
       const leader = await client.broker(await this.#leaderOf(partition));
       if (acks === 0) return await leader.sendOnly(produceApi, request, { max: PRODUCE_MAX_VERSION });
@@ -127,12 +116,25 @@ export class Producer {
   }
 }
 
+export async function requestProducerId(client: KafkaClient): Promise<ProducerIdentity> {
+  const request = newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 });
+  const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
+  expectNone(answer.errorCode, "no producer id was assigned");
+  return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+}
+
+export function makeProduceRequest(name: string, index: number, records: Uint8Array, acks: number, timeoutMs = TIMEOUT_MS): ProduceRequest {
+  const partitionData = [newPartitionProduceData({ index, records })];
+  return newProduceRequest({ acks, timeoutMs, topicData: [newTopicProduceData({ name, partitionData })] });
+}
+
 /** A record larger than the bound goes alone; the broker says whether it is too large. */
-export function* splitBySize(records: readonly RecordInput[]): Generator<readonly RecordInput[]> {
-  let group: RecordInput[] = [];
+export function* splitBySize<Input extends RecordInput>(records: readonly Input[]): Generator<readonly Input[]> {
+  let group: Input[] = [];
   let groupBytes = 0;
   for (const record of records) {
-    const bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+    let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+    for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0);
     if (group.length > 0 && groupBytes + bytes > MAX_BATCH_BYTES) {
       yield group;
       group = [];

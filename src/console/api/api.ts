@@ -8,6 +8,7 @@ import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
 import { addEventRoutes } from "./cluster/event-routes.ts";
 import { ApiProblem } from "./problems.ts";
+import { addRecordRoutes } from "./records/record-routes.ts";
 import { addAccessRoutes } from "./rights/access-routes.ts";
 import { addAclRoutes } from "./rights/acl-routes.ts";
 import { addQuotaRoutes } from "./rights/quota-routes.ts";
@@ -24,6 +25,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addTopicRoutes,
 
   // records
+  addRecordRoutes,
 
   // groups
 

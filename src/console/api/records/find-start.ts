@@ -1,0 +1,71 @@
+/** Where a read begins in each of its partitions, and which offsets they hold now. */
+import { EARLIEST, LATEST, readOffsets } from "../../../client/consumer.ts";
+import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { ApiProblem } from "../problems.ts";
+import { parseCursor } from "./cursor.ts";
+import { greatest, least } from "./partition-scan.ts";
+import type { PartitionRange, ReadQuery } from "./record-schemas.ts";
+
+export class GoneProblem extends ApiProblem {
+  readonly ranges: PartitionRange[];
+
+  constructor(code: string, message: string, places: readonly Place[]) {
+    super(410, code, message, { remedy: "start again without a cursor" });
+    this.ranges = places.map(({ partition, start, end }) => ({ partition, start: `${start}`, end: `${end}` }));
+  }
+}
+
+interface Place {
+  readonly partition: number;
+  readonly start: bigint;
+  readonly end: bigint;
+  readonly position: bigint;
+}
+
+export interface ReadStart {
+  /** With only the partitions that are read. */
+  readonly topic: TopicInfo;
+  readonly isOfAll: boolean;
+  readonly places: readonly Place[];
+}
+
+export async function findStart(kafka: KafkaClient, name: string, query: ReadQuery): Promise<ReadStart> {
+  const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
+  const whole = (await kafka.topics([name]))[0]!;
+  const isOfOtherTopic = cursor !== undefined && cursor.topicId !== whole.topicId;
+  const asked = query.partitions?.split(",").map(Number);
+  const listed = cursor === undefined ? asked : cursor.isOfAll || isOfOtherTopic ? undefined : [...cursor.offsets.keys()];
+  const topic = listed === undefined ? whole : selectPartitions(whole, listed);
+  const isCommitted = query.isolation === "read_committed";
+  const [starts, ends, byTime] = await Promise.all([
+    readOffsets(kafka, topic, EARLIEST),
+    readOffsets(kafka, topic, LATEST, isCommitted),
+    cursor === undefined && query.time !== undefined ? readOffsets(kafka, topic, BigInt(query.time), isCommitted) : undefined,
+  ]);
+  const places = topic.partitions.map(({ partition }): Place => {
+    const start = starts.get(partition)!;
+    const end = greatest(start, ends.get(partition)!);
+    if (cursor !== undefined) return { partition, start, end, position: cursor.offsets.get(partition) ?? start };
+    const isFromEnd = query.from === undefined ? query.order === "newest" : query.from === "end";
+    const wanted = query.offset === undefined ? (byTime?.get(partition) ?? (isFromEnd ? end : start)) : BigInt(query.offset);
+    return { partition, start, end, position: wanted < 0n ? end : least(greatest(wanted, start), end) };
+  });
+  if (isOfOtherTopic) throw new GoneProblem("cursor-of-other-topic", `the cursor is of another topic, or of an earlier ${name}`, places);
+  // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
+  const logEnds = places.some(({ position, end }) => position > end) ? await readOffsets(kafka, topic, LATEST) : undefined;
+  for (const { partition, start, end, position } of places) {
+    // Whoever reads backwards, or allows skipping, has no use for the deleted records.
+    const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;
+    if (!isBelow && position <= (logEnds?.get(partition) ?? position)) continue;
+    const message = `the cursor is at offset ${position} of ${name}-${partition}, which starts at ${start} and ends at ${end}`;
+    throw new GoneProblem("cursor-out-of-range", message, places);
+  }
+  return { topic, isOfAll: listed === undefined, places };
+}
+
+function selectPartitions(topic: TopicInfo, listed: readonly number[]): TopicInfo {
+  const missing = listed.find((partition) => topic.partitions[partition] === undefined);
+  if (missing !== undefined) throw new ApiProblem(404, "unknown-topic-or-partition", `topic ${topic.name} has no partition ${missing}`);
+  const wanted = new Set(listed);
+  return { ...topic, partitions: topic.partitions.filter(({ partition }) => wanted.has(partition)) };
+}

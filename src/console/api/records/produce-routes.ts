@@ -1,0 +1,137 @@
+/** The routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
+import { createRoute } from "@hono/zod-openapi";
+import { Turns } from "../../../base/turns.ts";
+import type { TopicInfo } from "../../../client/kafka-client.ts";
+import { partitionOfKey } from "../../../client/partitioner.ts";
+import { requestProducerId } from "../../../client/producer.ts";
+import type { RecordHeader } from "../../../protocol/records.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { ApiProblem, toProblem } from "../problems.ts";
+import { ARRAY_TYPE, type GivenRecord, LINES_TYPE, parseRecords } from "./parse-records.ts";
+import { type RecordLimits, throttled } from "./record-limits.ts";
+import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery, TopicPath } from "./record-schemas.ts";
+import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.ts";
+
+const HEADER_PREFIX = "weir-header-";
+const STATUSES: Readonly<Record<string, number>> = { "outcome-unknown": 503, "out-of-order-sequence-number": 409 };
+
+/** The body has no zod schema, because the router would then read and parse it. */
+const PRODUCE = createRoute({
+  method: "post",
+  path: "/topics/{topic}/records",
+  operationId: "produceRecords",
+  summary: "Write one record or many",
+  tags: ["Records"],
+  request: {
+    params: TopicPath,
+    query: ProduceQuery,
+    headers: ProduceHeaders,
+    body: {
+      description: "A body of any other type, also `application/json`, is the value of one record.",
+      content: {
+        "application/octet-stream": { schema: { type: "string", format: "binary" } },
+        [LINES_TYPE]: { schema: { type: "string", description: "One NewRecord on each line." } },
+        [ARRAY_TYPE]: { schema: { type: "array", minItems: 1, items: { $ref: "#/components/schemas/NewRecord" } } },
+      },
+    },
+  },
+  responses: {
+    200: answers(Produced, "All records are durable."),
+    "4XX": answers(NotProduced, "The request or a record is wrong, too large, above a quota or not allowed."),
+    503: answers(NotProduced, "A broker is unavailable or busy. Try again."),
+  },
+});
+
+const CREATE_PRODUCER = createRoute({
+  method: "post",
+  path: "/producers",
+  operationId: "createProducer",
+  summary: "Get a producer id, for retries without duplicates",
+  tags: ["Records"],
+  responses: { 200: answers(NewProducer, "It is valid at every broker."), ...PROBLEMS },
+});
+
+export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limits: RecordLimits): void {
+  const { clock } = services;
+  api.openAPIRegistry.register("NewRecord", NewRecord);
+
+  api.openapi(CREATE_PRODUCER, async (context) => {
+    const { kafka } = context.var;
+    const { producerId } = await kafka.retrying(() => requestProducerId(kafka));
+    return context.json({ producerId: `${producerId}` }, 200);
+  });
+
+  api.openapi(PRODUCE, async (context) => {
+    const { kafka, visitor } = context.var;
+    const { principal } = visitor;
+    const throttleMs = limits.getThrottleMs(principal);
+    if (throttleMs > 0) throw throttled(throttleMs);
+    const topic = (await kafka.retrying(() => kafka.topics([context.req.valid("param").topic])))[0]!;
+    const query = context.req.valid("query");
+    const headers = context.req.valid("header");
+    const shared = readShared(query, headers, context.req.raw.headers);
+    const sequence = readSequence(headers);
+    if ((context.req.header("content-encoding") ?? "identity") !== "identity")
+      throw new ApiProblem(415, "unsupported-encoding", "a body with a Content-Encoding is not accepted");
+    const body = Buffer.from(await context.req.raw.arrayBuffer());
+    const isTombstone = query.tombstone === "true";
+    if (isTombstone && body.length > 0) throw new ApiProblem(400, "invalid-tombstone", "a tombstone has an empty body");
+    const type = context.req.header("content-type")?.split(";")[0]?.trim().toLowerCase();
+    const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
+    const given = isMany ? await parseRecords(body, type, new Turns(clock)) : [{ value: isTombstone ? null : body }];
+    const records = place(given, shared, topic, services);
+    if (sequence !== undefined) expectOnePartition(records, shared, topic);
+    const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
+    await writer.write(records);
+    if (writer.failure === undefined) return context.json({ records: writer.outcomes }, 200);
+    const { status, code, message, headers: more } = toProblem(writer.failure, services);
+    return context.json({ code, message, records: writer.outcomes }, (STATUSES[code] ?? status) as 400, more);
+  });
+}
+
+/** What the query and the HTTP headers say about all records. */
+type Shared = Pick<GivenRecord, "key" | "partition"> & { readonly headers: readonly RecordHeader[] };
+
+function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): Shared {
+  const headers = [query.header ?? []].flat().map((text) => {
+    const colon = text.indexOf(":");
+    return { key: text.slice(0, colon), value: Buffer.from(text.slice(colon + 1)) };
+  });
+  // The runtime gives each byte of an HTTP header as one character.
+  for (const [name, value] of all)
+    if (name.startsWith(HEADER_PREFIX)) headers.push({ key: name.slice(HEADER_PREFIX.length), value: Buffer.from(value, "latin1") });
+  const headerKey = known["weir-key"] === undefined ? undefined : Buffer.from(known["weir-key"], "latin1");
+  const key = query.key === undefined ? headerKey : Buffer.from(query.key);
+  return { key, partition: query.partition ?? known["weir-partition"], headers };
+}
+
+function readSequence({ "weir-producer-id": producerId, "weir-sequence": baseSequence }: ProduceHeaders): Sequence | undefined {
+  if (producerId === undefined && baseSequence === undefined) return undefined;
+  if (producerId === undefined || baseSequence === undefined)
+    throw new ApiProblem(400, "invalid-sequence", "Weir-Producer-Id and Weir-Sequence must be sent together");
+  return { producerId: BigInt(producerId), producerEpoch: 0, baseSequence };
+}
+
+/** Records without key and partition stay together, in a random partition. */
+function place(given: readonly GivenRecord[], shared: Shared, topic: TopicInfo, { clock, random }: ConsoleServices): PlacedRecord[] {
+  const count = topic.partitions.length;
+  const anyPartition = random.nextInt(count);
+  const nowMs = BigInt(clock.wallMs());
+  return given.map((record, index) => {
+    const key = record.key === undefined ? (shared.key ?? null) : record.key;
+    const partition = record.partition ?? shared.partition ?? (key === null ? anyPartition : partitionOfKey(key, count));
+    if (partition >= count)
+      throw new ApiProblem(404, "unknown-topic-or-partition", `topic ${topic.name} has the partitions 0 to ${count - 1}, not ${partition}`);
+    const headers = [...shared.headers, ...(record.headers ?? [])];
+    return { index, partition, key, value: record.value, headers, timestamp: record.timestamp ?? nowMs };
+  });
+}
+
+/** Kafka counts sequences for each partition, so a retry must reach the same one. */
+function expectOnePartition(records: readonly PlacedRecord[], shared: Shared, topic: TopicInfo): void {
+  if (topic.partitions.length === 1 || records.every(({ partition }) => partition === shared.partition)) return;
+  throw new ApiProblem(400, "invalid-sequence", "a request with a producer id must name one partition for all its records", {
+    remedy: "add partition=N to the query",
+  });
+}

@@ -1,0 +1,229 @@
+/**
+ * One read: it fetches in rounds, and merges the partitions by time, until the answer is full, the partitions end or a budget is spent.
+ * It keeps nothing for the next read. Every read sends at least one Fetch, so the right to read is always checked.
+ */
+import { Trouble } from "../../../base/trouble.ts";
+import { Turns } from "../../../base/turns.ts";
+import { expectNone } from "../../../client/client-troubles.ts";
+import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { decompress } from "../../../protocol/compression.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import { writeCursor } from "./cursor.ts";
+import { findStart, type ReadStart } from "./find-start.ts";
+import { greatest, least, PartitionScan, type ScanRules } from "./partition-scan.ts";
+import type { RecordFilter } from "./record-filter.ts";
+import { Claim, type RecordLimits, throttled } from "./record-limits.ts";
+import type { ReadQuery, RecordPage } from "./record-schemas.ts";
+import { measureShown, showRecord } from "./show-record.ts";
+
+const MEBIBYTE = 1024 * 1024;
+const MAX_BATCH_CONTENT_BYTES = 64 * MEBIBYTE;
+const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
+const FETCH_BYTES = 2 * MEBIBYTE;
+const FIRST_PARTITION_BYTES = 32 * 1024;
+/** For records that are known to exist, and may have to come from the object store. */
+const FETCH_WAIT_MS = 500;
+/** Beyond its budget, for a read that has not moved yet. */
+const GRACE_MS = 10_000;
+
+export interface Reading {
+  readonly services: ConsoleServices;
+  readonly limits: RecordLimits;
+  readonly kafka: KafkaClient;
+  readonly openKafka: (signal: AbortSignal) => KafkaClient;
+  /** Aborts when nobody waits for the answer any more. */
+  readonly signal: AbortSignal;
+  readonly topic: string;
+  readonly filter: RecordFilter | undefined;
+}
+
+export type RawPage = Omit<RecordPage, "records"> & { readonly records: readonly ConsumedRecord[] };
+
+export async function readPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
+  const page = await readRecords(reading, query);
+  return { ...page, records: page.records.map((record) => showRecord(record, query.cut === "true")) };
+}
+
+export async function readRecords(reading: Reading, query: ReadQuery, maxAnswerBytes = MAX_ANSWER_BYTES): Promise<RawPage> {
+  if (query.last !== undefined && query.cursor === undefined) {
+    const backwards: ReadQuery = { ...query, last: undefined, order: "newest", limit: query.last };
+    const { cursor } = await readRecords(reading, backwards, Number.POSITIVE_INFINITY);
+    return readRecords(reading, { ...query, cursor });
+  }
+  const waitEndMs = reading.services.clock.monotonicMs() + query.waitMs;
+  let start: ReadStart | undefined;
+  return reading.kafka.retrying(async () => {
+    // A second try must not move on to a later end.
+    const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
+    start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
+    using claim = new Claim(reading.limits.reads);
+    return await new RecordRead(reading, query, start, claim, maxAnswerBytes).run(waitEndMs);
+  });
+}
+
+function cursorAt({ topic, isOfAll }: ReadStart, places: readonly { partition: number; position: bigint }[]): string {
+  return writeCursor({ topicId: topic.topicId, isOfAll, offsets: new Map(places.map(({ partition, position }) => [partition, position])) });
+}
+
+class RecordRead {
+  readonly #reading: Reading;
+  readonly #query: ReadQuery;
+  readonly #start: ReadStart;
+  readonly #claim: Claim;
+  readonly #rules: ScanRules;
+  readonly #scans = new Map<number, PartitionScan>();
+  /** By partition: the broker that an answer has named to read from (KIP-392). */
+  readonly #replicas = new Map<number, number>();
+  readonly #records: ConsumedRecord[] = [];
+  #answerRoomBytes: number;
+  #partitionBytes = FIRST_PARTITION_BYTES;
+  #endMs: number;
+  #throttleMs = 0;
+  #hasFetched = false;
+  #hasMoved = false;
+  #hasMemory = true;
+
+  constructor(reading: Reading, query: ReadQuery, start: ReadStart, claim: Claim, maxAnswerBytes: number) {
+    const { clock, blockCodecs } = reading.services;
+    this.#reading = reading;
+    this.#query = query;
+    this.#start = start;
+    this.#claim = claim;
+    this.#answerRoomBytes = maxAnswerBytes;
+    this.#endMs = clock.monotonicMs() + query.scanMs;
+    this.#rules = {
+      isBackwards: query.order === "newest",
+      limit: query.limit,
+      filter: reading.filter,
+      turns: new Turns(clock),
+      scanned: { records: 0, bytes: 0, partly: 0 },
+      skipped: [],
+      expand: (codec, payload) => {
+        const content = decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blockCodecs);
+        this.#count(content.length);
+        return content;
+      },
+      noteProgress: () => {
+        this.#hasMoved = true;
+      },
+      isSpent: () => this.#hasMoved && (this.#rules.scanned.bytes >= query.scanBytes + FETCH_BYTES || !this.#hasMemory),
+      isLate: () => reading.signal.aborted || clock.monotonicMs() >= this.#endMs + (this.#hasMoved ? 0 : GRACE_MS),
+    };
+    for (const { partition, start: first, end, position } of start.places) {
+      const skipsTo = query.maxLag === undefined ? position : greatest(first, end - BigInt(query.maxLag));
+      const from = this.#rules.isBackwards ? least(position, end) : greatest(position, skipsTo);
+      if (from > position) this.#rules.skipped.push({ partition, start: `${position}`, end: `${from}`, reason: "behind" });
+      this.#scans.set(partition, new PartitionScan(this.#rules, partition, first, end, from));
+    }
+  }
+
+  async run(waitEndMs: number): Promise<RawPage> {
+    const { clock } = this.#reading.services;
+    const { isBackwards, scanned, skipped } = this.#rules;
+    const scans = [...this.#scans.values()];
+    await this.#collect(scans);
+    while (!isBackwards && this.#records.length === 0 && skipped.length === 0 && this.#mayFetch) {
+      const waitMs = Math.max(0, Math.ceil(waitEndMs - clock.monotonicMs()));
+      if (waitMs === 0 && this.#hasFetched) break;
+      await this.#waitForRecords(scans, waitMs);
+      await this.#collect(scans);
+    }
+    if (!this.#hasFetched) await this.#fetch(this.#reading.kafka, scans.slice(0, 1), 0)[0]?.then(this.#check);
+    if (this.#throttleMs > 0 && !this.#hasMoved) throw throttled(this.#throttleMs);
+    const remaining = scans.reduce((sum, scan) => sum + scan.remaining, 0n);
+    return { records: this.#records, cursor: cursorAt(this.#start, scans), remaining: `${remaining}`, scanned, skipped };
+  }
+
+  get #mayFetch(): boolean {
+    const { scanned, isSpent, isLate } = this.#rules;
+    return this.#throttleMs === 0 && !isSpent() && !isLate() && !(this.#hasMoved && scanned.bytes >= this.#query.scanBytes);
+  }
+
+  #count(bytes: number): void {
+    this.#rules.scanned.bytes += bytes;
+    this.#hasMemory &&= this.#claim.tryGrow(bytes);
+  }
+
+  /** A record is taken when no partition can have an earlier one, or when nothing more is fetched. */
+  async #collect(scans: readonly PartitionScan[]): Promise<void> {
+    const { isBackwards, limit, turns } = this.#rules;
+    while (this.#records.length < limit && this.#answerRoomBytes > 0) {
+      if (turns.isOver) await turns.next();
+      const empty = scans.filter((scan) => scan.needsFetch);
+      if (empty.length > 0 && this.#mayFetch) {
+        await this.#take(await Promise.all(this.#fetch(this.#reading.kafka, empty, FETCH_WAIT_MS)));
+        continue;
+      }
+      let best: ConsumedRecord[] | undefined;
+      for (const { found } of scans) {
+        if (found.length === 0) continue;
+        if (best === undefined || (isBackwards ? found[0]!.timestamp >= best[0]!.timestamp : found[0]!.timestamp < best[0]!.timestamp))
+          best = found;
+      }
+      const record = best?.shift();
+      if (record === undefined) return;
+      this.#records.push(record);
+      this.#answerRoomBytes -= measureShown(record, this.#query.cut === "true");
+    }
+  }
+
+  /** The first broker that answers ends the wait. The fetches that wait at the others would block their connections, so these are closed. */
+  async #waitForRecords(scans: readonly PartitionScan[], waitMs: number): Promise<void> {
+    const { services, kafka, openKafka, signal } = this.#reading;
+    const answered = new AbortController();
+    const isAlone = byLeader(this.#start.topic).size === 1 && this.#replicas.size === 0;
+    const beganMs = services.clock.monotonicMs();
+    const fetches = this.#fetch(isAlone ? kafka : openKafka(AbortSignal.any([answered.signal, signal])), scans, waitMs);
+    const first = await Promise.race(fetches).finally(() => answered.abort());
+    this.#endMs += services.clock.monotonicMs() - beganMs;
+    this.#check(first);
+    for (const { partitionIndex, lastStableOffset, highWatermark } of first.partitions) {
+      const scan = this.#scans.get(partitionIndex)!;
+      scan.end = greatest(scan.end, this.#query.isolation === "read_committed" ? lastStableOffset : highWatermark);
+    }
+    await this.#take([first]);
+  }
+
+  /** An answer fills with its first partitions, so the first one is chosen at random. */
+  #fetch(kafka: KafkaClient, scans: readonly PartitionScan[], maxWaitMs: number): Promise<Fetched>[] {
+    this.#hasFetched = true;
+    const { topic } = this.#start;
+    const wanted = new Set(scans.map(({ partition }) => partition));
+    const partitions = topic.partitions.map((each) => ({ ...each, leaderId: this.#replicas.get(each.partition) ?? each.leaderId }));
+    return [...byLeader({ ...topic, partitions }, (partition) => wanted.has(partition))].map(([nodeId, indexes]) => {
+      const first = this.#reading.services.random.nextInt(indexes.length);
+      return fetchFrom(kafka, nodeId, {
+        topic: topic.name,
+        offsets: [...indexes.slice(first), ...indexes.slice(0, first)].map((index) => [index, this.#scans.get(index)!.fetchOffset]),
+        maxWaitMs,
+        maxBytes: Math.min(FETCH_BYTES, this.#query.scanBytes),
+        partitionMaxBytes: this.#partitionBytes,
+        isCommitted: this.#query.isolation === "read_committed",
+      });
+    });
+  }
+
+  readonly #check = ({ partitions, throttleTimeMs }: Fetched): void => {
+    this.#throttleMs = Math.max(this.#throttleMs, throttleTimeMs);
+    for (const { partitionIndex, errorCode, preferredReadReplica } of partitions) {
+      const subject = `partition ${this.#start.topic.name}-${partitionIndex}`;
+      // The next try finds the present range.
+      if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE)
+        throw new Trouble({ code: "range-changed", message: `${subject}: its records were deleted during the read`, retryable: true });
+      expectNone(errorCode, subject);
+      if (preferredReadReplica >= 0) this.#replicas.set(partitionIndex, preferredReadReplica);
+    }
+  };
+
+  async #take(answers: readonly Fetched[]): Promise<void> {
+    this.#partitionBytes = Math.min(2 * this.#partitionBytes, FETCH_BYTES);
+    answers.forEach(this.#check);
+    for (const data of answers.flatMap(({ partitions }) => partitions)) {
+      const batches = listBatches(data);
+      await this.#scans.get(data.partitionIndex)!.take(batches, this.#partitionBytes);
+      this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
+    }
+  }
+}

@@ -1,0 +1,60 @@
+/** What HTTP requests for records may take of one broker: memory for reads, and their users' quotas. */
+import { ByteBudget } from "../../../base/byte-budget.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { ApiProblem } from "../problems.ts";
+
+export function busy(what: string): ApiProblem {
+  return new ApiProblem(503, "broker-busy", what, { remedy: "try again, or ask another broker", headers: { "retry-after": "1" } });
+}
+
+export function throttled(waitMs: number): ApiProblem {
+  const headers = { "retry-after": `${Math.ceil(waitMs / 1000)}` };
+  return new ApiProblem(429, "quota-exceeded", `this user is above a quota for another ${Math.ceil(waitMs)} ms`, { headers });
+}
+
+/** One request's part of a budget. */
+export class Claim {
+  readonly #budget: ByteBudget;
+  #bytes = 0;
+
+  constructor(budget: ByteBudget) {
+    this.#budget = budget;
+  }
+
+  /** Claims anew, because the budget lets a single claim exceed it. */
+  tryGrow(bytes: number): boolean {
+    this.#budget.release(this.#bytes);
+    const hasGrown = this.#budget.tryClaim(this.#bytes + bytes);
+    if (hasGrown) this.#bytes += bytes;
+    else if (!this.#budget.tryClaim(this.#bytes)) this.#bytes = 0;
+    return hasGrown;
+  }
+
+  [Symbol.dispose](): void {
+    this.#budget.release(this.#bytes);
+    this.#bytes = 0;
+  }
+}
+
+export class RecordLimits {
+  /** A read that finds it used up answers with what it has. */
+  readonly reads: ByteBudget;
+  readonly #clock: Clock;
+  /** By principal. A paused connection throttles nobody here, because each request has its own. */
+  readonly #throttleEndsMs = new Map<string, number>();
+
+  constructor(clock: Clock, memoryBytes: number) {
+    this.#clock = clock;
+    this.reads = new ByteBudget(memoryBytes);
+  }
+
+  noteThrottle(principal: string, throttleMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [each, endMs] of this.#throttleEndsMs) if (endMs <= nowMs) this.#throttleEndsMs.delete(each);
+    this.#throttleEndsMs.set(principal, Math.max(nowMs + throttleMs, this.#throttleEndsMs.get(principal) ?? 0));
+  }
+
+  getThrottleMs(principal: string): number {
+    return Math.max(0, (this.#throttleEndsMs.get(principal) ?? 0) - this.#clock.monotonicMs());
+  }
+}

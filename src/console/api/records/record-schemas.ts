@@ -1,0 +1,160 @@
+/** What the routes for records take and answer. */
+import { z } from "@hono/zod-openapi";
+import { Int64, Problem, TopicName } from "../api-router.ts";
+
+export const MAX_RECORDS = 10_000;
+const MEBIBYTE = 1024 * 1024;
+const INT32_MAX = 2 ** 31 - 1;
+
+const Partition = z.number().int().min(0).max(INT32_MAX);
+const wholeNumber = (min: number, max: number) => z.coerce.number().int().min(min).max(max);
+const Unsigned64 = z
+  .string()
+  .regex(/^[0-9]{1,19}$/)
+  .refine((text) => !/^\d+$/.test(text) || BigInt(text) < 2n ** 63n, "does not fit into 64 bits")
+  .openapi({ example: "0" });
+const Flag = z.enum(["true", "false"]);
+
+export const TopicPath = z.object({ topic: TopicName });
+export const RecordPath = TopicPath.extend({ partition: wholeNumber(0, INT32_MAX).openapi({ example: 0 }), offset: Unsigned64 });
+
+export const Bytes = z
+  .object({
+    encoding: z.enum(["text", "base64"]).openapi({ description: "`text` if the bytes are UTF-8." }),
+    data: z.string(),
+    bytes: z.number().int().openapi({ description: "The size before any cut." }),
+    isCut: z.boolean(),
+  })
+  .openapi("Bytes");
+export type Bytes = z.infer<typeof Bytes>;
+const BytesOrNull = z.union([Bytes, z.null()]);
+
+export const TopicRecord = z
+  .object({
+    partition: Partition,
+    offset: Int64,
+    timestamp: Int64,
+    key: BytesOrNull,
+    value: BytesOrNull,
+    headers: z.array(z.object({ key: z.string(), value: BytesOrNull })),
+    headerCount: z.number().int().openapi({ description: "With `cut`, it can exceed the number of listed headers." }),
+  })
+  .openapi("TopicRecord");
+export type TopicRecord = z.infer<typeof TopicRecord>;
+
+const PartitionRange = z.object({ partition: Partition, start: Int64, end: Int64 }).openapi("PartitionRange");
+export type PartitionRange = z.infer<typeof PartitionRange>;
+
+export const RecordPage = z
+  .object({
+    records: z.array(TopicRecord),
+    cursor: z.string().openapi({ description: "Continues after these records, at any broker." }),
+    remaining: Int64.openapi({ description: "Offsets beyond the cursor in the direction of reading. 0 at the end." }),
+    scanned: z.object({
+      records: z.number().int(),
+      bytes: z.number().int(),
+      partly: z.number().int().openapi({ description: "Records that were too long for the pattern to see all of them." }),
+    }),
+    skipped: z
+      .array(PartitionRange.extend({ reason: z.enum(["behind", "unreadable"]) }))
+      .openapi({ description: "Offsets passed over: because of `maxLag`, or in a batch that is damaged or expands beyond 64 MiB." }),
+  })
+  .openapi("RecordPage");
+export type RecordPage = z.infer<typeof RecordPage>;
+
+export const CursorGone = Problem.extend({ ranges: z.array(PartitionRange) }).openapi("CursorGone");
+
+export const OneRecordQuery = z.object({
+  isolation: z.enum(["read_committed", "read_uncommitted"]).default("read_committed"),
+  cut: Flag.default("false").openapi({ description: "Cuts the key, the value and the headers at 64 KiB each." }),
+});
+
+export const Cursor = z.string().max(60_000);
+
+export const ReadQuery = OneRecordQuery.extend({
+  cursor: Cursor.optional().openapi({ description: "Of an earlier answer. It replaces the start and `partitions`." }),
+  from: z.enum(["beginning", "end"]).optional().openapi({ description: "The default is `beginning`, or `end` with `order=newest`." }),
+  last: wholeNumber(1, MAX_RECORDS).optional().openapi({ description: "Starts before the newest so many records." }),
+  offset: Unsigned64.optional().openapi({ description: "Starts before this offset, or at the nearest end of each partition." }),
+  time: wholeNumber(0, Number.MAX_SAFE_INTEGER).optional().openapi({ description: "Starts before the first record of this time, in ms." }),
+  partitions: z
+    .string()
+    .max(10_000)
+    .regex(/^\d{1,9}(,\d{1,9})*$/)
+    .optional()
+    .openapi({ description: "The default is all.", example: "0" }),
+  order: z.enum(["oldest", "newest"]).default("oldest").openapi({ description: "`newest` reads backwards." }),
+  limit: wholeNumber(1, MAX_RECORDS).default(100),
+  waitMs: wholeNumber(0, 30_000).default(0).openapi({ description: "How long to wait at the end for a record." }),
+  filter: z.string().max(1000).optional().openapi({ description: "Text that a record must contain, in any case." }),
+  filterType: z.enum(["text", "regex"]).default("text").openapi({ description: "`regex` has the syntax of RE2." }),
+  filterIn: z.enum(["all", "key", "value", "headers"]).default("all"),
+  scanBytes: wholeNumber(1, 256 * MEBIBYTE)
+    .default(64 * MEBIBYTE)
+    .openapi({ description: "The answer is sent when so many bytes were scanned." }),
+  scanMs: wholeNumber(1, 10_000).default(2000).openapi({ description: "The answer is sent when the scan has taken so long." }),
+  maxLag: wholeNumber(1, 1e9).optional().openapi({ description: "A partition that is more offsets behind its end skips ahead." }),
+});
+export type ReadQuery = z.infer<typeof ReadQuery>;
+
+const Text = z.string().refine((text) => text.isWellFormed(), "has half of a surrogate pair");
+const Base64 = z.base64();
+const AnyJson = z.unknown().optional().openapi({ description: "A string is stored as UTF-8. Other JSON is stored as it was written." });
+
+export const NewRecord = z
+  .strictObject({
+    key: AnyJson,
+    keyBase64: Base64.optional(),
+    value: AnyJson,
+    valueBase64: Base64.optional(),
+    headers: z
+      .array(z.strictObject({ key: Text, value: Text.nullable().optional(), valueBase64: Base64.optional() }))
+      .max(1000)
+      .optional(),
+    partition: Partition.optional(),
+    timestamp: z.union([z.number().int().min(0), Unsigned64]).optional(),
+  })
+  .openapi("NewRecord");
+export type NewRecord = z.infer<typeof NewRecord>;
+
+const QueryHeader = z.string().max(8000).regex(/:/, "has the form NAME:VALUE");
+
+export const ProduceQuery = z.object({
+  key: z.string().max(8000).optional().openapi({ description: "For records that name none." }),
+  partition: wholeNumber(0, INT32_MAX).optional().openapi({ description: "For records that name none." }),
+  header: z
+    .union([QueryHeader, z.array(QueryHeader).max(100)])
+    .optional()
+    .openapi({ description: "NAME:VALUE, added to each record. It can be repeated." }),
+  tombstone: Flag.default("false").openapi({ description: "With an empty body, the value is null." }),
+});
+export type ProduceQuery = z.infer<typeof ProduceQuery>;
+
+export const ProduceHeaders = z.object({
+  "weir-key": z.string().max(8000).optional().openapi({ description: "As `key`. `Weir-Header-NAME` adds a header to each record." }),
+  "weir-partition": wholeNumber(0, INT32_MAX).optional(),
+  "weir-producer-id": wholeNumber(0, Number.MAX_SAFE_INTEGER).optional().openapi({ description: "From `POST /producers`." }),
+  "weir-sequence": wholeNumber(0, INT32_MAX)
+    .optional()
+    .openapi({ description: "How many records this producer has stored in the partition before." }),
+});
+export type ProduceHeaders = z.infer<typeof ProduceHeaders>;
+
+export const RecordOutcome = z
+  .object({
+    status: z.enum(["stored", "not-stored", "unknown"]),
+    partition: Partition,
+    offset: Int64.optional(),
+    code: z.string().optional().openapi({ description: "Why it was not stored." }),
+  })
+  .openapi("RecordOutcome");
+export type RecordOutcome = z.infer<typeof RecordOutcome>;
+
+export const Produced = z.object({ records: z.array(RecordOutcome) }).openapi("Produced");
+export type Produced = z.infer<typeof Produced>;
+
+export const NotProduced = Problem.extend({
+  records: z.array(RecordOutcome).optional().openapi({ description: "In the order of the request. If absent, nothing was stored." }),
+}).openapi("NotProduced");
+
+export const NewProducer = z.object({ producerId: Int64 }).openapi("NewProducer");

@@ -1,0 +1,58 @@
+/**
+ * Records as server-sent events. An event is one page, and its id is the page's cursor. The next page is read only when the connection has
+ * taken the last one. Each page is a read of its own, so rights are checked for each.
+ */
+import type { Visitor } from "../../visits/visitor.ts";
+import { ApiProblem, toProblem } from "../problems.ts";
+import { GoneProblem } from "./find-start.ts";
+import { type Reading, readPage } from "./read-records.ts";
+import type { ReadQuery, RecordPage } from "./record-schemas.ts";
+
+const HEARTBEAT_MS = 5000;
+/** Between pages that reach the end, so that a steady trickle of records does not cost a read for each. */
+const GATHER_MS = 20;
+/** The same for a reader that allows skipping. It is a person. */
+const WATCH_MS = 250;
+
+const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;
+
+/** The first page is read before the answer begins, so that its problems have a status. `end` aborts `reading.signal`. */
+export async function streamRecords(reading: Reading, query: ReadQuery, visitor: Visitor, end: () => void): Promise<Response> {
+  const { services, signal } = reading;
+  const first = await readPage(reading, { ...query, waitMs: 0 });
+  let { cursor, remaining } = first;
+
+  const readEvent = async (): Promise<string> => {
+    if (query.maxLag !== undefined || remaining === "0") await services.clock.sleep(query.maxLag ? WATCH_MS : GATHER_MS, signal);
+    const page = await readPage(reading, { ...query, cursor, waitMs: HEARTBEAT_MS }).catch(async (error: unknown) => {
+      if (!(error instanceof ApiProblem) || error.status !== 429) throw error;
+      await services.clock.sleep(Math.min(HEARTBEAT_MS, 1000 * Number(error.headers["retry-after"])), signal);
+    });
+    if (!visitor.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
+    if (page === undefined || page.cursor === cursor) return ": waiting\n\n";
+    ({ cursor, remaining } = page);
+    return toEvent(page);
+  };
+
+  const body = new ReadableStream<Uint8Array>(
+    {
+      start: (stream) => stream.enqueue(Buffer.from(`retry: 1000\n${toEvent(first)}`)),
+      async pull(stream) {
+        try {
+          const event = await readEvent();
+          if (!signal.aborted) stream.enqueue(Buffer.from(event));
+        } catch (error) {
+          if (signal.aborted) return;
+          const { status, code, message } = toProblem(error, services);
+          const ranges = error instanceof GoneProblem ? error.ranges : undefined;
+          stream.enqueue(Buffer.from(`event: problem\ndata: ${JSON.stringify({ status, code, message, ranges })}\n\n`));
+          stream.close();
+          end();
+        }
+      },
+      cancel: end,
+    },
+    { highWaterMark: 0 },
+  );
+  return new Response(body, { headers: { "content-type": "text/event-stream", "cache-control": "no-store", "x-accel-buffering": "no" } });
+}

@@ -1,0 +1,45 @@
+/** A record as JSON. Decoding by schema belongs here: it would add a field beside the bytes of the key and the value. */
+import { isUtf8 } from "node:buffer";
+import type { ConsumedRecord } from "../../../client/consumer.ts";
+import type { Bytes, TopicRecord } from "./record-schemas.ts";
+
+const CUT_BYTES = 64 * 1024;
+const CUT_HEADERS = 200;
+const CUT_HEADER_NAME = 1024;
+
+export function showRecord(record: ConsumedRecord, isCut: boolean): TopicRecord {
+  const maxBytes = isCut ? CUT_BYTES : Number.POSITIVE_INFINITY;
+  const headers: TopicRecord["headers"] = [];
+  let roomBytes = maxBytes;
+  for (const { key, value } of record.headers) {
+    if (isCut && (roomBytes <= 0 || headers.length === CUT_HEADERS)) break;
+    const name = isCut && key.length > CUT_HEADER_NAME ? `${key.slice(0, CUT_HEADER_NAME).toWellFormed()}…` : key;
+    headers.push({ key: name, value: showBytes(value, roomBytes) });
+    roomBytes -= name.length + (value?.length ?? 0);
+  }
+  return {
+    partition: record.partition,
+    offset: `${record.offset}`,
+    timestamp: `${record.timestamp}`,
+    key: showBytes(record.key, maxBytes),
+    value: showBytes(record.value, maxBytes),
+    headers,
+    headerCount: record.headers.length,
+  };
+}
+
+function showBytes(bytes: Uint8Array | null, maxBytes: number): Bytes | null {
+  if (bytes === null) return null;
+  const isText = isUtf8(bytes);
+  let end = Math.min(bytes.length, maxBytes);
+  // Text is not cut within a character.
+  while (isText && end < bytes.length && (bytes[end]! & 0xc0) === 0x80) end--;
+  const data = Buffer.from(bytes.buffer, bytes.byteOffset, end).toString(isText ? "utf8" : "base64");
+  return { encoding: isText ? "text" : "base64", data, bytes: bytes.length, isCut: end < bytes.length };
+}
+
+/** About the size of what `showRecord` gives. */
+export function measureShown({ key, value, headers }: ConsumedRecord, isCut: boolean): number {
+  const headerBytes = headers.reduce((sum, header) => sum + 64 + header.key.length + (header.value?.length ?? 0), 0);
+  return [key?.length ?? 0, value?.length ?? 0, headerBytes].reduce((sum, bytes) => sum + (isCut ? Math.min(bytes, CUT_BYTES) : bytes), 0);
+}

@@ -1,0 +1,123 @@
+/**
+ * Writes the records of one request, and finds out for each whether it is durable.
+ *
+ * A request gets no producer id of its own: that would fill each partition's table of producers. So without the caller's id, a batch is
+ * sent again only if it was certainly not appended. After a failure, the later records of that partition are not sent.
+ */
+import { Trouble } from "../../../base/trouble.ts";
+import { Turns } from "../../../base/turns.ts";
+import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
+import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { makeProduceRequest, PRODUCE_MAX_VERSION, splitBySize } from "../../../client/producer.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { produceApi } from "../../../protocol/messages/produce.ts";
+import { buildBatch, type RecordInput } from "../../../protocol/records.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import type { ApiProblem } from "../problems.ts";
+import { type RecordLimits, throttled } from "./record-limits.ts";
+import type { RecordOutcome } from "./record-schemas.ts";
+
+/** Below the client's own deadline, so that the broker's answer arrives. */
+const TIMEOUT_MS = 10_000;
+const MAX_THROTTLE_WAIT_MS = 2000;
+const PARTITIONS_AT_ONCE = 16;
+
+export interface PlacedRecord extends RecordInput {
+  /** In the request. */
+  readonly index: number;
+  readonly partition: number;
+}
+
+export interface Sequence {
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly baseSequence: number;
+}
+
+export interface WriteOrder {
+  readonly services: ConsoleServices;
+  readonly limits: RecordLimits;
+  readonly kafka: KafkaClient;
+  readonly principal: string;
+  readonly topic: TopicInfo;
+  /** With it, all records are of one partition and become one batch. */
+  readonly sequence: Sequence | undefined;
+}
+
+export class RecordWriter {
+  readonly outcomes: RecordOutcome[] = [];
+  /** The first one. */
+  failure: Trouble | ApiProblem | undefined;
+  readonly #order: WriteOrder;
+  readonly #turns: Turns;
+
+  constructor(order: WriteOrder) {
+    this.#order = order;
+    this.#turns = new Turns(order.services.clock);
+  }
+
+  async write(records: readonly PlacedRecord[]): Promise<void> {
+    for (const { index, partition } of records) this.outcomes[index] = { status: "not-stored", partition, code: "not-sent" };
+    const partitions = Map.groupBy(records, ({ partition }) => partition).values();
+    const work = async (): Promise<void> => {
+      for (const group of partitions) await this.#writeInOrder(this.#order.sequence === undefined ? splitBySize(group) : [group]);
+    };
+    await Promise.all(Array.from({ length: PARTITIONS_AT_ONCE }, work));
+  }
+
+  async #writeInOrder(batches: Iterable<readonly PlacedRecord[]>): Promise<boolean> {
+    for (const batch of batches) if (!(await this.#writeBatch(batch))) return false;
+    return true;
+  }
+
+  async #writeBatch(records: readonly PlacedRecord[]): Promise<boolean> {
+    const { services, limits, kafka, principal, sequence } = this.#order;
+    const throttleMs = limits.getThrottleMs(principal);
+    if (throttleMs > MAX_THROTTLE_WAIT_MS) return this.#fail(records, "not-stored", throttled(throttleMs));
+    if (throttleMs > 0) await services.clock.sleep(throttleMs);
+    if (this.#turns.isOver) await this.#turns.next();
+    const { partition } = records[0]!;
+    const batch = buildBatch({ records, ...sequence }, services.crc32c);
+    const attempts = { count: 0, mayBeStored: false };
+    try {
+      const baseOffset = await kafka.retrying(() => this.#send(partition, batch, attempts));
+      for (const [at, { index }] of records.entries())
+        this.outcomes[index] = { status: "stored", partition, offset: `${baseOffset + BigInt(at)}` };
+      return true;
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      if (error.code !== "message-too-large" || records.length === 1 || sequence !== undefined)
+        return this.#fail(records, attempts.mayBeStored ? "unknown" : "not-stored", error);
+      const half = records.length >> 1;
+      return this.#writeInOrder([records.slice(0, half), records.slice(half)]);
+    }
+  }
+
+  async #send(partition: number, batch: Uint8Array, attempts: { count: number; mayBeStored: boolean }): Promise<bigint> {
+    const { kafka, limits, principal, sequence } = this.#order;
+    const { name } = this.#order.topic;
+    const topic = attempts.count++ === 0 ? this.#order.topic : (await kafka.topics([name]))[0];
+    const leaderId = topic?.partitions[partition]?.leaderId ?? -1;
+    if (leaderId < 0) throw kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${name}-${partition}`);
+    const leader = await kafka.broker(leaderId);
+    const request = makeProduceRequest(name, partition, batch, -1, TIMEOUT_MS);
+    const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION }).catch((error: unknown) => {
+      if (!(error instanceof Trouble)) throw error;
+    });
+    if (answer !== undefined && answer.throttleTimeMs > 0) limits.noteThrottle(principal, answer.throttleTimeMs);
+    const result = answer?.responses[0]?.partitionResponses[0];
+    if (result === undefined || result.errorCode === ErrorCodes.REQUEST_TIMED_OUT) {
+      attempts.mayBeStored = true;
+      const message = `broker ${leaderId} did not confirm the records for ${name}-${partition}, and may have stored them`;
+      throw new Trouble({ code: "outcome-unknown", message, retryable: sequence !== undefined });
+    }
+    expectNone(result.errorCode, `records were not written to ${name}-${partition}`, result.errorMessage);
+    return result.baseOffset;
+  }
+
+  #fail(records: readonly PlacedRecord[], status: "not-stored" | "unknown", failure: Trouble | ApiProblem): false {
+    this.failure ??= failure;
+    for (const { index, partition } of records) this.outcomes[index] = { status, partition, code: failure.code };
+    return false;
+  }
+}
