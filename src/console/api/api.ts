@@ -7,6 +7,7 @@ import { type ApiEnv, type ApiRouter, makeRouter } from "./api-router.ts";
 import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
 import { addEventRoutes } from "./cluster/event-routes.ts";
+import { addGroupRoutes } from "./groups/group-routes.ts";
 import { ApiProblem } from "./problems.ts";
 import { addRecordRoutes } from "./records/record-routes.ts";
 import { addAccessRoutes } from "./rights/access-routes.ts";
@@ -28,6 +29,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addRecordRoutes,
 
   // groups
+  addGroupRoutes,
 
   // cluster
   addClusterRoutes,

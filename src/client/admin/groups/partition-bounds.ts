@@ -73,3 +73,8 @@ export function laterOf(left: bigint, right: bigint): bigint {
   if (left < right) return right;
   return left;
 }
+
+export function earlierOf(left: bigint, right: bigint): bigint {
+  if (left < right) return left;
+  return right;
+}

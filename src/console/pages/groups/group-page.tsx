@@ -1,6 +1,148 @@
-/** The page "Group". */
-import { PageHeader } from "../kit/kit.ts";
+/** The page of one group: its lag with the trend, its dead letters, and its partitions or members. */
+import { useState } from "preact/hooks";
+import type { GroupDetail } from "../../api/groups/group-schemas.ts";
+import {
+  Await,
+  api,
+  Badge,
+  Button,
+  Card,
+  ConfirmDialog,
+  formatCompact,
+  formatCount,
+  formatDuration,
+  formatInteger,
+  groupUrl,
+  PageHeader,
+  Stat,
+  Stats,
+  TimeChart,
+  toast,
+  UserText,
+  useApi,
+  useNavigate,
+  useQuery,
+} from "../kit/kit.ts";
+import { DeadLettersCard } from "./dead-letters-card.tsx";
+import { IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
+import { MembersCard, PartitionsCard } from "./group-tables.tsx";
+import { MembersNotice, ResetDialog } from "./reset-dialog.tsx";
 
-export function GroupPage({ group }: { group?: string }) {
-  return <PageHeader title={group ?? ""} />;
+/** Samples that lie further apart are not joined by a line. */
+const GAP_MS = 30_000;
+
+function describeChange({ trend, lag }: GroupDetail): string {
+  const [first, last] = [trend[0], trend.at(-1)];
+  if (lag === null) return "Not known";
+  if (first === undefined || last === undefined || first === last) return "Records that wait";
+  const [change, time] = [BigInt(lag) - BigInt(first.lag), formatDuration(Math.round((last.atMs - first.atMs) / 1000) * 1000)];
+  return change === 0n
+    ? `The same as ${time} ago`
+    : `${change > 0n ? "Up" : "Down"} ${formatInteger(String(change).replace("-", ""))} in ${time}`;
+}
+
+function Summary({ detail }: { detail: GroupDetail }) {
+  const partitions = detail.topics.reduce((sum, topic) => sum + topic.partitions, 0);
+  const assignor = detail.assignor !== "" && (
+    <>
+      Assignor <UserText text={detail.assignor} />
+    </>
+  );
+  return (
+    <Stats>
+      <Stat label="Lag" value={formatInteger(detail.lag)} hint={describeChange(detail)} />
+      <Stat label="Members" value={formatInteger(detail.members)} hint={detail.members === null ? "They cannot be shown" : assignor} />
+      <Stat label="Partitions" value={formatInteger(partitions)} hint={`In ${formatCount(detail.topics.length, "topic")}`} />
+      <Stat label="Coordinator" value={`Broker ${detail.coordinator}`} hint={detail.epoch !== null && `Group epoch ${detail.epoch}`} />
+    </Stats>
+  );
+}
+
+function Trend({ trend }: Pick<GroupDetail, "trend">) {
+  const points = trend.flatMap(({ atMs, lag }, index) => {
+    const point = { atMs, value: Number(lag) };
+    return atMs - (trend[index - 1]?.atMs ?? atMs) > GAP_MS ? [{ atMs: atMs - 1, value: null }, point] : [point];
+  });
+  const series = [{ label: "Lag", values: points.map(({ value }) => value) }];
+  return (
+    <Card title="Lag over time" description="Sampled while somebody looks at this group, and kept for an hour.">
+      <TimeChart label="Lag over time" timesMs={points.map(({ atMs }) => atMs)} series={series} format={formatCompact} height={150} />
+    </Card>
+  );
+}
+
+function DeleteDialog({ detail, onClose }: { detail: GroupDetail; onClose: () => void }) {
+  const navigate = useNavigate();
+  const remove = async () => {
+    await api(groupUrl(detail.group), { method: "DELETE" });
+    toast("The group is deleted");
+    navigate("/groups");
+  };
+  return (
+    <ConfirmDialog title="Delete this group?" confirmLabel="Delete group" onConfirm={remove} onClose={onClose}>
+      <p>
+        The group <UserText text={detail.group} mono /> loses its offsets, and that cannot be undone. Its topics keep their records.
+      </p>
+      <MembersNotice members={detail.members} />
+    </ConfirmDialog>
+  );
+}
+
+export function GroupPage({ group: segment = "" }: { group?: string }) {
+  const group = segment.replace(/^~/, "");
+  const path = groupUrl(group);
+  const loaded = useApi<GroupDetail>(path, { refreshMs: REFRESH_MS });
+  const [{ view }] = useQuery({ view: "" });
+  const [dialog, setDialog] = useState<"reset" | "delete">();
+  const [changes, setChanges] = useState(0);
+  const detail = loaded.data;
+  const close = () => setDialog(undefined);
+  const onChanged = () => {
+    loaded.reload();
+    setChanges((count) => count + 1);
+  };
+  const badges = detail && (
+    <>
+      <Badge>{TYPE_NAMES[detail.type]} group</Badge>
+      <StateBadge state={detail.state} />
+    </>
+  );
+  const actions = detail && (
+    <>
+      <Button icon="refresh" onClick={() => setDialog("reset")}>
+        Reset offsets
+      </Button>
+      <Button icon="trash" onClick={() => setDialog("delete")}>
+        Delete
+      </Button>
+    </>
+  );
+  const tabs = [
+    { href: path, label: "Offsets", isCurrent: view !== "members" },
+    { href: `${path}?view=members`, label: "Members", isCurrent: view === "members" },
+  ];
+  return (
+    <>
+      <PageHeader title={group} crumbs={[{ href: "/groups", label: "Groups" }]} badges={badges} actions={actions} tabs={tabs} />
+      <Await loaded={loaded}>
+        {(shown) => (
+          <>
+            <IncompleteNotice isComplete={shown.isComplete} />
+            <Summary detail={shown} />
+            {view === "members" ? (
+              <MembersCard detail={shown} />
+            ) : (
+              <>
+                {shown.type === "share" && <DeadLettersCard group={group} onChanged={onChanged} />}
+                {shown.lag !== null && <Trend trend={shown.trend} />}
+                <PartitionsCard key={changes} detail={shown} />
+              </>
+            )}
+            {dialog === "reset" && <ResetDialog detail={shown} onClose={close} onChanged={onChanged} />}
+            {dialog === "delete" && <DeleteDialog detail={shown} onClose={close} />}
+          </>
+        )}
+      </Await>
+    </>
+  );
 }

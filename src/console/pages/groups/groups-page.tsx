@@ -1,6 +1,109 @@
-/** The page "Groups". */
-import { PageHeader } from "../kit/kit.ts";
+/** The page "Groups": all groups with their members and lag. */
+import type { GroupList, GroupRow } from "../../api/groups/group-schemas.ts";
+import {
+  Await,
+  Card,
+  type Column,
+  Empty,
+  formatCount,
+  formatInteger,
+  groupUrl,
+  LinkButton,
+  PageHeader,
+  Pager,
+  SearchField,
+  Select,
+  Table,
+  UNKNOWN,
+  UserText,
+  useApi,
+  useList,
+  useQuery,
+} from "../kit/kit.ts";
+import { IncompleteNotice, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
+
+const SHOWN_TOPICS = 2;
+
+function Topics({ topics, topicCount }: GroupRow) {
+  if (topicCount === 0) return <span class="muted">{UNKNOWN}</span>;
+  return (
+    <span class="row">
+      {topics.slice(0, SHOWN_TOPICS).map((topic) => (
+        <TopicLink key={topic} topic={topic} />
+      ))}
+      {topicCount > SHOWN_TOPICS && <span class="muted">and {formatInteger(topicCount - SHOWN_TOPICS)} more</span>}
+    </span>
+  );
+}
+
+const COLUMNS: readonly Column<GroupRow>[] = [
+  {
+    title: "Group",
+    sort: "name",
+    cell: ({ group }) => (
+      <a class="strong" href={groupUrl(group)}>
+        <UserText text={group} truncate />
+      </a>
+    ),
+  },
+  { title: "Type", sort: "type", wide: true, cell: ({ type }) => TYPE_NAMES[type] },
+  { title: "State", sort: "state", cell: ({ state }) => <StateBadge state={state} /> },
+  { title: "Topics", wide: true, cell: (row) => <Topics {...row} /> },
+  { title: "Members", sort: "members", numeric: true, wide: true, cell: ({ members }) => formatInteger(members) },
+  {
+    title: "Lag",
+    sort: "lag",
+    numeric: true,
+    cell: ({ lag }) => <span class={lag === "0" ? "muted" : undefined}>{formatInteger(lag)}</span>,
+  },
+];
 
 export function GroupsPage() {
-  return <PageHeader title="Groups" />;
+  const list = useList({ sort: "name" });
+  const [{ type, state, topic }, change] = useQuery({ type: "", state: "", topic: "", page: "1" });
+  const groups = useApi<GroupList>("/groups", { query: { ...list.query, type, state, topic }, refreshMs: REFRESH_MS });
+  const isFiltered = list.search + type + state + topic !== "";
+  const empty = isFiltered ? (
+    <Empty icon="search" title="No group matches" action={<LinkButton href="/groups">Show all groups</LinkButton>} />
+  ) : (
+    <Empty icon="groups" title="No groups to show">
+      A group appears when a consumer joins it or commits an offset. You see the groups that you may describe.
+    </Empty>
+  );
+  const filters = (
+    <>
+      <SearchField label="Search groups" value={list.search} onChange={list.setSearch} />
+      <SearchField label="Exact name of a topic" value={topic} onChange={(text) => change({ topic: text.trim(), page: "1" })} />
+      <Select
+        label="Type"
+        hideLabel
+        value={type}
+        options={[["", "All types"], ...Object.entries(TYPE_NAMES)]}
+        onChange={(value) => change({ type: value, page: "1" })}
+      />
+      <Select
+        label="State"
+        hideLabel
+        value={state}
+        options={[["", "All states"], ...Object.keys(STATE_TONES)]}
+        onChange={(value) => change({ state: value, page: "1" })}
+      />
+    </>
+  );
+  return (
+    <>
+      <PageHeader title="Groups" description="Who reads which topics, and how far behind they are." />
+      <IncompleteNotice isComplete={groups.data?.isComplete} />
+      <Card flush title={groups.data === undefined ? "All groups" : formatCount(groups.data.total, "group")} actions={filters}>
+        <Await loaded={groups}>
+          {({ items, total }) => (
+            <>
+              <Table label="Groups" columns={COLUMNS} rows={items} rowKey={({ group }) => group} sorting={list} empty={empty} />
+              <Pager paging={list} total={total} />
+            </>
+          )}
+        </Await>
+      </Card>
+    </>
+  );
 }

@@ -1,0 +1,195 @@
+/**
+ * Sends the dead letters of a share group back to their source topics, in bounded steps. Letters are never deleted. The committed offsets of
+ * a second group say how far they were sent, and a lock keeps two steps apart. So a repeated request sends no letter twice, at any broker.
+ * Only a failure between a write and the commit does.
+ */
+import { readConfigs } from "../../../client/admin/configs.ts";
+import { commitOffsets, flattenCommitted, readCommitted } from "../../../client/admin/groups/committed-offsets.ts";
+import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";
+import { earlierOf, laterOf, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
+import { readShareStarts } from "../../../client/admin/groups/share-offsets.ts";
+import { Consumer } from "../../../client/consumer.ts";
+import type { TopicInfo } from "../../../client/kafka-client.ts";
+import { Producer, splitBySize } from "../../../client/producer.ts";
+import { DecodeError } from "../../../protocol/codec-error.ts";
+import { ConfigResourceType } from "../../../protocol/config-resource.ts";
+import type { RecordInput } from "../../../protocol/records.ts";
+import { ApiProblem } from "../problems.ts";
+import { tryWithLock } from "./group-lock.ts";
+import type { DeadLetters, LetterReturn, LetterStep } from "./group-schemas.ts";
+import type { GroupVisit } from "./group-visit.ts";
+import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from "./letter-sources.ts";
+
+const STEP_LETTERS_MAX = 500;
+const STEP_BYTES_MAX = 4 * 1024 * 1024;
+/** For reading, and again for writing. Far below the session timeout of the lock. */
+const STEP_MS = 3_000;
+/** A hundred years. With the usual seven days, older letters would be sent again. */
+const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
+
+const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
+
+/** The letters of one partition that wait. */
+interface Span {
+  readonly partition: number;
+  next: bigint;
+  readonly end: bigint;
+}
+
+interface Letter {
+  readonly span: Span;
+  /** Where the span goes on after this letter. */
+  readonly next: bigint;
+  /** Undefined: offsets without a record. */
+  readonly outcome: Return | Skip | undefined;
+}
+
+export async function readDeadLetters(visit: GroupVisit, groupId: string): Promise<DeadLetters> {
+  const topic = await tryReadTopicName(visit, groupId);
+  const { spans } = topic === undefined ? { spans: [] } : await readSpans(visit, groupId, topic, undefined);
+  return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
+}
+
+export async function returnLetters(visit: GroupVisit, groupId: string, request: LetterReturn): Promise<LetterStep> {
+  const topic = await visit.kafka.retrying(() => tryReadTopicName(visit, groupId));
+  if (topic === undefined) {
+    const remedy = "set errors.deadletterqueue.topic.name for a share group";
+    throw new ApiProblem(409, "no-dead-letter-topic", `group ${groupId} has no dead-letter topic`, { remedy });
+  }
+  const run = () => runStep(visit, groupId, topic, request);
+  const step = await (request.dryRun ? run() : tryWithLock(visit.kafka, `${progressGroupOf(groupId)}.lock`, run));
+  if (step !== undefined) return step;
+  throw new ApiProblem(409, "return-in-progress", `another request is sending the dead letters of group ${groupId} back`, {
+    remedy: "try again when it has ended",
+  });
+}
+
+async function tryReadTopicName({ kafka }: GroupVisit, groupId: string): Promise<string | undefined> {
+  const group = await readGroup(kafka, groupId).catch((error: unknown) => {
+    // Only a classic group can be malformed.
+    if (!(error instanceof DecodeError)) throw error;
+  });
+  if (group?.type !== "share") return undefined;
+  const configs = await readConfigs(kafka, {
+    title: `settings of group ${groupId}`,
+    resourceType: ConfigResourceType.GROUP,
+    resourceName: groupId,
+  });
+  return configs.find(({ name }) => name === "errors.deadletterqueue.topic.name")?.value || undefined;
+}
+
+/** A topic that does not exist yet has no spans. */
+async function readSpans({ kafka, mayDescribeTopic }: GroupVisit, groupId: string, topic: string, until: LetterStep["until"] | undefined) {
+  if (!mayDescribeTopic(topic))
+    throw new ApiProblem(403, "topic-authorization-failed", `the dead-letter topic of group ${groupId} may not be described`);
+  const committed = new Map(
+    flattenCommitted(await readCommitted(kafka, progressGroupOf(groupId))).map((each) => [keyOf(each), each.offset]),
+  );
+  const { topics, starts, ends } = await readBounds(kafka, [{ topic, partition: 0 }], undefined);
+  const limits = new Map(until?.map(({ partition, offset }) => [partition, BigInt(offset)]));
+  const spans = (topics.get(topic)?.partitions ?? []).flatMap(({ partition }): Span[] => {
+    const key = keyOf({ topic, partition });
+    const logEnd = ends.get(key) ?? 0n;
+    const limit = until === undefined ? logEnd : (limits.get(partition) ?? 0n);
+    const [next, end] = [laterOf(committed.get(key) ?? 0n, starts.get(key) ?? 0n), earlierOf(limit, logEnd)];
+    return next < end ? [{ partition, next, end }] : [];
+  });
+  return { info: topics.get(topic), spans };
+}
+
+const countWaiting = (spans: readonly Span[]): bigint => spans.reduce((sum, { next, end }) => sum + end - next, 0n);
+
+async function runStep(visit: GroupVisit, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
+  const { kafka } = visit;
+  const { info, spans } = await kafka.retrying(() => readSpans(visit, groupId, topic, request.dryRun ? undefined : request.until));
+  const letters = info === undefined ? [] : await readLetters(visit, groupId, info, spans);
+  const done: Letter[] = [];
+  const pass = (passed: readonly Letter[]): void => {
+    for (const letter of passed) letter.span.next = letter.next;
+    done.push(...passed);
+  };
+  const commit = (failure: string) => {
+    const positions = spans.map(({ partition, next }) => ({ topic, partition, offset: next }));
+    return kafka.retrying(() => commitOffsets(kafka, progressGroupOf(groupId), positions, failure, PROGRESS_RETENTION_MS));
+  };
+  if (request.dryRun) pass(letters);
+  else if (letters.length > 0) {
+    // Nothing is sent unless the progress can be stored.
+    await commit(`no letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
+    await send(visit, letters, pass).finally(() => commit("letters were sent, but that was not stored, so the next step sends them again"));
+  }
+  const returns = done.flatMap(({ outcome }) => (typeof outcome === "object" ? [outcome] : []));
+  const count = (skip: Skip): number => done.filter(({ outcome }) => outcome === skip).length;
+  return {
+    dryRun: request.dryRun,
+    until: request.dryRun ? spans.map(({ partition, end }) => ({ partition, offset: String(end) })) : request.until,
+    sent: [...Map.groupBy(returns, (each) => each.topic)].map(([name, own]) => ({ topic: name, letters: own.length })),
+    withoutHeaders: returns.filter(({ isOriginal }) => !isOriginal).length,
+    skipped: { foreign: count("foreign"), gone: count("gone"), repeated: count("repeated") },
+    remaining: String(countWaiting(spans)),
+  };
+}
+
+/** Those of one step, in the order of their partitions and offsets. */
+async function readLetters(visit: GroupVisit, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
+  const { kafka, services } = visit;
+  const starts = await kafka.retrying(() => readShareStarts(kafka, groupId));
+  const sources = new LetterSources(visit, groupId, new Set(starts.map((start) => start.topic)));
+  const endMs = services.clock.monotonicMs() + STEP_MS;
+  const letters: Letter[] = [];
+  let bytes = 0;
+  const isFull = () =>
+    letters.length >= STEP_LETTERS_MAX || bytes >= STEP_BYTES_MAX || (letters.length > 0 && services.clock.monotonicMs() > endMs);
+  for (const span of spans) {
+    const consumer = new Consumer(kafka, topic, new Map([[span.partition, span.next]]), services.blockCodecs);
+    for (let next = span.next; next < span.end && !isFull(); ) {
+      const records = (await consumer.poll(FETCH_WAIT_MS)).filter(({ offset }) => offset < span.end);
+      const position = consumer.positions.get(span.partition) ?? next;
+      if (position === next) throw notReadYet(`${topic.name}-${span.partition}`);
+      for (const record of records) {
+        const outcome = await sources.resolve(record);
+        letters.push({ span, next: record.offset + 1n, outcome });
+        if (typeof outcome === "object") bytes += countBytes(outcome.record);
+        if (isFull()) return letters;
+      }
+      next = earlierOf(position, span.end);
+      if (records.at(-1)?.offset !== next - 1n) letters.push({ span, next, outcome: undefined });
+    }
+  }
+  return letters;
+}
+
+function countBytes({ key, value, headers = [] }: RecordInput): number {
+  return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
+}
+
+/** One batch at a time and in order, so that after a refusal exactly the letters that were passed are written. */
+async function send(
+  { kafka, services }: GroupVisit,
+  letters: readonly Letter[],
+  pass: (letters: readonly Letter[]) => void,
+): Promise<void> {
+  const { clock, blockCodecs: blocks, crc32c } = services;
+  const producers = new Map<string, Producer>();
+  const endMs = clock.monotonicMs() + STEP_MS;
+  for (let at = 0; at < letters.length && (at === 0 || clock.monotonicMs() < endMs); ) {
+    const first = letters[at]!.outcome;
+    let count = 1;
+    if (typeof first === "object") {
+      const { topic, partition } = first;
+      const run: RecordInput[] = [];
+      for (const { outcome } of letters.slice(at)) {
+        if (typeof outcome !== "object" || outcome.topic !== topic || outcome.partition !== partition) break;
+        run.push(outcome.record);
+      }
+      const [batch = []] = splitBySize(run);
+      const producer =
+        producers.get(topic) ?? new Producer({ client: kafka, topic, acks: -1, isIdempotent: true, codec: 0, blocks, crc32c });
+      producers.set(topic, producer);
+      await producer.send(partition, batch);
+      count = batch.length;
+    }
+    pass(letters.slice(at, at + count));
+    at += count;
+  }
+}

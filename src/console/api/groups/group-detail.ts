@@ -1,0 +1,155 @@
+/** One group: its summary, its partitions and its members. The figures come from the functions that `weir group describe` uses. */
+import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { readListings } from "../../../client/admin/groups/group-listing.ts";
+import {
+  type AssignedPartition,
+  comparePartitions,
+  type GroupView,
+  type MemberView,
+  readGroup,
+  type Task,
+} from "../../../client/admin/groups/group-view.ts";
+import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
+import { kafkaTrouble } from "../../../client/client-troubles.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { matches, sortBy, sumLag, takePage, toText } from "./group-figures.ts";
+import { hidesMembers, typeOf } from "./group-list.ts";
+import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
+import type { GroupVisit } from "./group-visit.ts";
+import type { LagTrends } from "./lag-trends.ts";
+
+interface VisibleGroup extends GroupView {
+  readonly areMembersHidden: boolean;
+}
+
+type Row = Omit<GroupPartition, "lag"> & { readonly lag: bigint | null };
+
+export async function readDetail(visit: GroupVisit, groupId: string, trends: LagTrends): Promise<GroupDetail> {
+  const { kafka, services } = visit;
+  const group = await readVisibleGroup(visit, groupId);
+  const { rows, isComplete } = await readPartitions(visit, group, false);
+  const lag = isComplete ? sumLag(rows) : null;
+  // With the id, a topic that was created again is another topic.
+  const summed = rows
+    .filter((row) => row.lag !== null)
+    .map(({ topic, partition }) => `${topic} ${services.metadata.image.getTopic(topic)?.topicId} ${partition}`);
+  const byTopic = Map.groupBy(rows, ({ topic }) => topic);
+  for (const topic of group.inputTopics ?? []) if (!byTopic.has(topic)) byTopic.set(topic, []);
+  return {
+    group: groupId,
+    type: group.type,
+    state: group.state,
+    coordinator: readVisitedNode((await kafka.coordinator(groupId)).place.host),
+    assignor: group.assignor,
+    epoch: group.epoch,
+    members: group.areMembersHidden ? null : group.members.length,
+    lag: toText(lag),
+    topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toText(sumLag(own)) : null })),
+    trend: trends.sample(groupId, summed, services.clock.wallMs(), lag),
+    isComplete,
+  };
+}
+
+export async function listPartitions(visit: GroupVisit, groupId: string, query: PartitionQuery): Promise<GroupPartitionList> {
+  const { rows, isComplete } = await readPartitions(visit, await readVisibleGroup(visit, groupId), true);
+  const isFound = matches(query.search);
+  const found = rows.filter(({ topic }) => isFound(topic));
+  const sorted = query.sort === "lag" ? sortBy(found, ({ lag }) => lag, query.order) : query.order === "asc" ? found : found.reverse();
+  return { items: takePage(sorted, query).map((row) => ({ ...row, lag: toText(row.lag) })), total: found.length, isComplete };
+}
+
+export async function listMembers(
+  visit: GroupVisit,
+  groupId: string,
+  query: Pick<PartitionQuery, "search" | "skip" | "limit">,
+): Promise<GroupMemberList> {
+  const { members } = await readVisibleGroup(visit, groupId);
+  const isFound = matches(query.search);
+  const found = members.filter(({ member, instance, client, host }) => [member, instance ?? "", client, host].some(isFound));
+  return {
+    items: takePage(
+      sortBy(found, ({ member }) => member, "asc"),
+      query,
+    ).map(toMember),
+    total: found.length,
+  };
+}
+
+/** Kafka shows the assignments of a classic group to all who may describe the group. The console leaves out hidden topics. */
+async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupVisit, groupId: string): Promise<VisibleGroup> {
+  try {
+    const group = await readGroup(kafka, groupId);
+    const members = group.members.map((member) => ({
+      ...member,
+      assigned: member.assigned.filter(({ topic }) => mayDescribeTopic(topic)),
+    }));
+    return { ...group, members, areMembersHidden: false };
+  } catch (error) {
+    if (!hidesMembers(error)) throw error;
+    const listing = (await readListings(kafka, () => {})).find((each) => each.groupId === groupId);
+    if (listing === undefined) throw kafkaTrouble(ErrorCodes.COORDINATOR_NOT_AVAILABLE, `group ${groupId}`);
+    const unknown = { assignor: "", epoch: null, targetEpoch: null, members: [] };
+    return { ...unknown, group: groupId, type: typeOf(listing), state: listing.groupState, areMembersHidden: true };
+  }
+}
+
+async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: boolean): Promise<{ rows: Row[]; isComplete: boolean }> {
+  let isComplete = true;
+  const onMissing = (): void => {
+    isComplete = false;
+  };
+  if (group.type === "share") {
+    const shared = await readShareRows(
+      visit.kafka,
+      group,
+      onMissing,
+      visit.services.blockCodecs,
+      (topic) => wantsAges && visit.mayReadTopic(topic),
+    );
+    return { rows: shared.map(({ start, end, ...row }) => ({ ...row, offset: toText(start), end: toText(end), owner: null })), isComplete };
+  }
+  const rows = (await readRows(visit.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
+    ...row,
+    offset: toText(committed),
+    end: toText(end),
+    members: member === null ? 0 : 1,
+    owner: member === null ? null : { member, client: client ?? "", host: host ?? "" },
+    oldestAgeSeconds: null,
+  }));
+  return { rows, isComplete };
+}
+
+function toMember({
+  member,
+  instance,
+  client,
+  host,
+  epoch,
+  protocol,
+  assigned,
+  target,
+  process: processId,
+  ...tasks
+}: MemberView): GroupMember {
+  const bySubtopology = (own: readonly Task[] = []) => byName(own.map(({ subtopology, partition }) => ({ topic: subtopology, partition })));
+  return {
+    member,
+    instance,
+    client,
+    host,
+    epoch,
+    protocol,
+    assigned: byName(assigned),
+    target: target === null ? null : byName(target),
+    tasks:
+      processId === undefined
+        ? null
+        : { process: processId, active: bySubtopology(tasks.activeTasks), standby: bySubtopology(tasks.standbyTasks) },
+  };
+}
+
+function byName(partitions: readonly AssignedPartition[]): GroupMember["assigned"] {
+  const topics = Map.groupBy(partitions.toSorted(comparePartitions), ({ topic }) => topic);
+  return [...topics].map(([name, own]) => ({ name, partitions: own.map(({ partition }) => partition) }));
+}

@@ -1,0 +1,37 @@
+/**
+ * A lock for the whole cluster: the membership of a consumer group without topics. A member holds it if its epoch is below those of all other
+ * members. Nobody sends a second heartbeat, so whoever joins later has no lower epoch. The session timeout frees the lock of a failed broker.
+ */
+import { Trouble } from "../../../base/trouble.ts";
+import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
+import { readGroup } from "../../../client/admin/groups/group-view.ts";
+import { expectNone } from "../../../client/client-troubles.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../protocol/messages/consumer-group-heartbeat.ts";
+
+const JOIN = { memberEpoch: 0, rebalanceTimeoutMs: 30_000, subscribedTopicNames: [], topicPartitions: [] };
+const LEAVE = { memberEpoch: -1 };
+
+/** Undefined: somebody else has the lock, and `work` has not run. */
+export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, work: () => Promise<Result>): Promise<Result | undefined> {
+  const memberId = Buffer.from(kafka.options.random.fillBytes(new Uint8Array(16))).toString("base64url");
+  const heartbeat = (fields: typeof JOIN | typeof LEAVE) =>
+    kafka.retrying(async () => {
+      const request = newConsumerGroupHeartbeatRequest({ groupId, memberId, ...fields });
+      const answer = await (await kafka.coordinator(groupId)).request(consumerGroupHeartbeatApi, request);
+      expectNone(answer.errorCode, `group ${groupId}`, answer.errorMessage);
+      return answer.memberEpoch;
+    });
+  const ownEpoch = await heartbeat(JOIN);
+  try {
+    const { members } = await kafka.retrying(() => readGroup(kafka, groupId));
+    return members.every(({ member, epoch }) => member === memberId || (epoch ?? 0) > ownEpoch) ? await work() : undefined;
+  } finally {
+    await heartbeat(LEAVE)
+      .then(() => deleteGroup(kafka, groupId))
+      .catch((error: unknown) => {
+        // Otherwise the member expires, and then the empty group.
+        if (!(error instanceof Trouble)) throw error;
+      });
+  }
+}

@@ -1,0 +1,179 @@
+/** The routes for groups of all four types. */
+import { createRoute } from "@hono/zod-openapi";
+import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
+import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
+import { readDeadLetters, returnLetters } from "./dead-letters.ts";
+import { commitForGroup, resetGroup } from "./group-changes.ts";
+import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
+import { listGroups } from "./group-list.ts";
+import {
+  DeadLetters,
+  GroupDetail,
+  GroupList,
+  GroupMemberList,
+  GroupOffsets,
+  GroupPartitionList,
+  GroupPath,
+  GroupQuery,
+  GroupReset,
+  GroupResetPlan,
+  LetterReturn,
+  LetterStep,
+  PartitionQuery,
+} from "./group-schemas.ts";
+import { toGroupVisit } from "./group-visit.ts";
+import { LagTrends } from "./lag-trends.ts";
+
+const tags = ["Groups"];
+
+/** URLs drop the segments "." and "..", also if they are percent-encoded. So such ids arrive with a leading "~". */
+const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string } } }): string =>
+  req.valid("param").group.replace(/^~/, "");
+
+export function addGroupRoutes(api: ApiRouter): void {
+  const trends = new LagTrends();
+  addViews(api, trends);
+  addChanges(api, trends);
+  addDeadLetters(api);
+}
+
+function addViews(api: ApiRouter, trends: LagTrends): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups",
+      operationId: "listGroups",
+      summary: "List the groups that the visitor may see, with their members and lag",
+      tags,
+      request: { query: GroupQuery },
+      responses: { 200: answers(GroupList, "One page."), ...PROBLEMS },
+    }),
+    async (context) =>
+      context.json(await context.var.kafka.retrying(() => listGroups(toGroupVisit(context.var), context.req.valid("query"))), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}",
+      operationId: "getGroup",
+      summary: "Describe a group, with its lag and the trend of it",
+      tags,
+      request: { params: GroupPath },
+      responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
+    }),
+    async (context) =>
+      context.json(await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context), trends)), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}/partitions",
+      operationId: "listGroupPartitions",
+      summary: "List the offset and the lag of a group in each partition",
+      tags,
+      request: { params: GroupPath, query: PartitionQuery },
+      responses: { 200: answers(GroupPartitionList, "One page. The search is for topics."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const read = () => listPartitions(toGroupVisit(context.var), idOf(context), context.req.valid("query"));
+      return context.json(await context.var.kafka.retrying(read), 200);
+    },
+  );
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}/members",
+      operationId: "listGroupMembers",
+      summary: "List the members of a group with their assignments",
+      tags,
+      request: { params: GroupPath, query: PageQuery },
+      responses: { 200: answers(GroupMemberList, "One page, by member id. It is empty if the members are hidden."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const read = () => listMembers(toGroupVisit(context.var), idOf(context), context.req.valid("query"));
+      return context.json(await context.var.kafka.retrying(read), 200);
+    },
+  );
+}
+
+function addChanges(api: ApiRouter, trends: LagTrends): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/groups/{group}/reset",
+      operationId: "resetGroup",
+      summary: "Plan or make a reset of a group without members",
+      description: "An offset outside the log becomes its start or its end. A shift leaves out partitions without an offset.",
+      tags,
+      request: { params: GroupPath, body: body(GroupReset, "It is a dry run unless dryRun is false.") },
+      responses: { 200: answers(GroupResetPlan, "The offsets before and after."), ...PROBLEMS },
+    }),
+    async (context) => context.json(await resetGroup(context.var.kafka, idOf(context), context.req.valid("json")), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "put",
+      path: "/groups/{group}/offsets",
+      operationId: "commitGroupOffsets",
+      summary: "Commit offsets for a group without members",
+      description: "A missing group is created. Of a share group, the start offsets are set. Other partitions keep their offsets.",
+      tags,
+      request: { params: GroupPath, body: body(GroupOffsets, "Each offset is that of the next record to read.") },
+      responses: { 204: { description: "The offsets are durable." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      await commitForGroup(context.var.kafka, idOf(context), context.req.valid("json"));
+      return context.body(null, 204);
+    },
+  );
+  api.openapi(
+    createRoute({
+      method: "delete",
+      path: "/groups/{group}",
+      operationId: "deleteGroup",
+      summary: "Delete a group without members, and its offsets",
+      tags,
+      request: { params: GroupPath },
+      responses: { 204: { description: "The group is deleted." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      await context.var.kafka.retrying(() => deleteGroup(context.var.kafka, idOf(context)));
+      trends.forget(idOf(context));
+      return context.body(null, 204);
+    },
+  );
+}
+
+function addDeadLetters(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}/dead-letters",
+      operationId: "getDeadLetters",
+      summary: "Count the dead letters of a share group that were not sent back",
+      tags,
+      request: { params: GroupPath },
+      responses: { 200: answers(DeadLetters, "The topic and the count."), ...PROBLEMS },
+    }),
+    async (context) => context.json(await context.var.kafka.retrying(() => readDeadLetters(toGroupVisit(context.var), idOf(context))), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/groups/{group}/dead-letters/return",
+      operationId: "returnDeadLetters",
+      summary: "Send up to 500 dead letters back to their source topics",
+      description:
+        "Begin with a dry run. Then repeat the request with its `until`, until nothing remains. All groups of a source topic receive the records again.",
+      tags,
+      request: { params: GroupPath, body: body(LetterReturn, "A dry run, or one step.") },
+      responses: { 200: answers(LetterStep, "What this step has done."), ...PROBLEMS },
+    }),
+    async (context) => {
+      // A step must store its progress, also if the visitor has left.
+      const ended = new AbortController();
+      const visit = toGroupVisit({ ...context.var, kafka: context.var.openKafka(ended.signal) });
+      return context.json(await returnLetters(visit, idOf(context), context.req.valid("json")).finally(() => ended.abort()), 200);
+    },
+  );
+}

@@ -1,0 +1,204 @@
+/** What the routes for groups take and answer. */
+import { z } from "@hono/zod-openapi";
+import { Int64, PageQuery, pageOf, TopicName } from "../api-router.ts";
+
+/** With three bytes for each, the id and a suffix still fit into a string of Kafka's protocol. */
+const GROUP_ID_CHARACTERS_MAX = 10_000;
+const PARTITIONS_MAX = 100_000;
+
+const Count = z.number().int();
+const Partition = z
+  .number()
+  .int()
+  .min(0)
+  .max(2 ** 31 - 1);
+const MaybeInt64 = z.union([Int64, z.null()]);
+const Offset = z
+  .string()
+  .regex(/^\d{1,19}$/, "an offset is a number from 0 on, as decimal text")
+  .refine((text) => !/^\d+$/.test(text) || BigInt(text) < 2n ** 63n, "does not fit into 64 bits")
+  .openapi({ example: "17" });
+const Order = z.enum(["asc", "desc"]).default("asc");
+const isComplete = z.boolean().openapi({ description: "False: a broker has not answered, so something is missing." });
+const Lag = MaybeInt64.openapi({
+  description: "Summed over the topics that the visitor may describe. Null: not known, or there are no offsets.",
+});
+const Members = Count.nullable().openapi({ description: "Null: the visitor may not see the members, or they cannot be read." });
+
+export const GroupType = z.enum(["classic", "consumer", "share", "streams"]).openapi("GroupType");
+
+export const GroupPath = z.object({
+  group: z.string().min(1).max(GROUP_ID_CHARACTERS_MAX).openapi({
+    description:
+      "The group's id, percent-encoded. One leading ~ is dropped. Add it to an id that is empty, has only dots, or begins with ~.",
+    example: "billing",
+  }),
+});
+
+export const GroupQuery = PageQuery.extend({
+  type: GroupType.optional(),
+  state: z.string().max(100).optional().openapi({ description: "Such as Stable or Empty, in any case." }),
+  topic: TopicName.optional().openapi({ description: "Only groups that have offsets or assignments of this topic." }),
+  sort: z.enum(["name", "type", "state", "members", "lag"]).default("name"),
+  order: Order,
+});
+export type GroupQuery = z.infer<typeof GroupQuery>;
+
+export const GroupRow = z
+  .object({
+    group: z.string(),
+    type: GroupType,
+    state: z.string(),
+    coordinator: Count,
+    members: Members,
+    topics: z.array(z.string()).openapi({ description: "The first five by name." }),
+    topicCount: Count,
+    lag: Lag,
+  })
+  .openapi("GroupRow");
+export type GroupRow = z.infer<typeof GroupRow>;
+
+export const GroupList = pageOf(GroupRow).extend({ isComplete }).openapi("GroupList");
+export type GroupList = z.infer<typeof GroupList>;
+
+export const LagSample = z.object({ atMs: z.number(), lag: Int64 }).openapi("LagSample");
+export type LagSample = z.infer<typeof LagSample>;
+
+export const GroupDetail = z
+  .object({
+    group: z.string(),
+    type: GroupType,
+    state: z.string(),
+    coordinator: Count,
+    assignor: z.string(),
+    epoch: Count.nullable(),
+    members: Members,
+    lag: Lag,
+    topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
+    trend: z
+      .array(LagSample)
+      .openapi({ description: "What this route has answered at this broker in the last hour, for the same partitions." }),
+    isComplete,
+  })
+  .openapi("GroupDetail");
+export type GroupDetail = z.infer<typeof GroupDetail>;
+
+export const PartitionQuery = PageQuery.extend({ sort: z.enum(["partition", "lag"]).default("partition"), order: Order });
+export type PartitionQuery = z.infer<typeof PartitionQuery>;
+
+export const GroupPartition = z
+  .object({
+    topic: z.string(),
+    partition: Count,
+    offset: MaybeInt64.openapi({ description: "The committed offset, or the start offset of a share group." }),
+    end: MaybeInt64,
+    lag: MaybeInt64,
+    members: Count.openapi({ description: "How many the partition is assigned to." }),
+    owner: z
+      .object({ member: z.string(), client: z.string(), host: z.string() })
+      .nullable()
+      .openapi({ description: "Null in a share group." }),
+    oldestAgeSeconds: z
+      .number()
+      .nullable()
+      .openapi({ description: "Of the oldest unfinished record of a share group. It needs READ on the topic." }),
+  })
+  .openapi("GroupPartition");
+export type GroupPartition = z.infer<typeof GroupPartition>;
+
+export const GroupPartitionList = pageOf(GroupPartition).extend({ isComplete }).openapi("GroupPartitionList");
+export type GroupPartitionList = z.infer<typeof GroupPartitionList>;
+
+const Assignment = z.array(z.object({ name: z.string(), partitions: z.array(Count) }));
+
+export const GroupMember = z
+  .object({
+    member: z.string(),
+    instance: z.string().nullable(),
+    client: z.string(),
+    host: z.string(),
+    epoch: Count.nullable(),
+    protocol: GroupType,
+    assigned: Assignment.openapi({ description: "By topic." }),
+    target: Assignment.nullable().openapi({
+      description: "What it shall own after the rebalance. Null in classic groups and share groups.",
+    }),
+    tasks: z
+      .object({ process: z.string(), active: Assignment, standby: Assignment })
+      .nullable()
+      .openapi({ description: "In a streams group, by subtopology." }),
+  })
+  .openapi("GroupMember");
+export type GroupMember = z.infer<typeof GroupMember>;
+
+export const GroupMemberList = pageOf(GroupMember).openapi("GroupMemberList");
+export type GroupMemberList = z.infer<typeof GroupMemberList>;
+
+export const GroupReset = z
+  .object({
+    to: z.discriminatedUnion("kind", [
+      z.object({ kind: z.literal("earliest") }),
+      z.object({ kind: z.literal("latest") }),
+      z.object({ kind: z.literal("time"), timeMs: z.number().int().min(0).max(8.64e15) }),
+      z.object({ kind: z.literal("offset"), offset: Offset }),
+      z.object({ kind: z.literal("shift"), by: Int64 }),
+    ]),
+    topics: z
+      .array(z.object({ name: TopicName, partitions: z.array(Partition).min(1).max(PARTITIONS_MAX).optional() }))
+      .min(1)
+      .max(1000)
+      .optional()
+      .openapi({ description: "Default: the group's topics, and of a streams group its input topics." }),
+    dryRun: z.boolean().default(true),
+  })
+  .openapi("GroupReset");
+export type GroupReset = z.infer<typeof GroupReset>;
+
+export const GroupResetPlan = z
+  .object({ dryRun: z.boolean(), partitions: z.array(z.object({ topic: z.string(), partition: Count, from: MaybeInt64, to: Int64 })) })
+  .openapi("GroupResetPlan");
+export type GroupResetPlan = z.infer<typeof GroupResetPlan>;
+
+export const GroupOffsets = z
+  .object({
+    offsets: z
+      .array(z.object({ topic: TopicName, partition: Partition, offset: Offset }))
+      .min(1)
+      .max(PARTITIONS_MAX),
+  })
+  .openapi("GroupOffsets");
+export type GroupOffsets = z.infer<typeof GroupOffsets>;
+
+const LetterEnds = z.array(z.object({ partition: Partition, offset: Offset })).max(PARTITIONS_MAX);
+
+export const DeadLetters = z
+  .object({
+    topic: z.string().nullable().openapi({ description: "Null: the group has no dead-letter topic." }),
+    progressGroup: z.string().openapi({ description: "Its offsets say how far the letters were sent back." }),
+    waiting: Int64.openapi({ description: "The records beyond those offsets. Letters of other groups in the same topic count too." }),
+  })
+  .openapi("DeadLetters");
+export type DeadLetters = z.infer<typeof DeadLetters>;
+
+export const LetterReturn = z
+  .discriminatedUnion("dryRun", [z.object({ dryRun: z.literal(true) }), z.object({ dryRun: z.literal(false), until: LetterEnds })])
+  .openapi("LetterReturn");
+export type LetterReturn = z.infer<typeof LetterReturn>;
+
+export const LetterStep = z
+  .object({
+    dryRun: z.boolean(),
+    until: LetterEnds.openapi({ description: "Pass those of the dry run to each step. Later letters are not sent." }),
+    sent: z
+      .array(z.object({ topic: z.string(), letters: Count }))
+      .openapi({ description: "In a dry run: what the first step would send." }),
+    withoutHeaders: Count.openapi({ description: "Sent from the letter's copy, because the original cannot be read." }),
+    skipped: z.object({
+      foreign: Count.openapi({ description: "Not from this group and its topics." }),
+      gone: Count.openapi({ description: "The topic is deleted, or the original cannot be read and the letter has no copy." }),
+      repeated: Count.openapi({ description: "A second letter for the same record." }),
+    }),
+    remaining: Int64.openapi({ description: "The records below `until` that are left for further steps." }),
+  })
+  .openapi("LetterStep");
+export type LetterStep = z.infer<typeof LetterStep>;

@@ -1,0 +1,28 @@
+/** What the routes for groups know of one request. */
+import { hostOf } from "../../../base/ip-address.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { AclResource, Operation } from "../../../security/authorizer.ts";
+import type { ConsoleServices } from "../../console-services.ts";
+import type { ApiEnv } from "../api-router.ts";
+
+/** The handlers check all rights. They are asked here first, so that a page does not fill the audit log with refusals. */
+export interface GroupVisit {
+  readonly kafka: KafkaClient;
+  readonly services: ConsoleServices;
+  mayDescribeGroup(groupId: string): boolean;
+  mayDescribeTopic(topic: string): boolean;
+  mayReadTopic(topic: string): boolean;
+}
+
+export function toGroupVisit({ kafka, services, visitor }: Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">): GroupVisit {
+  const who = { principal: visitor.principal, host: hostOf(visitor.remoteAddress) };
+  const may = (operation: Operation, type: AclResource) => (name: string) =>
+    services.authorizer.isAllowed(who, operation, type, name, true);
+  return {
+    kafka,
+    services,
+    mayDescribeGroup: may(Operation.DESCRIBE, AclResource.GROUP),
+    mayDescribeTopic: may(Operation.DESCRIBE, AclResource.TOPIC),
+    mayReadTopic: may(Operation.READ, AclResource.TOPIC),
+  };
+}

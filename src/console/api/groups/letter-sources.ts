@@ -1,0 +1,118 @@
+/** Finds the record that a dead letter stands for. A letter has none of the original's headers, and perhaps no copy, so the original is preferred. */
+import { Trouble } from "../../../base/trouble.ts";
+import { keyOf } from "../../../client/admin/groups/group-view.ts";
+import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
+import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
+import type { TopicInfo } from "../../../client/kafka-client.ts";
+import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
+import type { GroupVisit } from "./group-visit.ts";
+
+const FETCH_BYTES = 64 * 1024;
+export const FETCH_WAIT_MS = 1_000;
+
+export interface Return {
+  readonly topic: string;
+  readonly partition: number;
+  readonly record: RecordInput;
+  readonly isOriginal: boolean;
+}
+
+export type Skip = "foreign" | "gone" | "repeated";
+
+export class LetterSources {
+  readonly #visit: GroupVisit;
+  readonly #groupId: string;
+  readonly #ownTopics: ReadonlySet<string>;
+  readonly #topics = new Map<string, TopicInfo | undefined>();
+  readonly #seen = new Set<string>();
+  /** The last fetch. The next letter is often from it too. */
+  #fetched: { readonly topic: string; readonly records: readonly ConsumedRecord[] } | undefined;
+
+  /** Any producer can write a letter. Only `ownTopics`, which the group reads, receive one. */
+  constructor(visit: GroupVisit, groupId: string, ownTopics: ReadonlySet<string>) {
+    this.#visit = visit;
+    this.#groupId = groupId;
+    this.#ownTopics = ownTopics;
+  }
+
+  /** Rejects with a Trouble if the visitor may not see the source, so that the letter is not passed over. */
+  async resolve(letter: DecodedRecord): Promise<Return | Skip> {
+    const header = (name: string): string =>
+      Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
+    const [name, partitionText, offsetText] = [header("topic"), header("partition"), header("offset")];
+    const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
+    if (!isWellFormed || header("group") !== this.#groupId) return "foreign";
+    const topic = await this.#tryReadTopic(name);
+    const partition = Number(partitionText);
+    if (topic === undefined || partition >= topic.partitions.length) return "gone";
+    if (!this.#ownTopics.has(name)) return "foreign";
+    const source = `${name} ${partition} ${offsetText}`;
+    if (this.#seen.has(source)) return "repeated";
+    this.#seen.add(source);
+    const hasCopy = letter.key !== null || letter.value !== null;
+    const found = await this.#tryReadOriginal(topic, partition, BigInt(offsetText), hasCopy);
+    // A topic that was created again has another record at that offset.
+    const original =
+      found !== undefined && (!hasCopy || (isSame(found.key, letter.key) && isSame(found.value, letter.value))) ? found : undefined;
+    if (original === undefined && !hasCopy) return "gone";
+    const { key, value, headers } = original ?? { ...letter, headers: [] };
+    // Copies, so that a record does not hold its whole batch in memory.
+    const record = {
+      key: copy(key),
+      value: copy(value),
+      headers: headers.map((each) => ({ key: each.key, value: copy(each.value) })),
+      timestamp: BigInt(Math.floor(this.#visit.services.clock.wallMs())),
+    };
+    return { topic: name, partition, record, isOriginal: original !== undefined };
+  }
+
+  async #tryReadTopic(name: string): Promise<TopicInfo | undefined> {
+    if (!this.#topics.has(name))
+      this.#topics.set(name, (await orNothing(this.#visit.kafka.topics([name]), "unknown-topic-or-partition"))?.[0]);
+    return this.#topics.get(name);
+  }
+
+  async #tryReadOriginal(topic: TopicInfo, partition: number, offset: bigint, hasCopy: boolean): Promise<DecodedRecord | undefined> {
+    if (hasCopy && !this.#visit.mayReadTopic(topic.name)) return undefined;
+    const find = () =>
+      (this.#fetched?.topic === topic.name ? this.#fetched.records : []).find(
+        (each) => each.partition === partition && each.offset === offset,
+      );
+    const known = find();
+    if (known !== undefined) return known;
+    const consumer = new Consumer(this.#visit.kafka, topic, new Map([[partition, offset]]), this.#visit.services.blockCodecs);
+    this.#fetched = {
+      topic: topic.name,
+      records: (await orNothing(consumer.poll(FETCH_WAIT_MS, FETCH_BYTES), "offset-out-of-range")) ?? [],
+    };
+    // An empty answer below the end, for example under a quota, does not mean that the record is gone.
+    if (this.#fetched.records.length === 0 && consumer.positions.get(partition) === offset)
+      await this.#expectGone(topic, partition, offset);
+    return find();
+  }
+
+  async #expectGone(topic: TopicInfo, partition: number, offset: bigint): Promise<void> {
+    const { starts, ends } = await readBounds(this.#visit.kafka, [{ topic: topic.name, partition }], undefined);
+    const key = keyOf({ topic: topic.name, partition });
+    if (offset >= (starts.get(key) ?? 0n) && offset < (ends.get(key) ?? 0n)) throw notReadYet(key);
+  }
+}
+
+export function notReadYet(partition: string): Trouble {
+  return new Trouble({ code: "request-timed-out", message: `the records of ${partition} did not arrive in time`, retryable: true });
+}
+
+async function orNothing<Result>(work: Promise<Result>, code: string): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof Trouble && error.code === code) return undefined;
+    throw error;
+  }
+}
+
+const copy = (bytes: Uint8Array | null): Uint8Array | null => (bytes === null ? null : new Uint8Array(bytes));
+
+function isSame(left: Uint8Array | null, right: Uint8Array | null): boolean {
+  return left === null || right === null ? left === right : Buffer.compare(left, right) === 0;
+}

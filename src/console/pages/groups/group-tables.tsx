@@ -1,0 +1,165 @@
+/** The partitions and the members of one group. */
+import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList } from "../../api/groups/group-schemas.ts";
+import {
+  Await,
+  Card,
+  type Column,
+  Empty,
+  formatDuration,
+  formatInteger,
+  groupUrl,
+  Pager,
+  SearchField,
+  Table,
+  UNKNOWN,
+  UserText,
+  useApi,
+  useList,
+} from "../kit/kit.ts";
+import { REFRESH_MS, TopicLink } from "./group-parts.tsx";
+
+const SHOWN_TOPICS = 20;
+
+function listPartitionColumns(isShare: boolean): readonly Column<GroupPartition>[] {
+  const common: Column<GroupPartition>[] = [
+    { title: "Topic", sort: "partition", cell: ({ topic }) => <TopicLink topic={topic} /> },
+    { title: "Partition", numeric: true, cell: ({ partition }) => partition },
+    { title: isShare ? "Start" : "Committed", numeric: true, cell: ({ offset }) => formatInteger(offset) },
+    { title: "End", numeric: true, wide: true, cell: ({ end }) => formatInteger(end) },
+    {
+      title: "Lag",
+      sort: "lag",
+      numeric: true,
+      cell: ({ lag }) => <span class={lag === "0" ? "muted" : "strong"}>{formatInteger(lag)}</span>,
+    },
+  ];
+  if (!isShare)
+    return [
+      ...common,
+      { title: "Client", wide: true, cell: ({ owner }) => (owner === null ? UNKNOWN : <UserText text={owner.client} truncate />) },
+    ];
+  return [
+    ...common,
+    {
+      title: "Oldest",
+      numeric: true,
+      wide: true,
+      cell: ({ oldestAgeSeconds: age }) => (age === 0 ? "0 s" : formatDuration(age && age * 1000)),
+    },
+    { title: "Members", numeric: true, wide: true, cell: ({ members }) => members },
+  ];
+}
+
+export function PartitionsCard({ detail: { group, type } }: { detail: GroupDetail }) {
+  const list = useList({ sort: "partition" });
+  const loaded = useApi<GroupPartitionList>(`${groupUrl(group)}/partitions`, { query: list.query, refreshMs: REFRESH_MS });
+  const empty = list.search ? (
+    <Empty icon="search" title="No topic matches" />
+  ) : (
+    <Empty icon="topics" title="No offsets to show">
+      The group has no offsets in a topic that you may describe.
+    </Empty>
+  );
+  return (
+    <Card flush title="Partitions" actions={<SearchField label="Search topics" value={list.search} onChange={list.setSearch} />}>
+      <Await loaded={loaded}>
+        {({ items, total }) => (
+          <>
+            <Table
+              label="Partitions"
+              columns={listPartitionColumns(type === "share")}
+              rows={items}
+              rowKey={({ topic, partition }) => `${topic} ${partition}`}
+              sorting={list}
+              empty={empty}
+            />
+            <Pager paging={list} total={total} />
+          </>
+        )}
+      </Await>
+    </Card>
+  );
+}
+
+/** "0–3, 7" of ascending numbers. */
+function formatRanges(numbers: readonly number[]): string {
+  const parts = numbers.map((number, index) => {
+    const [follows, isFollowed] = [numbers[index - 1] === number - 1, numbers[index + 1] === number + 1];
+    if (follows) return isFollowed ? "" : `–${number}`;
+    return index === 0 ? String(number) : `, ${number}`;
+  });
+  return parts.join("");
+}
+
+function Assignment({ parts }: { parts: GroupMember["assigned"] | null | undefined }) {
+  if (!parts?.length) return <span class="muted">None</span>;
+  return (
+    <>
+      {parts.slice(0, SHOWN_TOPICS).map(({ name, partitions }) => (
+        <div key={name}>
+          <UserText text={name} /> <span class="muted">{formatRanges(partitions)}</span>
+        </div>
+      ))}
+      {parts.length > SHOWN_TOPICS && <div class="muted">and {formatInteger(parts.length - SHOWN_TOPICS)} more</div>}
+    </>
+  );
+}
+
+function Identity({ client, member, instance }: GroupMember) {
+  return (
+    <>
+      <div class="strong">
+        <UserText text={client} truncate />
+      </div>
+      <div class="muted small">
+        <UserText text={instance === null ? member : `${member} (instance ${instance})`} mono truncate />
+      </div>
+    </>
+  );
+}
+
+function listMemberColumns(type: GroupDetail["type"]): readonly Column<GroupMember>[] {
+  const columns: Column<GroupMember>[] = [
+    { title: "Client and member", cell: (member) => <Identity {...member} /> },
+    { title: "Host", wide: true, cell: ({ host }) => <UserText text={host.replace(/^\//, "")} /> },
+    { title: "Assigned partitions", cell: ({ assigned }) => <Assignment parts={assigned} /> },
+  ];
+  if (type === "consumer" || type === "streams")
+    columns.push({ title: "Target", wide: true, cell: ({ target }) => <Assignment parts={target} /> });
+  if (type === "streams") {
+    columns.push(
+      { title: "Active tasks", wide: true, cell: ({ tasks }) => <Assignment parts={tasks?.active} /> },
+      { title: "Standby tasks", wide: true, cell: ({ tasks }) => <Assignment parts={tasks?.standby} /> },
+    );
+  }
+  if (type !== "classic") columns.push({ title: "Epoch", numeric: true, wide: true, cell: ({ epoch }) => formatInteger(epoch) });
+  return columns;
+}
+
+export function MembersCard({ detail: { group, type, members } }: { detail: GroupDetail }) {
+  const list = useList();
+  const { search, skip, limit } = list;
+  const loaded = useApi<GroupMemberList>(`${groupUrl(group)}/members`, { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const empty =
+    members === null ? (
+      <Empty icon="access" title="The members cannot be shown">
+        They read a topic that you may not describe, or their assignments are malformed.
+      </Empty>
+    ) : (
+      <Empty icon="groups" title={search ? "No member matches" : "No members"}>
+        {!search && "Nobody reads for this group now, so it can be reset or deleted."}
+      </Empty>
+    );
+  return (
+    <Card flush title="Members" actions={<SearchField label="Search members" value={search} onChange={list.setSearch} />}>
+      <Await loaded={loaded}>
+        {({ items, total }) => (
+          <>
+            <Table label="Members" columns={listMemberColumns(type)} rows={items} rowKey={({ member }) => member} empty={empty} />
+            <Pager paging={list} total={total} />
+          </>
+        )}
+      </Await>
+    </Card>
+  );
+}
