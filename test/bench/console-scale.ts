@@ -13,8 +13,9 @@ import { parseArgs } from "node:util";
 import type { Page } from "playwright-core";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../src/protocol/messages/create-topics.ts";
 import { launchBrowser, Tab } from "../support/browser.ts";
+import { HttpRecords } from "../support/http-records.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
-import { produceValues } from "../support/raw-client.ts";
+import { createTopicRaw, produceValues } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { WeirProcess } from "../support/weir-process.ts";
 
@@ -74,7 +75,37 @@ const PARTS: Readonly<Record<string, Part>> = {
 
   // groups
 
-  // records
+  records: {
+    async prepare(kafka, weir) {
+      await createTopicRaw(kafka, "large", { configs: { "max.message.bytes": "10100000" } });
+      await createTopics(kafka, ["small"], 12);
+      const http = new HttpRecords(weir);
+      const item = '{"id":18446744073709551615,"html":"<img src=x>","text":"\u202eשלום"},';
+      const json = `[${item.repeat(10_000_000 / Buffer.byteLength(item))}0]`;
+      const controls = Uint8Array.from({ length: 10_000_000 }, (_, index) => index % 32);
+      const small = Array.from({ length: 10_000 }, (_, id) => ({ key: `${id}`, value: { id, text: "x".repeat(100) } }));
+      const answers = [];
+      for (const value of [json, controls, json, controls, json]) answers.push(await http.post("large", value));
+      for (let round = 0; round < 10; round++) answers.push(await http.postLines("small", small));
+      if (answers.some(({ status }) => status !== 200)) throw new Error("the records were not stored");
+    },
+    paths: [
+      "/topics/large/records?order=newest&cut=true",
+      "/topics/large/records?filter=absent",
+      "/topics/small/records?order=newest&limit=50",
+      "/topics/small/records?filter=absent",
+      "/topics/small/records?filter=a[b-z]%2B7&filterType=regex",
+    ],
+    steps: {
+      "list records of 10 MB": (page) =>
+        page.goto("/topics/large/messages", { waitUntil: "commit" }).then(() => shown(page, ".messages-list", "10 MB")),
+      "open JSON with 64-bit numbers": (page) =>
+        page.click("button.messages-row").then(() => shown(page, ".messages-bytes", "18446744073709551615")),
+      "show it as hex": (page) => page.check("label:has-text('Hex') input").then(() => shown(page, ".messages-bytes", "fff0")),
+      "open control characters": (page) =>
+        page.click("li:nth-child(2) > .messages-row").then(() => shown(page, "li:nth-child(2) .messages-bytes", "␀")),
+    },
+  },
 };
 
 async function timeMs(work: () => Promise<unknown>): Promise<number> {

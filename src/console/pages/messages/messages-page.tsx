@@ -1,6 +1,177 @@
-/** The records of a topic. */
+/** The records of a topic: stored ones from any place, new ones as they arrive, or a single one. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { TopicRecord } from "../../api/records/record-schemas.ts";
+import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
+import {
+  Await,
+  Button,
+  Card,
+  Checkbox,
+  Empty,
+  formatTime,
+  LinkButton,
+  type Query,
+  SearchField,
+  Segmented,
+  Select,
+  TextField,
+  useApi,
+  useQuery,
+} from "../kit/kit.ts";
 import { TopicFrame } from "../topics/topic-frame.tsx";
+import { LiveRecords } from "./live-records.tsx";
+import { ProduceDialog } from "./produce-dialog.tsx";
+import { RecordList } from "./record-list.tsx";
+import { recordPath, recordUrl } from "./record-urls.ts";
+import { StoredRecords } from "./stored-records.tsx";
+import "./messages.css";
+
+const DEFAULTS = { view: "newest", partition: "", offset: "", time: "", filter: "", in: "all", regex: "", cursor: "" };
+type View = typeof DEFAULTS;
+
+const VIEWS = [
+  ["newest", "Newest"],
+  ["offset", "From offset"],
+  ["time", "From time"],
+  ["live", "Live"],
+] as const;
+const FIELDS = [
+  ["all", "Anywhere"],
+  ["key", "In the key"],
+  ["value", "In the value"],
+  ["headers", "In the headers"],
+] as const;
+const HOUR_MS = 3_600_000;
 
 export function MessagesPage({ topic = "" }: { topic?: string }) {
-  return <TopicFrame topic={topic}>{() => null}</TopicFrame>;
+  return <TopicFrame topic={topic}>{(detail) => <Messages detail={detail} />}</TopicFrame>;
+}
+
+function toQuery({ view, partition, offset, time, filter, regex, cursor, in: filterIn }: View): Query {
+  const common = { partitions: partition, cut: true, ...(filter && { filter, filterIn, filterType: regex ? "regex" : "text" }) };
+  if (view === "live") return common;
+  if (view === "offset") return { ...common, cursor, offset };
+  return view === "time" ? { ...common, cursor, time } : { ...common, cursor, order: "newest" };
+}
+
+function Messages({ detail: { name, partitions, allowed } }: { detail: TopicDetail }) {
+  const [view, setView] = useQuery(DEFAULTS);
+  const [isProducing, setProducing] = useState(false);
+  const [round, setRound] = useState(0);
+  const change = (changes: Partial<View>, push = false) => setView({ cursor: "", ...changes }, { push });
+  const refresh = () => {
+    change({});
+    setRound((old) => old + 1);
+  };
+  const query = toQuery(view);
+  const key = JSON.stringify(query);
+  const produceButton = allowed.write && (
+    <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
+      Produce a record
+    </Button>
+  );
+  const isWhole = view.view === "newest" && view.partition === "" && view.cursor === "";
+  const empty = (
+    <Empty icon="message" title={isWhole ? "This topic has no records" : "No records from here on"}>
+      {isWhole ? "Produce one here, or with any Kafka client." : "Choose an earlier start or another partition."}
+    </Empty>
+  );
+  return (
+    <Card flush>
+      {allowed.read ? (
+        <Controls view={view} partitions={partitions} change={change} action={produceButton} />
+      ) : (
+        <Empty icon="access" title="You may not read this topic" action={produceButton}>
+          An administrator can grant the role consumer.
+        </Empty>
+      )}
+      {allowed.read && view.view === "record" && <OneRecord key={`${view.partition}-${view.offset}`} topic={name} place={view} />}
+      {allowed.read && view.view === "live" && <LiveRecords key={key} topic={name} query={query} />}
+      {allowed.read && view.view !== "live" && view.view !== "record" && (
+        <StoredRecords
+          key={key + round}
+          topic={name}
+          query={query}
+          empty={empty}
+          onRefresh={refresh}
+          onTurn={(cursor) => change({ cursor }, true)}
+        />
+      )}
+      {isProducing && <ProduceDialog topic={name} partitions={partitions} onProduced={refresh} onClose={() => setProducing(false)} />}
+    </Card>
+  );
+}
+
+interface ControlsProps {
+  view: View;
+  partitions: number;
+  change: (changes: Partial<View>, push?: boolean) => void;
+  action: ComponentChildren;
+}
+
+function Controls({ view, partitions, change, action }: ControlsProps) {
+  const numbers = Array.from({ length: partitions }, (_, index) => [`${index}`, `Partition ${index}`] as const);
+  const choose = (next: string) => {
+    const time = next === "time" ? `${Math.floor((Date.now() - HOUR_MS) / 1000) * 1000}` : "";
+    change({ view: next, time, offset: next === "offset" ? view.offset : "" }, true);
+  };
+  const setTime = (text: string) => Date.parse(text) >= 0 && change({ time: `${Date.parse(text)}` });
+  return (
+    <div class="messages-controls">
+      <div class="toolbar">
+        <Segmented<string> label="Records to show" value={view.view} onChange={choose} options={VIEWS} />
+        {view.view === "offset" && (
+          <TextField
+            label="Offset"
+            hideLabel
+            placeholder="First offset"
+            value={view.offset}
+            onChange={(offset) => change({ offset: offset.replace(/\D/g, "") })}
+            mono
+          />
+        )}
+        {view.view === "time" && (
+          <TextField
+            label="Time"
+            hideLabel
+            type="datetime-local"
+            step={1}
+            value={formatTime(view.time).replace(" ", "T")}
+            onChange={setTime}
+          />
+        )}
+        {view.view !== "record" && (
+          <Select<string>
+            label="Partition"
+            hideLabel
+            value={view.partition}
+            onChange={(partition) => change({ partition })}
+            options={[["", "All partitions"], ...numbers]}
+          />
+        )}
+        <span class="grow" />
+        {action}
+      </div>
+      {view.view !== "record" && (
+        <div class="toolbar">
+          <SearchField label="Filter records" value={view.filter} onChange={(filter) => change({ filter })} />
+          <Select<string> label="Where to search" hideLabel value={view.in} onChange={(where) => change({ in: where })} options={FIELDS} />
+          <Checkbox label="Regular expression" value={view.regex !== ""} onChange={(isOn) => change({ regex: isOn ? "1" : "" })} />
+        </div>
+      )}
+    </div>
+  );
+}
+
+function OneRecord({ topic, place }: { topic: string; place: View }) {
+  const record = useApi<TopicRecord>(recordPath(topic, place), { query: { cut: true } });
+  return (
+    <>
+      <Await loaded={record}>{(data) => <RecordList topic={topic} records={[data]} isOpen />}</Await>
+      <div class="row messages-more">
+        <LinkButton href={recordUrl(topic, place, "offset")}>List the partition from here</LinkButton>
+      </div>
+    </>
+  );
 }

@@ -1,0 +1,76 @@
+/** A key or a value, in the format that the user picks. */
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import type { Bytes } from "../../api/records/record-schemas.ts";
+import { CopyButton, formatBytes, LinkButton, Segmented, UserText } from "../kit/kit.ts";
+import { isJson, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
+
+const MAX_COLOURED_TOKENS = 2000;
+
+interface Format {
+  readonly name: string;
+  fits(bytes: Bytes): boolean;
+  /** It is the first choice if it fits, unless an earlier format is. */
+  isPreferred(bytes: Bytes): boolean;
+  show(bytes: Bytes): ComponentChildren;
+}
+
+/** A value that the broker has decoded by its schema becomes one more format, at the top. */
+const FORMATS: readonly Format[] = [
+  { name: "JSON", fits: isJson, isPreferred: () => true, show: ({ data }) => <Json text={data} /> },
+  {
+    name: "Text",
+    fits: () => true,
+    isPreferred: ({ encoding }) => encoding === "text",
+    show: (bytes) => <UserText text={toText(bytes)} multiline />,
+  },
+  {
+    name: "Hex",
+    fits: () => true,
+    isPreferred: () => true,
+    show: (bytes) => <span class="messages-hex">{toHexDump(toBytes(bytes))}</span>,
+  },
+];
+
+function Json({ text }: { text: string }) {
+  const tokens = layOutJson(text);
+  const rest = tokens.splice(MAX_COLOURED_TOKENS).map((token) => token.text);
+  return (
+    <>
+      {tokens.map(({ kind, text }) =>
+        kind === "layout" ? (
+          text
+        ) : (
+          <span class={`messages-${kind}`}>
+            <UserText text={text} />
+          </span>
+        ),
+      )}
+      {rest.length > 0 && <UserText text={rest.join("")} multiline />}
+    </>
+  );
+}
+
+export function BytesView({ title, bytes, downloadUrl }: { title: string; bytes: Bytes; downloadUrl: string }) {
+  const formats = useMemo(() => FORMATS.filter(({ fits }) => fits(bytes)), [bytes]);
+  const [chosen, setChosen] = useState<string>();
+  const format = formats.find(({ name, isPreferred }) => (chosen === undefined ? isPreferred(bytes) : name === chosen))!;
+  const content = useMemo(() => format.show(bytes), [format, bytes]);
+  const part = title.toLowerCase();
+  return (
+    <div class="messages-part">
+      <div class="row">
+        <span class="strong">{title}</span>
+        <span class="muted small grow">{formatBytes(bytes.bytes)}</span>
+        <Segmented label={`Format of the ${part}`} value={format.name} onChange={setChosen} options={formats.map(({ name }) => name)} />
+        {bytes.encoding === "text" && !bytes.isCut && <CopyButton text={bytes.data} label={`Copy the ${part}`} />}
+        <LinkButton kind="quiet" small icon="download" label={`Download the ${part}`} href={downloadUrl} download="" />
+      </div>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long value */}
+      <pre class="messages-bytes" tabIndex={0}>
+        {content}
+      </pre>
+      {bytes.isCut && <p class="muted small">Only the first 64 KiB are shown. The download has all {formatBytes(bytes.bytes)}.</p>}
+    </div>
+  );
+}

@@ -1,0 +1,101 @@
+/** New records as they arrive. The broker skips what a person could not read anyway, and the list keeps only the newest. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
+import { ApiError, apiUrl, Badge, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query } from "../kit/kit.ts";
+import { DownloadButton } from "./download-button.tsx";
+import { RecordList } from "./record-list.tsx";
+import { recordsPath } from "./record-urls.ts";
+
+const MAX_LISTED = 200;
+/** A search shows few of the records that it reads, so it may fall further behind. */
+const MAX_SEARCH_LAG = 100_000;
+
+const STATES = {
+  connecting: ["warning", "Connecting"],
+  live: ["ok", "Live"],
+  paused: ["neutral", "Paused"],
+  failed: ["danger", "Stopped"],
+} as const;
+
+function useIsHidden(): boolean {
+  const [isHidden, setHidden] = useState(document.hidden);
+  useEffect(() => {
+    const update = () => setHidden(document.hidden);
+    document.addEventListener("visibilitychange", update);
+    return () => document.removeEventListener("visibilitychange", update);
+  }, []);
+  return isHidden;
+}
+
+/** The parent gives this component a new key when the query changes. */
+export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
+  const [seen, setSeen] = useState({ records: [] as readonly TopicRecord[], received: 0, skipped: 0n });
+  const [state, setState] = useState<keyof typeof STATES>("connecting");
+  const [error, setError] = useState<Error>();
+  const cursor = useRef<string | undefined>(undefined);
+  const isHidden = useIsHidden();
+  const isOn = state === "connecting" || state === "live";
+
+  useEffect(() => {
+    if (!isOn || isHidden) return;
+    const asked = { ...query, from: "end", cursor: cursor.current, limit: MAX_LISTED, maxLag: query.filter ? MAX_SEARCH_LAG : MAX_LISTED };
+    const source = new EventSource(apiUrl(recordsPath(topic), asked));
+    const fail = (reason: Error) => {
+      if (reason instanceof ApiError && reason.status === 410) cursor.current = undefined;
+      setError(reason);
+      setState("failed");
+    };
+    const keepPause = (next: "live" | "connecting") => setState((old) => (old === "paused" || old === "failed" ? old : next));
+    setError(undefined);
+    source.onmessage = ({ data }) => {
+      const page: RecordPage = JSON.parse(data);
+      cursor.current = page.cursor;
+      keepPause("live");
+      setSeen(({ records, received, skipped }) => ({
+        records: [...page.records.toReversed(), ...records].slice(0, MAX_LISTED),
+        received: received + page.records.length,
+        skipped: page.skipped.reduce((sum, { start, end }) => sum + BigInt(end) - BigInt(start), skipped),
+      }));
+    };
+    source.addEventListener("problem", ({ data }) => {
+      const problem = JSON.parse(data);
+      if (problem.status !== 503) fail(new ApiError(problem.status, problem));
+    });
+    source.onerror = () => {
+      if (source.readyState !== EventSource.CLOSED) return keepPause("connecting");
+      // An EventSource does not show why it was refused.
+      fetchApi(recordsPath(topic), { query: asked }).then(() => fail(new Error("the broker has refused the stream")), fail);
+    };
+    return () => source.close();
+  }, [isOn, isHidden]);
+
+  const { records, received, skipped } = seen;
+  const [tone, label] = STATES[state];
+  return (
+    <>
+      <div class="toolbar messages-status">
+        <span role="status">
+          <Badge tone={tone} dot>
+            {label}
+          </Badge>
+        </span>
+        <p class="muted grow">
+          <span class="strong">{formatCount(received, "new record")}</span>
+          {received > records.length && `, the last ${records.length} listed`}
+          {skipped > 0n && `, ${formatInteger(skipped)} skipped to keep up`}
+        </p>
+        <Button small icon={isOn ? "pause" : "play"} onClick={() => setState(isOn ? "paused" : "connecting")}>
+          {isOn ? "Pause" : "Resume"}
+        </Button>
+        <DownloadButton topic={topic} records={records} />
+      </div>
+      <ErrorNotice error={error} />
+      {records.length > 0 && <RecordList topic={topic} records={records} />}
+      {records.length === 0 && error === undefined && (
+        <Empty icon="message" title={isOn ? "Waiting for records" : "Paused"}>
+          {isOn ? "New records appear here as soon as they are committed." : "Resume to see what has arrived since."}
+        </Empty>
+      )}
+    </>
+  );
+}
