@@ -186,7 +186,7 @@ Resources:
       VpcId: { Ref: VpcId }
       SecurityGroupIngress:
         - { Description: Clients, IpProtocol: tcp, FromPort: 9092, ToPort: 9092, CidrIp: { Ref: ClientCidr } }
-        - { Description: Metrics, IpProtocol: tcp, FromPort: 8080, ToPort: 8080, CidrIp: { Ref: ClientCidr } }
+        - { Description: Metrics and console, IpProtocol: tcp, FromPort: 8080, ToPort: 8080, CidrIp: { Ref: ClientCidr } }
         - { Description: Bootstrap, IpProtocol: tcp, FromPort: 9092, ToPort: 9092, SourceSecurityGroupId: { Ref: BalancerSecurityGroup } }
         - { Description: Health checks, IpProtocol: tcp, FromPort: 8080, ToPort: 8080, SourceSecurityGroupId: { Ref: BalancerSecurityGroup } }
 

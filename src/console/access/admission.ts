@@ -30,7 +30,9 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
   return async (context, next) => {
     const { raw: request, path } = context.req;
     const isSession = path === SESSION_PATH;
-    const login = await logins.identify(request, context.env.caller);
+    const { caller } = context.env;
+    // A browser may still send an old password that it was once given for /metrics.
+    const login = await logins.identify(request, isSession && request.method !== "GET" ? { ...caller, authorization: undefined } : caller);
     if (!isSession && !login.isValid()) throw logins.askForLogin(request);
     context.set("visitor", login);
 

@@ -1,6 +1,69 @@
-/** The page "Log in". */
-import { PageHeader } from "../kit/kit.ts";
+/** The page "Log in". It also says why a login is needed, and what to do if the cluster has no users. */
+import { useEffect, useState } from "preact/hooks";
+import type { Session } from "../../api/session/session-schemas.ts";
+import { api, Button, Card, Command, ErrorNotice, Loading, Logo, TextField, useAction, useApi, useTitle } from "../kit/kit.ts";
+import "./login.css";
+
+/** Loads the next page anew, so that nothing of the former visitor stays. `next` cannot lead to another site. */
+function goOn(): void {
+  const next = URL.parse(new URLSearchParams(location.search).get("next") ?? "/", location.origin);
+  location.replace(next?.origin === location.origin && next.pathname !== "/login" ? next.href : "/");
+}
+
+function LoginForm() {
+  const [user, setUser] = useState("");
+  const [password, setPassword] = useState("");
+  const { run, isBusy, error } = useAction();
+  const submit = async (event: Event) => {
+    event.preventDefault();
+    const isDone = await run(async () => {
+      await api("/session", { body: { user, password } });
+      if ((await api<Session>("/session")).by !== "cookie") throw new Error("the browser did not keep the cookie. Allow it for this site");
+    });
+    if (isDone) goOn();
+    else setPassword("");
+  };
+  return (
+    <form class="stack login-form" onSubmit={submit}>
+      <ErrorNotice error={error} />
+      <TextField label="User" value={user} onChange={setUser} autoComplete="username" required autoFocus />
+      <TextField label="Password" type="password" value={password} onChange={setPassword} autoComplete="current-password" required />
+      <Button kind="primary" type="submit" busy={isBusy}>
+        Log in
+      </Button>
+      {!isSecureContext && <p class="small muted">This connection has no TLS, so the password can be read on the network.</p>}
+    </form>
+  );
+}
+
+function NoUsers() {
+  return (
+    <div class="stack">
+      <h2>This cluster has no users yet</h2>
+      <p>Write a password to a file, and restart a broker with this option of weir start:</p>
+      <Command text="--add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'" />
+      <p class="muted">
+        Or set <code>console.access=open</code>. Then everybody who reaches this port can use the console.
+      </p>
+    </div>
+  );
+}
 
 export function LoginPage() {
-  return <PageHeader title="Log in" />;
+  useTitle("Log in");
+  const session = useApi<Session>("/session");
+  useEffect(() => {
+    if (session.data?.takesLogins === false) goOn();
+  }, [session.data]);
+  return (
+    <>
+      <div class="login-head">
+        <Logo />
+        <h1>Log in to Weir</h1>
+        <p class="muted">Use the same name and password as your Kafka clients.</p>
+      </div>
+      <Card>{session.isLoading ? <Loading /> : session.data?.hasUsers === false ? <NoUsers /> : <LoginForm />}</Card>
+      {session.data?.access === "login" && <p class="small muted login-reason">A login is needed because {session.data.reason}.</p>}
+    </>
+  );
 }

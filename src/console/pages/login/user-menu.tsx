@@ -1,4 +1,43 @@
-/** The signed-in user, at the end of the navigation. */
+/** The user who is logged in, at the end of the navigation. */
+import type { Session } from "../../api/session/session-schemas.ts";
+import { api, Icon, toast, toSentence, UserText, useApi, withQuery } from "../kit/kit.ts";
+import "./login.css";
+
+async function logOut(): Promise<void> {
+  try {
+    await api("/session", { method: "DELETE" });
+    location.assign("/login");
+  } catch (error) {
+    toast(`You are still logged in. ${toSentence((error as Error).message)}`, "danger");
+  }
+}
+
+const loginUrl = (): string => withQuery("/login", { next: location.pathname + location.search });
+
 export function UserMenu() {
-  return null;
+  const session = useApi<Session>("/session").data;
+  if (session?.takesLogins !== true) return null;
+  if (session.principal === null) {
+    return (
+      <button type="button" class="nav-item" onClick={() => location.assign(loginUrl())}>
+        <Icon name="user" />
+        <span class="nav-wide">Log in</span>
+      </button>
+    );
+  }
+  return (
+    <>
+      <div class="nav-item login-user">
+        <Icon name="user" />
+        <span class="visually-hidden">Logged in as</span>
+        <UserText truncate text={session.principal.replace(/^User:/, "")} />
+      </div>
+      {session.by === "cookie" && (
+        <button type="button" class="nav-item" onClick={logOut}>
+          <Icon name="logout" />
+          <span class="nav-wide">Log out</span>
+        </button>
+      )}
+    </>
+  );
 }
