@@ -187,12 +187,17 @@ async function send({ status, headers, body }: Response, response: ServerRespons
   gone.addEventListener("abort", stop);
   try {
     gone.throwIfAborted();
-    response.writeHead(status, Object.fromEntries(headers));
-    if (reader !== undefined && response.req.method !== "HEAD") {
-      if (headers.get("content-type")?.startsWith("text/event-stream")) response.flushHeaders();
-      for (let read = await reader.read(); !read.done; read = await reader.read()) {
-        if (!response.write(read.value)) await once(response, "drain", { signal: gone });
-      }
+    const isEvents = headers.get("content-type")?.startsWith("text/event-stream") === true;
+    const next = async (): Promise<Uint8Array | undefined> => (await reader?.read())?.value;
+    // An answer of one chunk gets a Content-Length, as from the runtime's server.
+    const ahead = isEvents || reader === undefined ? [] : [await next(), await next()];
+    const isWhole = ahead.length > 0 && ahead[1] === undefined;
+    response.writeHead(status, { ...Object.fromEntries(headers), ...(isWhole && { "content-length": ahead[0]?.length ?? 0 }) });
+    if (isEvents) response.flushHeaders();
+    while (response.req.method !== "HEAD") {
+      const chunk = ahead.shift() ?? (await next());
+      if (chunk === undefined) break;
+      if (!response.write(chunk)) await once(response, "drain", { signal: gone });
     }
     response.end();
   } finally {

@@ -33,6 +33,11 @@ describe.each(["http", "https"])("%s", (scheme) => {
     expect(await (await ask("/x", { method: "POST", body: chunked })).text()).toBe(String(Bun.hash(body)));
   });
 
+  test("a probe's answer has its length", async () => {
+    start(undefined);
+    for (const method of ["GET", "HEAD"]) expect((await ask("/healthz", { method })).headers.get("content-length")).toBe("3");
+  });
+
   test("a body that is not read does not hold up the answer or the next request", async () => {
     start(() => new Response("no", { status: 413 }));
     for (const _ of [1, 2]) expect(await (await ask("/x", { method: "POST", body: Buffer.alloc(2_000_000) })).text()).toBe("no");
@@ -74,7 +79,12 @@ describe.each(["http", "https"])("%s", (scheme) => {
       (received >= CHUNKS * 2 ** 18 ? all : first).resolve();
     };
     const events = { data, drained: () => {}, ended: () => {} };
-    const connection = await transport.connect("127.0.0.1", server.port, events, isTls ? { verify: "host", ca: authority.cert } : undefined);
+    const connection = await transport.connect(
+      "127.0.0.1",
+      server.port,
+      events,
+      isTls ? { verify: "host", ca: authority.cert } : undefined,
+    );
     connection.write(Buffer.from("GET /x HTTP/1.1\r\nHost: localhost\r\n\r\n"));
     await first.promise;
     for (let before = -1; before !== pulled; await (await ask("/healthz")).text()) before = pulled;

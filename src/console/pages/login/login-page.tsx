@@ -40,7 +40,9 @@ function NoUsers() {
   return (
     <div class="stack">
       <h2>This cluster has no users yet</h2>
-      <p>Write a password to a file, and restart a broker with this option of weir start:</p>
+      <p>
+        Write a password to a file, and restart a broker with this option of <code>weir start</code>:
+      </p>
       <Command text="--add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'" />
       <p class="muted">
         Or set <code>console.access=open</code>. Then everybody who reaches this port can use the console.
@@ -60,7 +62,7 @@ export function LoginPage() {
       <div class="login-head">
         <Logo />
         <h1>Log in to Weir</h1>
-        <p class="muted">Use the same name and password as your Kafka clients.</p>
+        <p class="muted">Use your Kafka user and password.</p>
       </div>
       <Card>{session.isLoading ? <Loading /> : session.data?.hasUsers === false ? <NoUsers /> : <LoginForm />}</Card>
       {session.data?.access === "login" && <p class="small muted login-reason">A login is needed because {session.data.reason}.</p>}
