@@ -44,7 +44,7 @@ export interface BrokerParts {
   readonly security: Security;
   readonly coordinators: Coordinators;
   readonly maintenance: Maintenance;
-  readonly figures: FigureSources;
+  readonly figures: FigureSources | undefined;
   readonly relay: Relay | undefined;
   readonly server: KafkaServer;
   readonly http: HttpServer | undefined;
@@ -206,7 +206,7 @@ export class Broker {
       // Members that wait for a rebalance would hold up the drain: they are told to look for another coordinator.
       coordinators.close();
       maintenance.close();
-      this.parts.figures.sampler.close();
+      this.parts.figures?.sampler.close();
       const answered = server.drain(plannedMs * REQUESTS_SHARE);
       waiters.drain();
       await answered;

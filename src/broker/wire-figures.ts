@@ -22,7 +22,9 @@ export interface FigureInputs {
   readonly getReadiness: GetReadiness;
 }
 
-export function wireFigures({ world, metadata, owned, cluster, server, getReadiness }: FigureInputs): FigureSources {
+/** Undefined in a world without HTTP. There nobody could look, and the sampler's timers would change what each seed of the simulator does. */
+export function wireFigures({ world, metadata, owned, cluster, server, getReadiness }: FigureInputs): FigureSources | undefined {
+  if (world.startHttpServer === undefined) return undefined;
   const { wal, storage, partitions, handOver } = owned;
   return {
     sampler: new FigureSampler({

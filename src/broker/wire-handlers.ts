@@ -31,7 +31,7 @@ export interface HandlerInputs {
   readonly traffic: ZoneTraffic;
   readonly relay: Relay | undefined;
   readonly decompress: Decompress;
-  readonly figures: FigureSources;
+  readonly figures: FigureSources | undefined;
 }
 
 export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {

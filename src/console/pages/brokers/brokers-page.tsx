@@ -1,6 +1,98 @@
 /** The page "Brokers". */
-import { PageHeader } from "../kit/kit.ts";
+import type { BrokerList } from "../../api/cluster/cluster-schemas.ts";
+import {
+  Await,
+  Card,
+  Command,
+  formatCount,
+  formatInteger,
+  formatPercent,
+  Notice,
+  PageHeader,
+  Stat,
+  Stats,
+  UNKNOWN,
+  useApi,
+  useServerEvent,
+} from "../kit/kit.ts";
+import { BrokerCard } from "./broker-card.tsx";
+import { MovesCard } from "./moves-card.tsx";
+import "./brokers.css";
 
 export function BrokersPage() {
-  return <PageHeader title="Brokers" />;
+  const loaded = useApi<BrokerList>("/brokers");
+  return (
+    <>
+      <PageHeader
+        title="Brokers"
+        description="A broker keeps only its newest records, in its WAL. So a partition moves without being copied."
+      />
+      <Await loaded={loaded}>{(first) => <LiveBrokers loaded={first} onChange={loaded.reload} />}</Await>
+    </>
+  );
+}
+
+function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () => void }) {
+  const live = useServerEvent<BrokerList>("brokers");
+  const list = live !== undefined && live.atMs > loaded.atMs ? live : loaded;
+  const { brokers, missing, balance } = list;
+  const serving = brokers.filter(({ state }) => state === "serving");
+  const zones = [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort();
+  const isAlone = brokers.length === 1;
+  const members = brokers.filter(({ state }) => state !== "left").length;
+  const lacking = missing.filter(({ id }) => serving.some((broker) => broker.id === id));
+  return (
+    <>
+      {lacking.length > 0 && (
+        <Notice tone="warning" title="Some figures are missing">
+          {lacking.map(({ id, reason }) => (
+            <p key={id}>
+              Broker {id}: {reason}.
+            </p>
+          ))}
+        </Notice>
+      )}
+      {!isAlone && (
+        <Stats>
+          <Stat label="Serving" value={`${serving.length} of ${members}`} hint="brokers" />
+          <Stat label="Zones" value={zones.length || UNKNOWN} hint={zones.join(", ") || "broker.rack is not set"} />
+          <Stat
+            label="Partitions"
+            value={formatInteger(brokers.reduce((sum, { partitions }) => sum + partitions, 0))}
+            hint="with those of internal topics"
+          />
+          <Stat
+            label="Cluster use"
+            value={formatPercent(balance.clusterUse)}
+            hint={balance.brokersWanted === null ? "not reported yet" : `the load needs ${formatCount(balance.brokersWanted, "broker")}`}
+          />
+        </Stats>
+      )}
+      <div class="brokers-grid">
+        {brokers.map((broker) => (
+          <BrokerCard key={broker.id} broker={broker} list={list} onChange={onChange} />
+        ))}
+        {isAlone && <GrowCard isSingle={balance.mode === "single"} />}
+      </div>
+      {!isAlone && <MovesCard list={list} />}
+    </>
+  );
+}
+
+function GrowCard({ isSingle }: { isSingle: boolean }) {
+  return (
+    <Card title="This cluster has one broker">
+      <div class="stack">
+        <p>
+          With more brokers, Weir spreads the partitions by load, and another broker takes over when one fails. This page then shows the
+          moves.
+        </p>
+        <p class="muted">
+          {isSingle && "This broker runs with cluster.brokers=one. With cluster.brokers=many, others can join it. "}A broker joins when it
+          starts with the same object.store. To try three brokers on one machine:
+        </p>
+        <Command text="weir start --override brokers=3" />
+      </div>
+    </Card>
+  );
 }

@@ -1,0 +1,59 @@
+import { expect, test } from "bun:test";
+import { HIDDEN_TOPICS } from "../../../../src/api/cost-report.ts";
+import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
+import type { FigureSources } from "../../../../src/api/figures/figure-sources.ts";
+import { reportFigures } from "../../../../src/api/figures/report-figures.ts";
+import { Flow, Flows } from "../../../../src/partition/flows.ts";
+import { askForFigures, type FigureQuestion, readFigureQuestion, STEP_MS } from "../../../../src/protocol/figure-report.ts";
+import { ALLOW_ALL, CLUSTER_NAME } from "../../../../src/security/authorizer.ts";
+import { ApiHarness } from "../../support/api-harness.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+test("the history of totals and the moves tell nothing of a hidden topic, even with DESCRIBE on the cluster", async () => {
+  const [harness, clock, flows] = [new ApiHarness(), new ManualClock(), new Flows()];
+  for (const name of ["open", "secret"]) harness.metadata.addTopic(name, 1);
+  const idOf = (name: string) => harness.metadata.image.getTopic(name)!.topicId;
+  const onBug = (error: unknown) => expect.unreachable(String(error));
+  const figures: FigureSources = {
+    sampler: new FigureSampler({ clock, onBug, flows, isInternal: () => false, countLatencies: () => [] }),
+    getVitals: () => ({
+      version: "",
+      problems: [],
+      warnings: [],
+      connections: 0,
+      walUsedBytes: 0,
+      walCapacityBytes: 1,
+      latencyBoundsMs: [],
+    }),
+    getTailBytes: () => 0,
+    listHandOvers: () => [],
+    listRequestedMoves: () => ["open", "secret"].map((name) => ({ topicId: idOf(name), partition: 0, toNodeId: 2 })),
+  };
+  const ask = (allowed: readonly string[], question: FigureQuestion) => {
+    const authorizer = { ...ALLOW_ALL, isEnabled: true, isAllowed: (...asked: unknown[]) => allowed.includes(asked[3] as string) };
+    const context = { ...harness.context(2), connection: { ...harness.connection } };
+    return reportFigures({ ...harness.services, authorizer }, figures, context, question);
+  };
+  const bytesOf = (allowed: readonly string[], history: string | null) => ask(allowed, { history }).history?.rows.map((row) => row[1]);
+  bytesOf(["open", "secret"], null);
+  new Flow(idOf("open"), flows).countProduced(10, 1);
+  new Flow(idOf("secret"), flows).countProduced(700, 1);
+  await clock.advance(STEP_MS);
+  expect(bytesOf(["open", "secret", CLUSTER_NAME], null)).toEqual([710]);
+  expect(bytesOf(["open", CLUSTER_NAME], null)).toEqual([10]);
+  expect(bytesOf(["open", CLUSTER_NAME], "secret")).toBeUndefined();
+  expect(bytesOf([], null)).toBeUndefined();
+  expect(ask(["open", CLUSTER_NAME], { hasMoves: true, topics: "all", isSurveyed: true })).toMatchObject({
+    rates: [1, 0.1, 0, 0],
+    topics: [{ name: "open" }],
+    vitals: { moves: [{ state: "waiting", partitions: [{ topic: "open" }, { topic: HIDDEN_TOPICS }] }] },
+  });
+});
+
+test("a malformed question is ignored", () => {
+  const { tag } = askForFigures({})[0]!;
+  const read = (text: string) => readFigureQuestion({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
+  expect(read("{")).toBeUndefined();
+  expect(read("null")).toEqual({ isSurveyed: false, hasMoves: false });
+  expect(read('{"topics":[1,"a",{}],"history":5}')).toEqual({ topics: ["a"], isSurveyed: false, hasMoves: false });
+});

@@ -1,0 +1,26 @@
+import { expect, test } from "bun:test";
+import { judgeCluster } from "../../../../../src/console/api/cluster/attention.ts";
+import { NEWEST_FORMAT } from "../../../../../src/metadata/cluster-format.ts";
+import type { BrokerReportFields } from "../../../../../src/protocol/broker-report.ts";
+
+function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
+  const brokers = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, ...broker }];
+  const ofBroker = { problems: [], warnings: [], walUsedBytes: 0, walCapacityBytes: 100, ...vitals };
+  const { health, attention } = judgeCluster({
+    offlinePartitions,
+    missing: [],
+    cluster: { formatLevel, brokers, vitals: new Map([[1, ofBroker]]) },
+  });
+  return [health.status, ...attention.map(({ code }) => code)].join(" ");
+}
+
+test("the most severe finding comes first, and decides the health", () => {
+  expect(judge({})).toBe("healthy");
+  expect(judge({ marks: ["operator"] }, {}, { formatLevel: 5 })).toBe("healthy broker-kept-empty format-old");
+  expect(judge({ degraded: "its holder is down" }, { walUsedBytes: 80 })).toBe("degraded wal-degraded wal-filling");
+  expect(judge({ marks: ["slow"] }, { problems: ["storage is full"], warnings: ["x"] })).toBe(
+    "unhealthy broker-unready broker-slow broker-warning",
+  );
+  const dead = { state: "silent", takeover: { phase: "evacuating", by: 2, attempt: 1 }, waiting: [{ walId: "w", partitions: 3 }] } as const;
+  expect(judge(dead, {}, { offlinePartitions: 3 })).toBe("unhealthy partitions-offline broker-silent wal-awaited takeover");
+});
