@@ -89,7 +89,8 @@ check("a setting is saved and shown unrounded, markup is text, and a reset remov
     await button(page, `Change ${name}`).click();
     await page.getByLabel("Value", { exact: true }).fill(value);
     await button(page, "Save").click();
-    await page.getByRole("table").getByText(value, { exact: true }).waitFor();
+    const row = page.getByRole("row").filter({ has: button(page, `Reset ${name}`) });
+    await row.getByText(value, { exact: true }).waitFor();
   }
   expect(await page.locator("img[src=x]").count()).toBe(0);
   await page.locator("summary", { hasText: "cleanup.policy" }).click();
