@@ -55,7 +55,11 @@ const PARTS: Readonly<Record<string, Part>> = {
       const names = Array.from({ length: Number(options.topics) }, (_, index) => `team-${(index * 7919) % 97}-events-${index}`);
       await createTopics(kafka, names, 1);
       await createTopics(kafka, ["wide"], 5000);
-      await produceValues(kafka, "wide", 0, ["the only record"]);
+      await produceValues(kafka, "wide", 0, ["x".repeat(10_000)]);
+      // Empty topics would have no figures to report.
+      for (let first = 0; first < names.length; first += 500) {
+        await Promise.all(names.slice(first, first + 500).map((name) => produceValues(kafka, name, 0, [name])));
+      }
     },
     paths: [
       "/topics",

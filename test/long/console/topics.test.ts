@@ -79,6 +79,9 @@ check("a topic is created with the keyboard only, and Kafka's error leads to its
   await page.keyboard.type("zstd\n");
   await page.getByText("In 3 partitions").waitFor();
   expect(await readSettings("orders")).toEqual({ "compression.type": "zstd", "retention.ms": "129600000" });
+  await page.goBack();
+  await page.getByText("1 topic", { exact: true }).waitFor();
+  expect(await page.getByRole("dialog").count()).toBe(0);
 });
 
 check("a setting is saved and shown unrounded, markup is text, and a reset removes the setting", async () => {
@@ -123,7 +126,8 @@ check("a topic grows, loses records, is forked, and is deleted only after its na
   await page.getByLabel("Name of the fork").fill("replay");
   await page.getByText("As of a time").click();
   await page.getByLabel("Records before").fill("2200-01-01T00:00:01");
-  await page.getByLabel("Name of the fork").press("Enter");
+  const [request] = await Promise.all([page.waitForRequest("**/forks"), page.getByLabel("Name of the fork").press("Enter")]);
+  expect(request.postDataJSON()).toEqual({ name: "replay", atMs: Date.UTC(2200, 0, 1, 0, 0, 1) });
   await page.getByRole("heading", { name: "replay" }).waitFor();
   await waitForFirstRow(/^0 Broker 1 1 3 2/);
 

@@ -127,6 +127,8 @@ export function CreateTopicDialog({ onClose }: { onClose: () => void }) {
       const settings = collectSettings(policy, amounts, others);
       const body: NewTopic = { name: name.trim(), partitions: partitions === "" ? undefined : Number(partitions), settings };
       reportDone(`Created topic ${body.name}`, await api<CreatedTopic>("/topics", { body }));
+      // The way back leads to the list, and not to this form.
+      onClose();
       navigate(topicUrl(body.name));
     });
   return (

@@ -21,7 +21,7 @@ function TopicActions({ topic }: { topic: TopicDetail }) {
   return (
     <>
       <LinkButton icon="groups" href={withQuery("/groups", { topic: topic.name })}>
-        Its groups
+        Groups that read it
       </LinkButton>
       {topic.allowed.read && !topic.isInternal && (
         <Button icon="fork" onClick={() => setDialog("fork")}>

@@ -39,7 +39,8 @@ const formatDollars = (dollars: number): string => (dollars > 0 && dollars < 0.0
 
 function Price({ name }: { name: string }) {
   const { data, error } = useApi<TopicPrice>(`${topicUrl(name)}/price`, { refreshMs: PRICE_MS });
-  const hint = error ? "Not available now" : data && `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`;
+  const basis = data && (data.objectBytes === 0 ? "Nothing in the bucket yet" : `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`);
+  const hint = error ? "Not available now" : basis;
   return <Stat label="S3 for a month" value={data ? formatDollars(data.dollarsPerMonth) : UNKNOWN} hint={hint} />;
 }
 
@@ -92,7 +93,7 @@ const COLUMNS: readonly Column<PartitionRow>[] = [
   },
   { title: "Start", numeric: true, cell: (row) => formatInteger(row.startOffset) },
   { title: "End", numeric: true, cell: (row) => formatInteger(row.endOffset) },
-  { title: "Offsets in between", numeric: true, wide: true, cell: (row) => formatInteger(spanOf(row)) },
+  { title: "Difference", numeric: true, wide: true, cell: (row) => formatInteger(spanOf(row)) },
 ];
 
 function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () => void }) {

@@ -1,5 +1,4 @@
 /** The page "Topics". */
-import { useState } from "preact/hooks";
 import type { TopicList, TopicRow } from "../../api/topics/topic-schemas.ts";
 import {
   Await,
@@ -72,10 +71,9 @@ function NoTopics({ list, total, onCreate }: { list: List; total: number; onCrea
 
 export function TopicsPage() {
   const list = useList({ sort: "name" });
-  const [{ internal }, change] = useQuery({ internal: "false", page: "1" });
+  const [{ internal, create: isCreating }, change] = useQuery({ internal: "false", page: "1", create: "" });
   const topics = useApi<TopicList>("/topics", { query: { ...list.query, internal }, refreshMs: REFRESH_MS });
-  const [isCreating, setCreating] = useState(false);
-  const create = () => setCreating(true);
+  const create = () => change({ create: "1" });
   return (
     <>
       <PageHeader
@@ -111,7 +109,7 @@ export function TopicsPage() {
           )}
         </Await>
       </Card>
-      {isCreating && <CreateTopicDialog onClose={() => setCreating(false)} />}
+      {isCreating !== "" && <CreateTopicDialog onClose={() => change({ create: "" })} />}
     </>
   );
 }
