@@ -28,7 +28,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       responses: { 200: answers(SettingKinds, "In order of name."), ...PROBLEMS },
     }),
     (context) => {
-      const names = TOPIC_SETTINGS.filter(({ isInternal }) => isInternal !== true).map(({ name }) => name);
+      const names = TOPIC_SETTINGS.map(({ name }) => name).filter((name) => !name.startsWith("internal."));
       return context.json({ items: names.sort().map(describeSettingKind) }, 200);
     },
   );
@@ -41,7 +41,10 @@ export function addSettingRoutes(api: ApiRouter): void {
       summary: "List the settings of a topic with their sources and defaults",
       tags,
       request: { params: TopicPath },
-      responses: { 200: answers(TopicSettings, "In order of name."), ...PROBLEMS },
+      responses: {
+        200: answers(TopicSettings, "In order of name. Those that begin with `weir.` are listed only where they are set."),
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
       const { kafka, services } = context.var;

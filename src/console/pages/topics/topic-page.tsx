@@ -39,7 +39,9 @@ const formatDollars = (dollars: number): string => (dollars > 0 && dollars < 0.0
 
 function Price({ name }: { name: string }) {
   const { data, error } = useApi<TopicPrice>(`${topicUrl(name)}/price`, { refreshMs: PRICE_MS });
-  const basis = data && (data.objectBytes === 0 ? "Nothing in the bucket yet" : `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`);
+  const basis =
+    data &&
+    (data.objectBytes === 0 ? "Nothing in the bucket yet" : `Estimated from ${formatDuration(data.measuredSeconds * 1000)} of uptime`);
   const hint = error ? "Not available now" : basis;
   return <Stat label="S3 for a month" value={data ? formatDollars(data.dollarsPerMonth) : UNKNOWN} hint={hint} />;
 }

@@ -1,6 +1,6 @@
 /** The settings of a topic. A value is text all the way, so it is never rounded. */
 import { useState } from "preact/hooks";
-import type { ChangedSettings, TopicDetail, TopicSetting, TopicSettings } from "../../api/topics/topic-schemas.ts";
+import type { ChangedSettings, SettingKinds, TopicDetail, TopicSetting, TopicSettings } from "../../api/topics/topic-schemas.ts";
 import {
   Await,
   api,
@@ -20,7 +20,7 @@ import {
   TextField,
   topicUrl,
   UserText,
-  useApi,
+  useLoad,
   useQuery,
 } from "../kit/kit.ts";
 import { useFieldErrors } from "./field-errors.ts";
@@ -50,7 +50,7 @@ function inHumanUnit(name: string, value: string | null): string | undefined {
 }
 
 function Value({ name, value }: { name: string; value: string | null }) {
-  if (value === null) return <span class="muted">Unknown</span>;
+  if (value === null) return <span class="muted">Not set</span>;
   return (
     <span class="topics-value">
       <UserText text={value} mono /> <span class="muted small nowrap">{inHumanUnit(name, value)}</span>
@@ -111,7 +111,7 @@ interface DialogProps {
 
 function EditDialog({ setting, save, onClose }: DialogProps) {
   const { name, type } = setting;
-  const [value, setValue] = useState(setting.value ?? "");
+  const [value, setValue] = useState(setting.value ?? (type === "boolean" ? "true" : ""));
   const errors = useFieldErrors();
   const field = { label: "Value", value, onChange: setValue, error: errors.at(`settings.${name}`) };
   return (
@@ -126,9 +126,11 @@ function EditDialog({ setting, save, onClose }: DialogProps) {
       ) : (
         <TextField {...field} hint={inHumanUnit(name, value) ?? `Type: ${type}`} mono />
       )}
-      <p>
-        Default: <Value name={name} value={setting.default} />
-      </p>
+      {setting.default !== null && (
+        <p>
+          Default: <Value name={name} value={setting.default} />
+        </p>
+      )}
       <Documentation setting={setting} />
     </FormDialog>
   );
@@ -146,9 +148,17 @@ function ResetDialog({ setting: { name, value, default: fallback }, save, onClos
   );
 }
 
+/** A topic describes Weir's own settings only where they are set. The others are added, so that they can be set here. */
+async function loadSettings(path: string, signal: AbortSignal): Promise<TopicSetting[]> {
+  const [{ items }, kinds] = await Promise.all([api<TopicSettings>(path, { signal }), api<SettingKinds>("/topic-settings", { signal })]);
+  const unset = kinds.items.filter((kind) => !items.some(({ name }) => name === kind.name));
+  const all = [...items, ...unset.map((kind) => ({ ...kind, value: null, source: "default", default: null }))];
+  return all.sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
 function Settings({ topic }: { topic: TopicDetail }) {
   const path = `${topicUrl(topic.name)}/settings`;
-  const settings = useApi<TopicSettings>(path);
+  const settings = useLoad((signal) => loadSettings(path, signal), [path]);
   const [{ search, view }, change] = useQuery({ search: "", view: "effective" });
   const [open, setOpen] = useState<{ setting: TopicSetting; Dialog: typeof EditDialog }>();
   const save = async (name: string, value: string | null) => {
@@ -191,9 +201,7 @@ function Settings({ topic }: { topic: TopicDetail }) {
           <Segmented<string> label="Settings to show" options={VIEWS} value={view} onChange={(next) => change({ view: next })} />
         </div>
         <Await loaded={settings}>
-          {({ items }) => (
-            <Table label="Settings" columns={columns} rows={items.filter(isShown)} rowKey={(row) => row.name} empty={empty} />
-          )}
+          {(items) => <Table label="Settings" columns={columns} rows={items.filter(isShown)} rowKey={(row) => row.name} empty={empty} />}
         </Await>
       </Card>
       {open && <open.Dialog setting={open.setting} save={(value) => save(open.setting.name, value)} onClose={() => setOpen(undefined)} />}
