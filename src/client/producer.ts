@@ -28,6 +28,8 @@ export interface ProducerOptions {
   readonly codec: number;
   readonly blocks: BlockCodecs;
   readonly crc32c: Crc32c;
+  /** Receives the throttle time of an answer that has one. */
+  readonly onThrottle?: (throttleMs: number) => void;
 }
 
 interface ProducerIdentity {
@@ -92,6 +94,7 @@ export class Producer {
       const leader = await client.broker(await this.#leaderOf(partition));
       if (acks === 0) return await leader.sendOnly(produceApi, request, { max: PRODUCE_MAX_VERSION });
       const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION });
+      if (answer.throttleTimeMs > 0) this.#options.onThrottle?.(answer.throttleTimeMs);
       const result = answer.responses[0]?.partitionResponses[0];
       const errorCode = result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR;
       // An earlier try of this batch has been written, and its answer was lost.

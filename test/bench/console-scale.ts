@@ -4,7 +4,7 @@
  * - API: the time of each request, and the longest wait of /healthz meanwhile. That wait is how long the event loop was held up.
  * - Pages: from a user's action in Chromium until the result is on the page.
  *
- *   bun test/bench/console-scale.ts [--only topics] [--topics 10000] [--rounds 7]
+ *   bun test/bench/console-scale.ts [--only topics] [--topics 10000] [--groups 1000] [--rounds 7]
  *
  * Each part of the console has one entry in PARTS.
  */
@@ -13,6 +13,7 @@ import { parseArgs } from "node:util";
 import type { Page } from "playwright-core";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../src/protocol/messages/create-topics.ts";
 import { launchBrowser, Tab } from "../support/browser.ts";
+import { commitRaw, fillTopic } from "../support/group-scenes.ts";
 import { HttpRecords } from "../support/http-records.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
 import { createTopicRaw, produceValues } from "../support/raw-client.ts";
@@ -28,7 +29,12 @@ interface Part {
 }
 
 const { values: options } = parseArgs({
-  options: { only: { type: "string" }, topics: { type: "string", default: "10000" }, rounds: { type: "string", default: "7" } },
+  options: {
+    only: { type: "string" },
+    topics: { type: "string", default: "10000" },
+    groups: { type: "string", default: "1000" },
+    rounds: { type: "string", default: "7" },
+  },
 });
 
 async function createTopics(kafka: KafkaConnection, names: readonly string[], numPartitions: number): Promise<void> {
@@ -77,7 +83,26 @@ const PARTS: Readonly<Record<string, Part>> = {
     },
   },
 
-  // groups
+  groups: {
+    async prepare(kafka, weir) {
+      for (let topic = 0; topic < 50; topic++) await fillTopic(kafka, `stream-${topic}`, 12, 100);
+      await commitRaw(kafka, "zz-slowest", "stream-0", Array(12).fill(0n));
+      // A connection commits for one group at a time.
+      const lanes = Array.from({ length: 20 }, async (_, lane) => {
+        using own = await KafkaConnection.open(weir.kafkaPort);
+        for (let group = lane + 1; group < Number(options.groups); group += 20) {
+          await commitRaw(own, `service-${group}`, `stream-${group % 50}`, Array(12).fill(BigInt(1 + (group % 99))));
+        }
+      });
+      await Promise.all(lanes);
+    },
+    paths: ["/groups", "/groups?sort=lag&order=desc", "/groups?topic=stream-7", "/groups/service-7", "/groups/service-7/partitions"],
+    steps: {
+      "open the list": (page) => page.goto("/groups", { waitUntil: "commit" }).then(() => shown(page, "tbody tr", "service-1")),
+      "sort by lag": (page) => page.click("th:has-text('Lag') button").then(() => shown(page, "tbody tr", "zz-slowest")),
+      search: (page) => page.fill("[aria-label='Search groups']", "service-77").then(() => shown(page, "tbody tr", "service-77")),
+    },
+  },
 
   records: {
     async prepare(kafka, weir) {

@@ -9,7 +9,7 @@ import { keyOf, readGroup } from "../../../client/admin/groups/group-view.ts";
 import { earlierOf, laterOf, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { readShareStarts } from "../../../client/admin/groups/share-offsets.ts";
 import { Consumer } from "../../../client/consumer.ts";
-import type { TopicInfo } from "../../../client/kafka-client.ts";
+import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { Producer, splitBySize } from "../../../client/producer.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
@@ -21,13 +21,22 @@ import type { GroupVisit } from "./group-visit.ts";
 import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from "./letter-sources.ts";
 
 const STEP_LETTERS_MAX = 500;
-const STEP_BYTES_MAX = 4 * 1024 * 1024;
-/** For reading, and again for writing. Far below the session timeout of the lock. */
+export const STEP_BYTES_MAX = 4 * 1024 * 1024;
+/** For reading, and again for writing. */
 const STEP_MS = 3_000;
+/** A step that is slower sends nothing, because its lock expires after 45 s. */
+const LAST_SEND_MS = 20_000;
 /** A hundred years. With the usual seven days, older letters would be sent again. */
 const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
+
+/** A step ends at the first answer of a quota. */
+export interface ReturnVisit extends GroupVisit {
+  /** For fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
+  readonly records: KafkaClient;
+  onThrottle(throttleMs: number): void;
+}
 
 /** The letters of one partition that wait. */
 interface Span {
@@ -50,7 +59,7 @@ export async function readDeadLetters(visit: GroupVisit, groupId: string): Promi
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
 }
 
-export async function returnLetters(visit: GroupVisit, groupId: string, request: LetterReturn): Promise<LetterStep> {
+export async function returnLetters(visit: ReturnVisit, groupId: string, request: LetterReturn): Promise<LetterStep> {
   const topic = await visit.kafka.retrying(() => tryReadTopicName(visit, groupId));
   if (topic === undefined) {
     const remedy = "set errors.deadletterqueue.topic.name for a share group";
@@ -99,10 +108,11 @@ async function readSpans({ kafka, mayDescribeTopic }: GroupVisit, groupId: strin
 
 const countWaiting = (spans: readonly Span[]): bigint => spans.reduce((sum, { next, end }) => sum + end - next, 0n);
 
-async function runStep(visit: GroupVisit, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
-  const { kafka } = visit;
+async function runStep(visit: ReturnVisit, groupId: string, topic: string, request: LetterReturn): Promise<LetterStep> {
+  const { kafka, services } = visit;
+  const startMs = services.clock.monotonicMs();
   const { info, spans } = await kafka.retrying(() => readSpans(visit, groupId, topic, request.dryRun ? undefined : request.until));
-  const letters = info === undefined ? [] : await readLetters(visit, groupId, info, spans);
+  const letters = info === undefined ? [] : await readLetters({ ...visit, kafka: visit.records }, groupId, info, spans);
   const done: Letter[] = [];
   const pass = (passed: readonly Letter[]): void => {
     for (const letter of passed) letter.span.next = letter.next;
@@ -116,6 +126,7 @@ async function runStep(visit: GroupVisit, groupId: string, topic: string, reques
   else if (letters.length > 0) {
     // Nothing is sent unless the progress can be stored.
     await commit(`no letter was sent, because group ${progressGroupOf(groupId)} cannot store the progress`);
+    if (services.clock.monotonicMs() - startMs > LAST_SEND_MS) throw notReadYet(topic);
     await send(visit, letters, pass).finally(() => commit("letters were sent, but that was not stored, so the next step sends them again"));
   }
   const returns = done.flatMap(({ outcome }) => (typeof outcome === "object" ? [outcome] : []));
@@ -164,14 +175,15 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
 }
 
 /** One batch at a time and in order, so that after a refusal exactly the letters that were passed are written. */
-async function send(
-  { kafka, services }: GroupVisit,
-  letters: readonly Letter[],
-  pass: (letters: readonly Letter[]) => void,
-): Promise<void> {
-  const { clock, blockCodecs: blocks, crc32c } = services;
+async function send(visit: ReturnVisit, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
+  const { records: kafka } = visit;
+  const { clock, blockCodecs: blocks, crc32c } = visit.services;
   const producers = new Map<string, Producer>();
-  const endMs = clock.monotonicMs() + STEP_MS;
+  let endMs = clock.monotonicMs() + STEP_MS;
+  const onThrottle = (throttleMs: number): void => {
+    endMs = Number.NEGATIVE_INFINITY;
+    visit.onThrottle(throttleMs);
+  };
   for (let at = 0; at < letters.length && (at === 0 || clock.monotonicMs() < endMs); ) {
     const first = letters[at]!.outcome;
     let count = 1;
@@ -184,7 +196,7 @@ async function send(
       }
       const [batch = []] = splitBySize(run);
       const producer =
-        producers.get(topic) ?? new Producer({ client: kafka, topic, acks: -1, isIdempotent: true, codec: 0, blocks, crc32c });
+        producers.get(topic) ?? new Producer({ client: kafka, topic, acks: -1, isIdempotent: true, codec: 0, blocks, crc32c, onThrottle });
       producers.set(topic, producer);
       await producer.send(partition, batch);
       count = batch.length;

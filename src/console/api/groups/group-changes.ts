@@ -33,6 +33,13 @@ export async function commitForGroup(kafka: KafkaClient, groupId: string, { offs
   await whileEmpty(kafka, failure, async () => {
     const group = await tryReadGroup(kafka, groupId);
     if (group !== undefined) expectNoMembers(group, failure);
+    if (group?.type === "share" && positions.some(({ offset }) => offset > Number.MAX_SAFE_INTEGER)) {
+      throw new ApiProblem(
+        400,
+        "invalid-offset",
+        `${failure}, because a start offset of a share group is at most ${Number.MAX_SAFE_INTEGER}`,
+      );
+    }
     // Kafka commits the other partitions if one is unknown.
     const topics = await kafka.topics([...new Set(positions.map(({ topic }) => topic))]);
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));

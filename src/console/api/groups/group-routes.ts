@@ -1,8 +1,10 @@
 /** The routes for groups of all four types. */
 import { createRoute } from "@hono/zod-openapi";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
+import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
-import { readDeadLetters, returnLetters } from "./dead-letters.ts";
+import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
+import { readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
 import { commitForGroup, resetGroup } from "./group-changes.ts";
 import { listMembers, listPartitions, readDetail } from "./group-detail.ts";
 import { listGroups } from "./group-list.ts";
@@ -25,16 +27,17 @@ import { toGroupVisit } from "./group-visit.ts";
 import { LagTrends } from "./lag-trends.ts";
 
 const tags = ["Groups"];
+const STEPS_AT_ONCE = 8;
 
 /** URLs drop the segments "." and "..", also if they are percent-encoded. So such ids arrive with a leading "~". */
 const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string } } }): string =>
   req.valid("param").group.replace(/^~/, "");
 
-export function addGroupRoutes(api: ApiRouter): void {
+export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void {
   const trends = new LagTrends();
   addViews(api, trends);
   addChanges(api, trends);
-  addDeadLetters(api);
+  addDeadLetters(api, new RecordLimits(clock, STEPS_AT_ONCE * STEP_BYTES_MAX));
 }
 
 function addViews(api: ApiRouter, trends: LagTrends): void {
@@ -144,7 +147,7 @@ function addChanges(api: ApiRouter, trends: LagTrends): void {
   );
 }
 
-function addDeadLetters(api: ApiRouter): void {
+function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
   api.openapi(
     createRoute({
       method: "get",
@@ -170,9 +173,18 @@ function addDeadLetters(api: ApiRouter): void {
       responses: { 200: answers(LetterStep, "What this step has done."), ...PROBLEMS },
     }),
     async (context) => {
+      const { principal } = context.var.visitor;
+      const throttleMs = limits.getThrottleMs(principal);
+      if (throttleMs > 0) throw throttled(throttleMs);
+      using claim = new Claim(limits.reads);
+      if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
       // A step must store its progress, also if the visitor has left.
       const ended = new AbortController();
-      const visit = toGroupVisit({ ...context.var, kafka: context.var.openKafka(ended.signal) });
+      const visit = {
+        ...toGroupVisit({ ...context.var, kafka: context.var.openKafka(ended.signal) }),
+        records: context.var.openKafka(ended.signal),
+        onThrottle: (ms: number) => limits.noteThrottle(principal, ms),
+      };
       return context.json(await returnLetters(visit, idOf(context), context.req.valid("json")).finally(() => ended.abort()), 200);
     },
   );

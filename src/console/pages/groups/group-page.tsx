@@ -31,9 +31,9 @@ import { MembersNotice, ResetDialog } from "./reset-dialog.tsx";
 /** Samples that lie further apart are not joined by a line. */
 const GAP_MS = 30_000;
 
-function describeChange({ trend, lag }: GroupDetail): string {
+function describeChange({ trend, lag, isComplete }: GroupDetail): string {
   const [first, last] = [trend[0], trend.at(-1)];
-  if (lag === null) return "Not known";
+  if (lag === null) return isComplete ? "No offsets to show" : "Not known";
   if (first === undefined || last === undefined || first === last) return "Records that wait";
   const [change, time] = [BigInt(lag) - BigInt(first.lag), formatDuration(Math.round((last.atMs - first.atMs) / 1000) * 1000)];
   return change === 0n

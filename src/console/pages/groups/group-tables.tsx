@@ -34,10 +34,11 @@ function listPartitionColumns(isShare: boolean): readonly Column<GroupPartition>
     },
   ];
   if (!isShare)
-    return [
-      ...common,
-      { title: "Client", wide: true, cell: ({ owner }) => (owner === null ? UNKNOWN : <UserText text={owner.client} truncate />) },
-    ];
+    return common.toSpliced(1, 0, {
+      title: "Client",
+      wide: true,
+      cell: ({ owner }) => (owner === null ? UNKNOWN : <UserText text={owner.client} truncate />),
+    });
   return [
     ...common,
     {

@@ -94,7 +94,18 @@ export function GroupsPage() {
     <>
       <PageHeader title="Groups" description="Who reads which topics, and how far behind they are." />
       <IncompleteNotice isComplete={groups.data?.isComplete} />
-      <Card flush title={groups.data === undefined ? "All groups" : formatCount(groups.data.total, "group")} actions={filters}>
+      <Card
+        flush
+        description={
+          topic && (
+            <>
+              Of the topic <TopicLink topic={topic} />
+            </>
+          )
+        }
+        title={groups.data === undefined ? "All groups" : formatCount(groups.data.total, "group")}
+        actions={filters}
+      >
         <Await loaded={groups}>
           {({ items, total }) => (
             <>

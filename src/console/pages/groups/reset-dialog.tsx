@@ -71,7 +71,7 @@ export function MembersNotice({ members }: Pick<GroupDetail, "members">) {
   if (!members) return null;
   return (
     <Notice tone="warning" title={`The group has ${formatCount(members, "active member")}`}>
-      Stop them first. A group with members cannot be reset or deleted.
+      A group with members cannot be reset or deleted. Stop its consumers first.
     </Notice>
   );
 }

@@ -1,8 +1,6 @@
 /** Groups over HTTP, compared with `weir group describe`. Kafka's listener needs no login here, and HTTP does. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { decodeRecords } from "../../../../src/client/consumer.ts";
-import { loadAddon } from "../../../../src/native/load-addon.ts";
-import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
 import type {
   DeadLetters,
   GroupDetail,
@@ -12,12 +10,17 @@ import type {
   GroupResetPlan,
   LetterStep,
 } from "../../../../src/console/api/groups/group-schemas.ts";
+import { loadAddon } from "../../../../src/native/load-addon.ts";
+import { alterClientQuotasApi } from "../../../../src/protocol/messages/alter-client-quotas.ts";
+import { createAclsApi, newAclCreation } from "../../../../src/protocol/messages/create-acls.ts";
+import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
 import {
   newStreamsGroupHeartbeatRequest,
   newSubtopology,
   newTopology,
   streamsGroupHeartbeatApi,
 } from "../../../../src/protocol/messages/streams-group-heartbeat.ts";
+import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import {
   commitRaw,
   encodeRecords,
@@ -29,7 +32,7 @@ import {
 } from "../../../support/group-scenes.ts";
 import type { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { connectTo } from "../../../support/queues.ts";
-import { deleteRecordsRaw, fetchAll, fetchRequest, fetchVersion, produceBatch } from "../../../support/raw-client.ts";
+import { deleteRecordsRaw, fetchAll, fetchRequest, fetchVersion, listOffset, produceBatch } from "../../../support/raw-client.ts";
 import { basicLogin, SecuredBroker } from "../../../support/secured-broker.ts";
 import { mustRunTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
@@ -208,7 +211,7 @@ check("dead letters go back once and with their headers, also if requests are re
 
 check("offsets and lag equal those of weir group describe", async () => {
   const start = (offset: string) => call("PUT", "/groups/workers/offsets", { offsets: [{ topic: "jobs", partition: 0, offset }] });
-  expect(await start(LARGEST)).not.toStartWith("5");
+  expect(await start(LARGEST)).toBe("400 invalid-offset");
   expect(await start("600")).toBe("204");
   for (const group of ["billing", "live", "workers"]) {
     const printed = await mustRunTool([
@@ -233,4 +236,53 @@ check("offsets and lag equal those of weir group describe", async () => {
     ]);
   }
   expect((await get<GroupDetail>("/groups/workers")).lag).toBe(String(2 * LETTERS - 1 - 600));
+});
+
+check("a step sends nothing that it cannot record, keeps its progress after a refusal, and honours a quota", async () => {
+  const path = "/groups/workers/dead-letters";
+  const verb = (...words: string[]) => mustRunTool([weirExecutable, ...words, "--bootstrap-server", broker.weir.bootstrap]);
+  const countJobs = async () => Number((await listOffset(kafka, "jobs", 0, -1n)).offset);
+  const headers = (group: string, offset: number) => ({
+    "__dlq.errors.group": group,
+    "__dlq.errors.topic": "jobs",
+    "__dlq.errors.partition": "0",
+    "__dlq.errors.offset": String(offset),
+  });
+  // After the letter that still waits. A foreign letter ends a batch.
+  const records = [
+    { value: "foreign", headers: headers("other", 0) },
+    { value: "x".repeat(200_000), headers: headers("workers", 0) },
+    { value: "foreign", headers: headers("other", 0) },
+    { value: "last", headers: headers("workers", 1) },
+  ];
+  await produceBatch(kafka, "dlq.jobs", 0, encodeRecords(records));
+  const before = await countJobs();
+  const step = { dryRun: false, until: (await broker.must<LetterStep>("POST", `${path}/return`, { dryRun: true })).until };
+  const send = async (user = "root") => [await call("POST", `${path}/return`, step, user), (await countJobs()) - before];
+  const allow = (operation: number, resourceType: number, resourceName: string) =>
+    newAclCreation({ operation, resourceType, resourceName, resourcePatternType: 3, permissionType: 3, principal: "User:olga", host: "*" });
+  const creations = [
+    allow(Operation.ALL, AclResource.TOPIC, "*"),
+    allow(Operation.ALL, AclResource.GROUP, "workers"),
+    allow(Operation.ALL, AclResource.GROUP, "workers.dead-letters.lock"),
+    allow(Operation.DESCRIBE, AclResource.GROUP, "workers.dead-letters"),
+  ];
+  await kafka.request(createAclsApi, 3, { creations });
+  expect(await call("POST", `${path}/return`, { dryRun: true }, "olga")).toBe("200");
+  expect(await send("olga")).toEqual(["403 group-authorization-failed", 0]);
+  await verb("config", "set", "topic", "jobs", "max.message.bytes=1000");
+  expect([await send(), await send()]).toEqual([
+    ["413 message-too-large", 1],
+    ["413 message-too-large", 1],
+  ]);
+  await verb("config", "set", "topic", "jobs", "max.message.bytes=1000000");
+  const entity = [{ entityType: "user", entityName: "root" }];
+  await kafka.request(alterClientQuotasApi, 1, {
+    entries: [{ entity, ops: [{ key: "producer_byte_rate", value: 100, remove: false }] }],
+    validateOnly: false,
+  });
+  expect([await send(), await send()]).toEqual([
+    ["200", 2],
+    ["429 quota-exceeded", 2],
+  ]);
 });
