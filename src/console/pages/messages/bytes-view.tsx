@@ -2,10 +2,12 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Bytes } from "../../api/records/record-schemas.ts";
-import { CopyButton, formatBytes, LinkButton, Segmented, UserText } from "../kit/kit.ts";
-import { isJson, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
+import { CopyButton, formatBytes, LinkButton, Segmented, toVisibleText, UserText } from "../kit/kit.ts";
+import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
 
-const MAX_COLOURED_TOKENS = 2000;
+/** The browser lays out only the blocks in view. */
+const BLOCK_TOKENS = 600;
+const COLOURED_BLOCKS = 2;
 
 interface Format {
   readonly name: string;
@@ -32,21 +34,33 @@ const FORMATS: readonly Format[] = [
   },
 ];
 
+function colour({ kind, text }: JsonToken) {
+  if (kind === "layout") return text;
+  return (
+    <span class={`messages-${kind}`}>
+      <UserText text={text} />
+    </span>
+  );
+}
+
 function Json({ text }: { text: string }) {
-  const tokens = layOutJson(text);
-  const rest = tokens.splice(MAX_COLOURED_TOKENS).map((token) => token.text);
+  const blocks: JsonToken[][] = [[]];
+  for (const token of layOutJson(text)) {
+    if (blocks.at(-1)!.push(token) >= BLOCK_TOKENS && token.text.startsWith(",")) {
+      const [end, indent = ""] = token.text.split("\n");
+      blocks.at(-1)!.splice(-1, 1, { kind: "layout", text: `${end}\n` });
+      blocks.push([{ kind: "layout", text: indent }]);
+    }
+  }
   return (
     <>
-      {tokens.map(({ kind, text }) =>
-        kind === "layout" ? (
-          text
-        ) : (
-          <span class={`messages-${kind}`}>
-            <UserText text={text} />
-          </span>
-        ),
-      )}
-      {rest.length > 0 && <UserText text={rest.join("")} multiline />}
+      {blocks.map((block, index) => (
+        <span class={index === 0 ? undefined : "messages-block"}>
+          {index < COLOURED_BLOCKS && block.length < 2 * BLOCK_TOKENS
+            ? block.map(colour)
+            : block.map((token) => (token.kind === "layout" ? token.text : toVisibleText(token.text))).join("")}
+        </span>
+      ))}
     </>
   );
 }

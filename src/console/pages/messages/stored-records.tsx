@@ -97,9 +97,7 @@ export function StoredRecords({ topic, query, empty, onRefresh, onTurn }: Stored
         </Notice>
       )}
       {unreadable > 0 && (
-        <Notice tone="warning">
-          Skipped {formatCount(unreadable, "batch", "batches")}: damaged, or larger than 64 MiB when decompressed.
-        </Notice>
+        <Notice tone="warning">Skipped {formatCount(unreadable, "batch", "batches")}: damaged, or too large to decode.</Notice>
       )}
       {records.length > 0 && <RecordList topic={topic} records={records} />}
       {records.length === 0 && isSearch && <Empty icon="search" title={isAtEnd ? "No record matches" : "No match so far"} />}
