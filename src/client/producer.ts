@@ -131,13 +131,18 @@ export function makeProduceRequest(name: string, index: number, records: Uint8Ar
   return newProduceRequest({ acks, timeoutMs, topicData: [newTopicProduceData({ name, partitionData })] });
 }
 
+export function estimateBytes(record: RecordInput): number {
+  let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+  for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0);
+  return bytes;
+}
+
 /** A record larger than the bound goes alone; the broker says whether it is too large. */
 export function* splitBySize<Input extends RecordInput>(records: readonly Input[]): Generator<readonly Input[]> {
   let group: Input[] = [];
   let groupBytes = 0;
   for (const record of records) {
-    let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
-    for (const { key, value } of record.headers ?? []) bytes += key.length + (value?.length ?? 0);
+    const bytes = estimateBytes(record);
     if (group.length > 0 && groupBytes + bytes > MAX_BATCH_BYTES) {
       yield group;
       group = [];

@@ -46,9 +46,14 @@ export type Decompress = (codec: number, payload: Uint8Array) => Uint8Array;
 
 /**
  * Records of the batch that begins at `at`; keys and values are views. DecodeError for anything malformed, and for a compressed batch when
- * no `decompress` is given.
+ * no `decompress` is given, and for a record with more than `maxHeaders`.
  */
-export function* iterateRecords(bytes: Uint8Array, at: number, decompress?: Decompress): Generator<DecodedRecord> {
+export function* iterateRecords(
+  bytes: Uint8Array,
+  at: number,
+  decompress?: Decompress,
+  maxHeaders = Number.POSITIVE_INFINITY,
+): Generator<DecodedRecord> {
   const end = batchEnd(bytes, at);
   const attributes = batchAttributes(bytes, at);
   const codec = attributes & COMPRESSION_MASK;
@@ -64,13 +69,13 @@ export function* iterateRecords(bytes: Uint8Array, at: number, decompress?: Deco
   const baseTimestamp = batchBaseTimestamp(bytes, at);
   const appendTime = (attributes & LOG_APPEND_TIME_BIT) === 0 ? undefined : batchMaxTimestamp(bytes, at);
   for (let i = 0; i < count; i++) {
-    const record = readRecord(reader, baseOffset, baseTimestamp);
+    const record = readRecord(reader, baseOffset, baseTimestamp, maxHeaders);
     yield appendTime === undefined ? record : { ...record, timestamp: appendTime };
   }
   reader.expectEnd();
 }
 
-function readRecord(reader: Reader, baseOffset: bigint, baseTimestamp: bigint): DecodedRecord {
+function readRecord(reader: Reader, baseOffset: bigint, baseTimestamp: bigint, maxHeaders: number): DecodedRecord {
   const length = reader.readVarint();
   if (length < 0 || length > reader.remaining) throw new DecodeError(`record of ${length} bytes, ${reader.remaining} left`);
   const end = reader.pos + length;
@@ -80,7 +85,7 @@ function readRecord(reader: Reader, baseOffset: bigint, baseTimestamp: bigint): 
   const key = readVarBytes(reader);
   const value = readVarBytes(reader);
   const headerCount = reader.readVarint();
-  if (headerCount < 0 || headerCount > reader.remaining) throw new DecodeError(`${headerCount} record headers`);
+  if (headerCount < 0 || headerCount > Math.min(reader.remaining, maxHeaders)) throw new DecodeError(`${headerCount} record headers`);
   const headers: RecordHeader[] = [];
   for (let i = 0; i < headerCount; i++) {
     const name = readVarBytes(reader);

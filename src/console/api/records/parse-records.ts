@@ -20,6 +20,8 @@ export interface GivenRecord {
 
 const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
 const NEWLINE = 0x0a;
+/** Checking a record is one step on the event loop, and takes many times its size in memory. */
+const MAX_RECORD_JSON_BYTES = 4 * 1024 * 1024;
 
 const invalid = (message: string): ApiProblem => new ApiProblem(400, "invalid-record", message);
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === NEWLINE || byte === 0x0d || byte === 0x09;
@@ -84,6 +86,8 @@ function findMember(json: Buffer, name: string): Buffer | undefined {
 }
 
 function parseRecord(json: Buffer, subject: string): GivenRecord {
+  if (json.length > MAX_RECORD_JSON_BYTES)
+    throw new ApiProblem(413, "record-too-large", `${subject} has more than 4 MiB of JSON`, { remedy: "send its value as a raw body" });
   let parsed: unknown;
   try {
     parsed = JSON.parse(json.toString());

@@ -14,6 +14,11 @@ import { MAX_RECORDS, type RecordPage } from "./record-schemas.ts";
 
 const WINDOW_GROWTH = 16;
 const MAX_PIECES_WHEN_LATE = 1000;
+/** A header takes two bytes in a batch, and about a hundred as an object. */
+const MAX_RECORD_HEADERS = 10_000;
+const MAX_BATCH_HEADERS = 1_000_000;
+const HEADER_OBJECT_BYTES = 100;
+const RECORD_OBJECT_BYTES = 300;
 
 /** What the partitions of one read share. */
 export interface ScanRules {
@@ -26,6 +31,8 @@ export interface ScanRules {
   readonly skipped: RecordPage["skipped"];
   /** Called when a position has moved. A read that has not moved goes on beyond its budget. */
   noteProgress(): void;
+  /** Charges memory. */
+  hold(bytes: number): void;
   /** Of bytes and memory. It is asked between batches. */
   isSpent(): boolean;
   isLate(): boolean;
@@ -111,8 +118,13 @@ export class PartitionScan {
     return true;
   }
 
-  #decode({ bytes }: FetchedBatch): Iterable<DecodedRecord> {
-    return iterateRecords(bytes, 0, this.#rules.expand);
+  *#decode({ bytes }: FetchedBatch): Generator<DecodedRecord> {
+    let headers = 0;
+    for (const record of iterateRecords(bytes, 0, this.#rules.expand, MAX_RECORD_HEADERS)) {
+      headers += record.headers.length;
+      if (headers > MAX_BATCH_HEADERS) throw new DecodeError(`more than ${MAX_BATCH_HEADERS} headers`);
+      yield record;
+    }
   }
 
   /** A compressed batch can hold millions of records. Only its last ones are kept, and the batch is fetched again for the others. */
@@ -138,7 +150,10 @@ export class PartitionScan {
       if (!isBackwards && record.offset < this.#scanned) continue;
       if (this.found.length >= limit || isLate()) return false;
       scanned.records++;
-      if (filter === undefined || (await this.#matches(filter, record))) this.found.push({ ...record, partition: this.partition });
+      if (filter === undefined || (await this.#matches(filter, record))) {
+        this.found.push({ ...record, partition: this.partition });
+        this.#rules.hold(RECORD_OBJECT_BYTES + HEADER_OBJECT_BYTES * record.headers.length);
+      }
       this.#moveTo(isBackwards ? record.offset : record.offset + 1n);
     }
     return true;

@@ -3,7 +3,7 @@ import { createRoute } from "@hono/zod-openapi";
 import { Turns } from "../../../base/turns.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { partitionOfKey } from "../../../client/partitioner.ts";
-import { requestProducerId } from "../../../client/producer.ts";
+import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
@@ -81,7 +81,12 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
     const given = isMany ? await parseRecords(body, type, new Turns(clock)) : [{ value: isTombstone ? null : body }];
     const records = place(given, shared, topic, services);
-    if (sequence !== undefined) expectOnePartition(records, shared, topic);
+    if (sequence !== undefined) {
+      expectOnePartition(records, shared, topic);
+      // The key and the headers of the query are repeated in each record, so the batch can be far larger than the body.
+      if (records.reduce((sum, record) => sum + estimateBytes(record), 0) > services.config.sizeLimits.largestBatchBytes)
+        throw new ApiProblem(413, "message-too-large", "the records of a request with a producer id must fit into one batch");
+    }
     const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
     await writer.write(records);
     if (writer.failure === undefined) return context.json({ records: writer.outcomes }, 200);

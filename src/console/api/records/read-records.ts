@@ -71,7 +71,6 @@ class RecordRead {
   readonly #reading: Reading;
   readonly #query: ReadQuery;
   readonly #start: ReadStart;
-  readonly #claim: Claim;
   readonly #rules: ScanRules;
   readonly #scans = new Map<number, PartitionScan>();
   /** By partition: the broker that an answer has named to read from (KIP-392). */
@@ -90,7 +89,6 @@ class RecordRead {
     this.#reading = reading;
     this.#query = query;
     this.#start = start;
-    this.#claim = claim;
     this.#answerRoomBytes = maxAnswerBytes;
     this.#endMs = clock.monotonicMs() + query.scanMs;
     this.#rules = {
@@ -104,6 +102,9 @@ class RecordRead {
         const content = decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blockCodecs);
         this.#count(content.length);
         return content;
+      },
+      hold: (bytes) => {
+        this.#hasMemory &&= claim.tryGrow(bytes);
       },
       noteProgress: () => {
         this.#hasMoved = true;
@@ -143,7 +144,7 @@ class RecordRead {
 
   #count(bytes: number): void {
     this.#rules.scanned.bytes += bytes;
-    this.#hasMemory &&= this.#claim.tryGrow(bytes);
+    this.#rules.hold(bytes);
   }
 
   /** A record is taken when no partition can have an earlier one, or when nothing more is fetched. */

@@ -57,7 +57,7 @@ export const RecordPage = z
     }),
     skipped: z
       .array(PartitionRange.extend({ reason: z.enum(["behind", "unreadable"]) }))
-      .openapi({ description: "Offsets passed over: because of `maxLag`, or in a batch that is damaged or expands beyond 64 MiB." }),
+      .openapi({ description: "Offsets passed over: because of `maxLag`, or in a batch that is damaged or too large to decode." }),
   })
   .openapi("RecordPage");
 export type RecordPage = z.infer<typeof RecordPage>;

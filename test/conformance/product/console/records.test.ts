@@ -5,11 +5,14 @@ import { CompressionCodecs, CompressionTypes, Kafka, type KafkaMessage, logLevel
 import snappyCodec from "kafkajs-snappy";
 // @ts-expect-error: the package brings no types
 import lz4 from "lz4js";
+import { Codec } from "../../../../src/protocol/compression.ts";
+import { buildBatch } from "../../../../src/protocol/records.ts";
 import { HttpRecords, readAllPages, valuesOf } from "../../../support/http-records.ts";
 import type { KafkaConnection } from "../../../support/kafka-connection.ts";
-import { createTopicRaw, deleteRecordsRaw, deleteTopicRaw } from "../../../support/raw-client.ts";
+import { createTopicRaw, deleteRecordsRaw, deleteTopicRaw, produceBatch } from "../../../support/raw-client.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
+import { tableCrc32c } from "../../../unit/support/table-crc32c.ts";
 import { ZonedBrokers } from "../../support/zoned-brokers.ts";
 
 type Encoder = { readonly buffer: Buffer };
@@ -177,6 +180,28 @@ check("a large value is cut on request, is searched to its end, and downloads wh
   expect((await http.fetch("/topics/large/records/0/0/key")).status).toBe(204);
 });
 
+check("a batch that expands too far or has countless headers is reported and passed over", async () => {
+  await createTopicRaw(admin, "bomb");
+  const codec = { id: Codec.zstd, compress: (payload: Uint8Array) => Bun.zstdCompressSync(payload, { level: 1 }) };
+  const headers = count(10_001).map(() => ({ key: "", value: null }));
+  for (const odd of [{ value: new Uint8Array(65 * 1024 * 1024) }, { value: null, headers }]) {
+    const batch = buildBatch({ records: [{ timestamp: BigInt(Date.now()), key: null, ...odd }], codec }, tableCrc32c);
+    const codes = [];
+    for (const nodeId of [1, 2, 3]) {
+      using connection = await cluster.connect(nodeId);
+      codes.push((await produceBatch(connection, "bomb", 0, batch)).errorCode);
+    }
+    expect(codes).toContain(0);
+  }
+  await http.post("bomb", "after");
+  const pages = await readAllPages(brokers, "bomb", "");
+  expect(pages.flatMap(valuesOf)).toEqual(["after"]);
+  expect(pages.flatMap(({ skipped }) => skipped.map(({ start, reason }) => `${start} ${reason}`))).toEqual([
+    "0 unreadable",
+    "1 unreadable",
+  ]);
+});
+
 check("bad input is refused with its cause, and stores nothing", async () => {
   await createTopicRaw(admin, "bad");
   for (const line of ["{", "[]", "{}", '{"value":1,"vaule":2}', '{"value":"\\ud800"}', '{"value":1,"valueBase64":""}'])
@@ -195,4 +220,30 @@ check("bad input is refused with its cause, and stores nothing", async () => {
     "invalid-request",
   ]);
   expect([(await http.post("absent", "x")).status, (await http.read("bad")).records]).toEqual([404, []]);
+});
+
+check("a producer and a reader that go from broker to broker lose and repeat nothing when the owner is killed", async () => {
+  await cluster.createTopic("killed", [3], "all");
+  const { producerId } = (await (await http.fetch("/producers", {}, { method: "POST" })).json()) as { producerId: string };
+  let turn = 0;
+  const insist = async <Answer extends { status: number }>(ask: (broker: HttpRecords) => Promise<Answer>): Promise<Answer> => {
+    for (;;) {
+      const answer = await ask(brokers[turn++ % 3]!).catch(() => undefined);
+      if (answer === undefined || answer.status === 503) continue;
+      expect(answer).toMatchObject({ status: 200 });
+      return answer;
+    }
+  };
+  const read: unknown[] = [];
+  let { cursor } = await http.read("killed");
+  for (const sequence of count(10)) {
+    const headers = { "weir-producer-id": producerId, "weir-sequence": `${sequence}` };
+    const send = () => insist((broker) => broker.post("killed", `${sequence}`, "", headers));
+    await Promise.all([send(), sequence === 5 && cluster.get(3).kill()]);
+    await send();
+    const page = await insist((broker) => broker.read("killed", `cursor=${cursor}`));
+    read.push(...valuesOf(page));
+    cursor = page.cursor;
+  }
+  expect(read).toEqual(count(10).map(String));
 });
