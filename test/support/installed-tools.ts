@@ -12,6 +12,8 @@ export const cacheHome = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache")
 export const kafkaPeerHome = process.env.KAFKA_PEER_HOME ?? join(cacheHome, "kafka-peer");
 const pythonHome = join(repositoryRoot, "build", "venv");
 export const python = join(pythonHome, "bin", "python");
+const schemathesisHome = join(repositoryRoot, "build", "schemathesis");
+export const schemathesis = join(schemathesisHome, "bin", "schemathesis");
 
 /** The scripts of kafka-peer/ make the same check before they start Java, so it is theirs that is asked. */
 export function whyNoKafkaPeer(home = kafkaPeerHome): string | undefined {
@@ -29,6 +31,10 @@ export function whyNoPythonClient(name: string, home = pythonHome): string | und
   if (installed === `${prefix}${pinned}`) return undefined;
   const found = installed === undefined ? "" : `, and it has ${installed.slice(prefix.length)}`;
   return `needs build/venv with ${name} ${pinned}${found} (see .ci/run)`;
+}
+
+export function whyNoSchemathesis(): string | undefined {
+  return whyNoPythonClient("schemathesis", schemathesisHome)?.replace("build/venv", "build/schemathesis");
 }
 
 /** As NAME-VERSION. */

@@ -1,0 +1,55 @@
+/** Schemathesis makes requests from the OpenAPI document, valid and invalid, and checks each answer. Its exceptions are in the hooks. */
+import { expect } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
+import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";
+import { basicLogin, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
+import { runTool, testIf } from "../../support/tools.ts";
+import { hasWeir, weirMissing } from "../../support/weir-process.ts";
+
+const whyNot = hasWeir ? whyNoSchemathesis() : weirMissing;
+const TIMEOUT_MS = 600_000;
+/** For a longer hunt, or for one operation: TEST_SCHEMATHESIS="--seed 7 --max-examples 200". */
+const MORE_OPTIONS = process.env.TEST_SCHEMATHESIS?.split(" ") ?? [];
+
+// A stream never ends, so only its first event is read.
+const CONFIG = "max-stream-events = 1\n";
+
+async function prepare(broker: SecuredBroker): Promise<void> {
+  await broker.run(["topic", "create", "orders", "--partitions", "2"]);
+  await broker.run(["produce", "orders"], { stdin: 'one\n{"two":2}\n' });
+  await broker.run("group reset billing --topic orders --to-earliest --execute".split(" "));
+  // Schemathesis sets tiny default quotas. This one goes before all of them.
+  const values = { producer_byte_rate: 1e12, consumer_byte_rate: 1e12, request_percentage: 1e6, controller_mutation_rate: 1e6 };
+  await broker.must("PUT", "/access/quotas", { entity: { user: ROOT, clientId: CLIENT_ID }, values });
+}
+
+testIf(whyNot === undefined, whyNot ?? "")(
+  "Schemathesis finds no fault in the API",
+  async () => {
+    await using broker = await SecuredBroker.start();
+    await prepare(broker);
+    writeFileSync(join(broker.folder.path, "schemathesis.toml"), CONFIG);
+    const options = [
+      ...["--url", `${broker.url}/api/v1`, "--header", `Authorization: ${basicLogin(ROOT)}`, "--max-redirects", "0"],
+      ...["--checks", "all", "--seed", "1", "--max-examples", "10", "--generation-database", "none", "--no-shrink"],
+      ...["--request-timeout", "30", "--no-color", ...MORE_OPTIONS],
+    ];
+    const { exitCode, stdout, stderr } = await runTool([schemathesis, "run", `${broker.url}/api/v1/openapi.json`, ...options], {
+      cwd: broker.folder.path,
+      environment: {
+        SCHEMATHESIS_HOOKS: join(import.meta.dir, "schemathesis_hooks.py"),
+        PYTHONDONTWRITEBYTECODE: "1",
+        NO_PROXY: "127.0.0.1",
+      },
+      timeoutMs: TIMEOUT_MS - 60_000,
+    });
+    console.log(exitCode === 0 ? stdout.slice(stdout.lastIndexOf("SUMMARY")) : stdout + stderr);
+    expect(broker.weir.log().match(/^.*request\.failed.*$/gm) ?? []).toEqual([]);
+    expect(broker.weir.hasExited, broker.weir.logTail()).toBe(false);
+    expect(exitCode).toBe(0);
+    expect(stdout).toMatch(/[1-9]\d{2,} generated/);
+  },
+  TIMEOUT_MS,
+);
