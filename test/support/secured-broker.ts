@@ -55,7 +55,7 @@ export class SecuredBroker {
   async must<Answer>(method: string, path: string, body?: unknown, login?: string): Promise<Answer> {
     const answer = await this.fetch(method, path, body, login);
     if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`);
-    return (await answer.json()) as Answer;
+    return (answer.status === 204 ? undefined : await answer.json()) as Answer;
   }
 
   /** Runs a verb of `weir`, and answers what it has printed. Throws if it fails. */

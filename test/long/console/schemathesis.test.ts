@@ -19,7 +19,7 @@ const CONFIG = "max-stream-events = 1\n";
 async function prepare(broker: SecuredBroker): Promise<void> {
   await broker.run(["topic", "create", "orders", "--partitions", "2"]);
   await broker.run(["produce", "orders"], { stdin: 'one\n{"two":2}\n' });
-  await broker.run("group reset billing --topic orders --to beginning".split(" "));
+  await broker.must("PUT", "/groups/billing/offsets", { offsets: [{ topic: "orders", partition: 0, offset: "0" }] });
   // Schemathesis sets tiny default quotas. This one goes before all of them.
   const values = { producer_byte_rate: 1e12, consumer_byte_rate: 1e12, request_percentage: 1e6, controller_mutation_rate: 1e6 };
   await broker.must("PUT", "/access/quotas", { entity: { user: ROOT, clientId: CLIENT_ID }, values });
@@ -28,7 +28,7 @@ async function prepare(broker: SecuredBroker): Promise<void> {
 testIf(whyNot === undefined, whyNot ?? "")(
   "Schemathesis finds no fault in the API",
   async () => {
-    await using broker = await SecuredBroker.start();
+    await using broker = await SecuredBroker.start([], { "offsets.topic.num.partitions": "1" });
     await prepare(broker);
     writeFileSync(join(broker.folder.path, "schemathesis.toml"), CONFIG);
     const options = [

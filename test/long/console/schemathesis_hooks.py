@@ -21,6 +21,10 @@ def after_load_schema(context, schema):
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
+    # A valid wait is shortened. An invalid one is left as it is.
+    wait = str((case.query or {}).get("waitMs", "")) if isinstance(case.query, dict) else ""
+    if wait.isascii() and wait.isdigit() and 20 < int(wait) <= 30_000:
+        case.query["waitMs"] = 20
     if case.method.upper() == "DELETE" and case.operation.definition.raw["operationId"] in ("deleteTopic", "deleteGroup"):
         for name, value in KEPT.items():
             if (case.path_parameters or {}).get(name) == value:

@@ -9,7 +9,7 @@ const NOBODY = basicLogin("nobody");
 const SECRETS = { topic: "secret-topic", group: "secret-group" };
 const ABSENT = { topic: "absent-topic", group: "absent-group" };
 /** They begin and end a login, and are about no resource. */
-const OF_LOGINS: readonly string[] = [];
+const OF_LOGINS = ["getSession", "logIn", "logOut"];
 /** Where the schema alone gives no request that would change something. */
 const FIELDS: Readonly<Record<string, object>> = {
   changePassword: { name: "secret-user" },
@@ -29,9 +29,9 @@ let operations: readonly Operation[];
 beforeAll(async () => {
   if (!hasWeir) return;
   broker = await SecuredBroker.start(["nobody", "secret-user"], { "offsets.topic.num.partitions": "1" });
-  await broker.run(["topic", "create", SECRETS.topic, "--partitions", "2"]);
+  await broker.run(["topic", "create", SECRETS.topic, "--partitions", "1"]);
   await broker.run(["produce", SECRETS.topic], { stdin: "secret-record\n".repeat(7) });
-  await broker.run(["group", "reset", SECRETS.group, "--topic", SECRETS.topic, "--to", "beginning"]);
+  await broker.must("PUT", `/groups/${SECRETS.group}/offsets`, { offsets: [{ topic: SECRETS.topic, partition: 0, offset: "2" }] });
   await broker.must("POST", "/access/roles/grant", { role: "viewer", principal: "User:secret-user" });
   await broker.must("PUT", "/access/quotas", { entity: { user: "secret-user" }, values: { producer_byte_rate: 1000 } });
   document = await broker.must("GET", "/openapi.json");
