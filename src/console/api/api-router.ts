@@ -43,11 +43,16 @@ export const TopicName = z
   .regex(/^[\w.-]{1,249}$/, "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'")
   .openapi({ example: "orders" });
 
+/** In a path, a query or a header. `z.coerce` would take empty text for 0, and the document would call the parameter optional. */
+export function wholeNumber(min: number, max: number) {
+  return z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), z.number().int().min(min).max(max));
+}
+
 /** Of every list. */
 export const PageQuery = z.object({
   search: z.string().max(1000).optional().openapi({ description: "A part of the name, in any case." }),
-  skip: z.coerce.number().int().min(0).max(1e9).default(0),
-  limit: z.coerce.number().int().min(1).max(1000).default(50),
+  skip: wholeNumber(0, 1e9).default(0),
+  limit: wholeNumber(1, 1000).default(50),
 });
 
 export function pageOf<Item extends z.ZodType>(item: Item) {

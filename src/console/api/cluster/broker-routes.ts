@@ -3,12 +3,12 @@ import { createRoute, z } from "@hono/zod-openapi";
 import { describeBrokers, orderMark } from "../../../client/admin/brokers.ts";
 import { prepareDrain, submitMoves } from "../../../client/admin/moves.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { type ApiRouter, answers, body, PROBLEMS, wholeNumber } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { BrokerList, DrainStart } from "./cluster-schemas.ts";
 import { readBrokers } from "./read-brokers.ts";
 
-const params = z.object({ id: z.coerce.number().int().min(0).max(0x7fff_ffff).openapi({ example: 1 }) });
+const params = z.object({ id: wholeNumber(0, 0x7fff_ffff).openapi({ example: 1 }) });
 const DrainOrder = z.object({
   keepEmpty: z
     .boolean()

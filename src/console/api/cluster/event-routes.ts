@@ -2,7 +2,7 @@
 import { createRoute, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { Operation } from "../../../security/authorizer.ts";
-import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
+import { type ApiEnv, type ApiRouter, PROBLEMS, wholeNumber } from "../api-router.ts";
 import { openEventStream, type ServerEvent } from "../figures/event-stream.ts";
 import { TopicsEvent } from "../figures/figure-schemas.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
@@ -24,7 +24,7 @@ const EventQuery = z.object({
     .string()
     .regex(/^([\w.-]{1,249}(,[\w.-]{1,249}){0,99})?$/, "use at most 100 names of topics, with commas")
     .default(""),
-  rounds: z.coerce.number().int().min(1).max(1e9).optional().openapi({ description: "Ends the stream after so many rounds." }),
+  rounds: wholeNumber(1, 1e9).optional().openapi({ description: "Ends the stream after so many rounds." }),
 });
 
 export function addEventRoutes(api: ApiRouter): void {

@@ -1,13 +1,12 @@
 /** What the routes for records take and answer. */
 import { z } from "@hono/zod-openapi";
-import { Int64, Problem, TopicName } from "../api-router.ts";
+import { Int64, Problem, TopicName, wholeNumber } from "../api-router.ts";
 
 export const MAX_RECORDS = 10_000;
 const MEBIBYTE = 1024 * 1024;
 const INT32_MAX = 2 ** 31 - 1;
 
 const Partition = z.number().int().min(0).max(INT32_MAX);
-const wholeNumber = (min: number, max: number) => z.coerce.number().int().min(min).max(max);
 const Unsigned64 = z
   .string()
   .regex(/^[0-9]{1,19}$/)

@@ -1,6 +1,6 @@
 /** What the routes for topics take and answer. */
 import { z } from "@hono/zod-openapi";
-import { Int64, PageQuery, pageOf, TopicName } from "../api-router.ts";
+import { Int64, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
 import { MissingBroker, TopicFigures } from "../figures/figure-schemas.ts";
 
 const PARTITIONS_MAX = 1_000_000;
@@ -20,7 +20,7 @@ const settingsOf = <Value extends z.ZodType>(value: Value) =>
 const missing = z.array(MissingBroker).openapi({ description: "The figures lack the partitions of these brokers." });
 
 export const TopicPath = z.object({ topic: TopicName });
-export const PartitionPath = TopicPath.extend({ partition: z.coerce.number().int().min(0).max(PARTITIONS_MAX) });
+export const PartitionPath = TopicPath.extend({ partition: wholeNumber(0, PARTITIONS_MAX) });
 
 export const TopicQuery = PageQuery.extend({
   sort: z.enum(["name", "partitions", "storedBytes", "producedBytes", "fetchedBytes"]).default("name"),
