@@ -44,7 +44,9 @@ export function makeRequest(document: ApiDocument, operation: Operation, known: 
     if (name in known) return known[name];
     const given = schema.example ?? schema.const ?? schema.enum?.[0];
     if (given !== undefined) return given;
-    const inner = document.components.schemas[schema.$ref?.split("/").at(-1) ?? ""] ?? (schema.allOf ?? schema.anyOf ?? schema.oneOf)?.[0];
+    const forms = schema.allOf ?? schema.anyOf ?? schema.oneOf;
+    const form = forms?.findLast(({ required }) => required?.every((field) => field in known)) ?? forms?.[0];
+    const inner = document.components.schemas[schema.$ref?.split("/").at(-1) ?? ""] ?? form;
     if (inner !== undefined) return sample(inner);
     const [type] = [schema.type].flat();
     if (type === "array") return [sample(schema.items ?? {})];

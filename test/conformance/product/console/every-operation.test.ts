@@ -12,6 +12,7 @@ const ABSENT = { topic: "absent-topic", group: "absent-group" };
 const OF_LOGINS = ["getSession", "logIn", "logOut"];
 /** Where the schema alone gives no request that would change something. */
 const FIELDS: Readonly<Record<string, object>> = {
+  returnDeadLetters: { until: [{ partition: 0, offset: "1" }] },
   changePassword: { name: "secret-user" },
   deleteUser: { name: "secret-user" },
   revokeRole: { role: "viewer", principal: "User:secret-user" },
