@@ -78,8 +78,14 @@ export function answers<Schema extends z.ZodType>(schema: Schema, description: s
   return { description, content: { "application/json": { schema } } } as const;
 }
 
+/** One event of a `text/event-stream`. */
+export const StreamEvent = z
+  .object({ event: z.string().optional(), id: z.string().optional(), data: z.string().optional().openapi({ description: "JSON." }) })
+  .openapi("StreamEvent");
+
 /** Spread into the responses of every route. */
 export const PROBLEMS = {
   "4XX": answers(Problem, "The request is wrong or not allowed, or its subject does not exist."),
+  431: { description: "The URL and the headers have more than 16 KiB together. This answer has no body." },
   503: answers(Problem, "A broker or the object store is unavailable. Try again."),
 } as const;

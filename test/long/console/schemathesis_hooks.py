@@ -1,13 +1,24 @@
 """What Schemathesis cannot know from the OpenAPI document. No check is switched off."""
 
 import schemathesis
-from schemathesis.openapi.checks import RejectedPositiveData
+from schemathesis.openapi.checks import IgnoredAuth, RejectedPositiveData
 
 # A request can fit its schema and still be wrong. Only these codes may refuse it.
 BEYOND_SCHEMA = {
     "invalid-acl": "the name of the cluster is fixed, and a host with a slash must be a network",
     "invalid-scope": "each role needs and takes other resources",
     "invalid-quota": "an address has other quotas than a client, and must be an IP address",
+    "invalid-config": "each setting has its own values",
+    "invalid-partitions": "the new count must be above the present one",
+    "policy-violation": "the cluster limits the partitions that one request creates",
+    "offset-out-of-range": "the valid offsets depend on the partition",
+    "duplicate-partition": "JSON Schema cannot ask for unique pairs of fields",
+    "invalid-start": "OpenAPI cannot say that parameters exclude each other",
+    "invalid-cursor": "only the cursor of an earlier answer is valid",
+    "invalid-filter": "with filterType=regex, the filter must be a pattern",
+    "invalid-record": "lines of JSON are plain text to the schema, and a field excludes its twin in base64",
+    "invalid-tombstone": "the parameter needs an empty body",
+    "invalid-sequence": "the two headers need each other, and a partition",
 }
 
 # The other operations need this topic and this group.
@@ -33,6 +44,12 @@ def before_call(context, case, kwargs):
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
+    # The runtime refuses a longer head before any route sees it, as the document says. No schema can bound the sum of all parameters.
+    if response.status_code == 431:
+        return len(response.request.url) + sum(len(name) + len(value) + 4 for name, value in response.request.headers.items()) < 16_000
+    # This check tries many wrong passwords, and so meets the ban of its address. That is a refusal too.
+    if isinstance(failure, IgnoredAuth):
+        return code_of(response) != "too-many-logins"
     return not (isinstance(failure, RejectedPositiveData) and code_of(response) in BEYOND_SCHEMA)
 
 

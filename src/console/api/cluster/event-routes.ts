@@ -2,7 +2,7 @@
 import { createRoute, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { Operation } from "../../../security/authorizer.ts";
-import { type ApiEnv, type ApiRouter, PROBLEMS, wholeNumber } from "../api-router.ts";
+import { type ApiEnv, type ApiRouter, PROBLEMS, StreamEvent, wholeNumber } from "../api-router.ts";
 import { openEventStream, type ServerEvent } from "../figures/event-stream.ts";
 import { TopicsEvent } from "../figures/figure-schemas.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
@@ -38,7 +38,7 @@ export function addEventRoutes(api: ApiRouter): void {
       description: DESCRIPTION,
       tags: ["Cluster"],
       request: { query: EventQuery },
-      responses: { 200: { description: "The events.", content: { "text/event-stream": { schema: z.string() } } }, ...PROBLEMS },
+      responses: { 200: { description: "The events.", content: { "text/event-stream": { schema: StreamEvent } } }, ...PROBLEMS },
     }),
     (context) => {
       const { rounds = Number.POSITIVE_INFINITY, ...query } = context.req.valid("query");

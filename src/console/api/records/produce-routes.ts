@@ -38,6 +38,7 @@ const PRODUCE = createRoute({
   },
   responses: {
     200: answers(Produced, "All records are durable."),
+    ...PROBLEMS,
     "4XX": answers(NotProduced, "The request or a record is wrong, too large, above a quota or not allowed."),
     503: answers(NotProduced, "A broker is unavailable or busy. Try again."),
   },

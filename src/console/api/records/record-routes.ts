@@ -3,7 +3,7 @@ import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { type ApiEnv, type ApiRouter, answers, PROBLEMS, StreamEvent } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { GoneProblem } from "./find-start.ts";
 import { addProduceRoutes } from "./produce-routes.ts";
@@ -26,7 +26,7 @@ const READ = createRoute({
   responses: {
     200: {
       description: `With \`Accept: ${EVENTS_TYPE}\`, each event is a page, and its id is the cursor.`,
-      content: { "application/json": { schema: RecordPage }, [EVENTS_TYPE]: { schema: { type: "string" } } },
+      content: { "application/json": { schema: RecordPage }, [EVENTS_TYPE]: { schema: StreamEvent } },
     },
     410: answers(CursorGone, "The cursor is out of range, or of another topic."),
     ...PROBLEMS,

@@ -68,7 +68,7 @@ export const OneRecordQuery = z.object({
   cut: Flag.default("false").openapi({ description: "Cuts the key, the value and the headers at 64 KiB each." }),
 });
 
-export const Cursor = z.string().max(60_000);
+export const Cursor = z.string().max(16_000);
 
 export const ReadQuery = OneRecordQuery.extend({
   cursor: Cursor.optional().openapi({ description: "Of an earlier answer. It replaces the start and `partitions`." }),
