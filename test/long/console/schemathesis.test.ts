@@ -1,8 +1,9 @@
 /** Schemathesis makes requests from the OpenAPI document, valid and invalid, and checks each answer. Its exceptions are in the hooks. */
 import { expect } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
+import { listOperations } from "../../support/api-operations.ts";
 import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";
 import { basicLogin, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
 import { runTool, testIf } from "../../support/tools.ts";
@@ -49,7 +50,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(broker.weir.log().match(/^.*request\.failed.*$/gm) ?? []).toEqual([]);
     expect(broker.weir.hasExited, broker.weir.logTail()).toBe(false);
     expect(exitCode).toBe(0);
-    expect(stdout).toMatch(/[1-9]\d{2,} generated/);
+    // Refusals alone would pass too. A few operations need a second broker, a password or dead letters.
+    const succeeded = new Set(readFileSync(join(broker.folder.path, "successes"), "utf8").trim().split("\n"));
+    expect(succeeded.size).toBeGreaterThan(0.8 * listOperations(await broker.must("GET", "/openapi.json")).length);
   },
   TIMEOUT_MS,
 );

@@ -43,18 +43,22 @@ def before_call(context, case, kwargs):
 
 
 @schemathesis.hook
+def after_call(context, case, response):
+    if response.status_code < 300:
+        with open("successes", "a") as successes:
+            print(case.operation.label, file=successes)
+
+
+@schemathesis.hook
 def filter_failure(context, failure, case, response):
     # The runtime refuses a longer head before any route sees it, as the document says. No schema can bound the sum of all parameters.
     if response.status_code == 431:
         return len(response.request.url) + sum(len(name) + len(value) + 4 for name, value in response.request.headers.items()) < 16_000
     # This check tries many wrong passwords, and so meets the ban of its address. That is a refusal too.
     if isinstance(failure, IgnoredAuth):
-        return code_of(response) != "too-many-logins"
-    return not (isinstance(failure, RejectedPositiveData) and code_of(response) in BEYOND_SCHEMA)
-
-
-def code_of(response):
-    try:
-        return response.json().get("code")
-    except ValueError:
-        return None
+        return "got `429 " not in failure.message or "invalid credentials" not in failure.message
+    if isinstance(failure, RejectedPositiveData) and response.content.startswith(b"{"):
+        problem = response.json()
+        # The pattern of a 64-bit integer allows 19 digits, and its description has the exact bound.
+        return problem["code"] not in BEYOND_SCHEMA and not problem["message"].endswith("does not fit into 64 bits")
+    return True

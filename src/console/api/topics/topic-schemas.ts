@@ -60,7 +60,7 @@ export type TopicDetail = z.infer<typeof TopicDetail>;
 
 export const NewTopic = z
   .strictObject({
-    name: TopicName,
+    name: TopicName.openapi({ example: "payments" }),
     partitions: PartitionCount.optional().openapi({ description: "Without it, `num.partitions`.", example: 3 }),
     settings: settingsOf(SettingValue).optional(),
   })
