@@ -111,18 +111,32 @@ function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): Ta
 function findWaiting({ image, reports }: Evidence): ReadonlyMap<number, readonly WaitingWal[]> {
   const isServed = (owner: BrokerState | undefined, walId: string): boolean =>
     owner?.walId === walId && statusOf(owner) !== "left" && isAnswered(reports.get(owner.nodeId));
-  const unserved = [...image.topics()].flatMap(({ partitions }) =>
-    partitions.filter(({ ownerNodeId, ownerWalId }) => !isServed(image.getBroker(ownerNodeId), ownerWalId)),
-  );
   const waiting = new Map<number, readonly WaitingWal[]>();
-  for (const [nodeId, owned] of Map.groupBy(unserved, ({ ownerNodeId }) => ownerNodeId)) {
-    const byWal = [...Map.groupBy(owned, ({ ownerWalId }) => ownerWalId)];
+  for (const [nodeId, byWal] of countsOfImage.getOrInsertComputed(image, countByOwner)) {
+    const unserved = [...byWal].filter(([walId]) => !isServed(image.getBroker(nodeId), walId));
     waiting.set(
       nodeId,
-      byWal.map(([walId, { length }]) => ({ walId, partitions: length })),
+      unserved.map(([walId, partitions]) => ({ walId, partitions })),
     );
   }
   return waiting;
+}
+
+/** Partitions by node id and WAL id. */
+type OwnerCounts = ReadonlyMap<number, ReadonlyMap<string, number>>;
+
+/** An image never changes, and an open console asks every two seconds. */
+const countsOfImage = new WeakMap<ReportedImage, OwnerCounts>();
+
+function countByOwner(image: ReportedImage): OwnerCounts {
+  const counts = new Map<number, Map<string, number>>();
+  for (const { partitions } of image.topics()) {
+    for (const { ownerNodeId, ownerWalId } of partitions) {
+      const byWal = counts.getOrInsertComputed(ownerNodeId, () => new Map());
+      byWal.set(ownerWalId, (byWal.get(ownerWalId) ?? 0) + 1);
+    }
+  }
+  return counts;
 }
 
 function isAnswered(report: BrokerReport | undefined): boolean {

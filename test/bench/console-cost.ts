@@ -4,7 +4,6 @@
  *
  *   bun test/bench/console-cost.ts [--topics 10000] [--seconds 60] [--warm-up 20]
  */
-import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
@@ -16,12 +15,6 @@ const { values } = parseArgs({ options: { topics: text("10000"), seconds: text("
 const [topicCount, seconds, warmUpSeconds] = [Number(values.topics), Number(values.seconds), Number(values["warm-up"])];
 const CREATED_AT_ONCE = 1000;
 const HISTORY_EVERY_MS = 10_000;
-
-/** Of the living threads. /proc/PID/stat counts in steps of 10 ms, which is too coarse here. */
-function readCpuMs({ pid }: WeirProcess): number {
-  const nanosOf = (task: string) => Number(readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8").split(" ")[0]);
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + nanosOf(task), 0) / 1e6;
-}
 
 async function startBroker(stack: AsyncDisposableStack) {
   const folder = stack.use(new TemporaryFolder("console-cost")).path;
@@ -59,9 +52,9 @@ async function repeat(pauseMs: number, work: (turn: number) => Promise<unknown>)
 
 async function measure(load: string) {
   await Bun.sleep(warmUpSeconds * 1000);
-  const [before, eventsBefore] = [brokers.map(({ weir }) => readCpuMs(weir)), events];
+  const [before, eventsBefore] = [brokers.map(({ weir }) => weir.cpuSeconds()), events];
   await Bun.sleep(seconds * 1000);
-  const [alone, watched] = brokers.map(({ weir }, at) => (readCpuMs(weir) - before[at]!) / (seconds * 10)) as [number, number];
+  const [alone, watched] = brokers.map(({ weir }, at) => ((weir.cpuSeconds() - before[at]!) * 100) / seconds) as [number, number];
   const percent = (share: number) => `${share.toFixed(2)} %`;
   return {
     load,

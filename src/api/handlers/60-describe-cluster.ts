@@ -31,6 +31,8 @@ const BROKER_ENDPOINTS = 1;
 const CONTROLLER_ENDPOINTS = 2;
 /** A broker that does not answer within this time is shown as silent. */
 const REPORT_WITHIN_MS = 1_000;
+/** An image never changes, and an open console asks every two seconds. */
+const countsOfImage = new WeakMap<ImageView, ReadonlyMap<number, number>>();
 
 export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequest, DescribeClusterResponse> {
   readonly kind = "serial";
@@ -109,7 +111,7 @@ export class DescribeClusterHandler implements SerialHandler<DescribeClusterRequ
         .map((broker) => [broker.nodeId, listMarks(metadata.image, broker)]),
     );
     const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
-    const counts = countPartitions(metadata.image);
+    const counts = countsOfImage.getOrInsertComputed(metadata.image, countPartitions);
     const wals = admin.describeWals(reports);
     return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs }) => ({
       id: nodeId,
