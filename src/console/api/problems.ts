@@ -42,6 +42,12 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
 export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof HTTPException) return new ApiProblem(error.status, "invalid-request", error.message);
+  if (error instanceof Trouble && error.code === "broker-unreachable") {
+    // The client's own words suspect the settings of a listener, which a visitor does not use.
+    const who = /\bbroker \d+/.exec(nameVisitedBrokers(error.message))?.[0] ?? "a broker";
+    const remedy = "try again; if that broker serves Kafka clients, it runs a release without the HTTP API and needs an upgrade";
+    return new ApiProblem(503, error.code, `${who} does not answer`, { remedy });
+  }
   if (error instanceof Trouble) {
     // The remedies of the client name options of the command line.
     const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
