@@ -60,7 +60,10 @@ async function call(request: string, body?: unknown, user: User = "root") {
   const [method = "", path] = request.split(" ");
   const answer = await fetch(`http://127.0.0.1:${brokers[1]!.httpPort}/api/v1${path}`, {
     method,
-    headers: { authorization: `Basic ${btoa(`${user}:${user}-password`)}`, ...(body !== undefined && { "content-type": "application/json" }) },
+    headers: {
+      authorization: `Basic ${btoa(`${user}:${user}-password`)}`,
+      ...(body !== undefined && { "content-type": "application/json" }),
+    },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
   const text = await answer.text();
@@ -222,4 +225,15 @@ check("each change is in the audit log under the visitor's name", async () => {
     "DeleteTopics: shop-carts",
     "IncrementalAlterConfigs: shop-carts",
   ]);
+});
+
+check("a visitor above the quota for partitions is told when to come back", async () => {
+  await must("PUT /access/quotas", { entity: { user: "shop" }, values: { controller_mutation_rate: 0.01 } });
+  let answer = await call("POST /topics", { name: "shop-0", partitions: 5 }, "shop");
+  // The controller may learn of the quota a moment later.
+  for (let index = 1; answer.status === 201 && index < 50; index++) {
+    answer = await call("POST /topics", { name: `shop-${index}`, partitions: 5 }, "shop");
+  }
+  expect(answer).toMatchObject({ status: 429, body: { code: "throttling-quota-exceeded" } });
+  expect(Number(answer.headers.get("retry-after"))).toBeGreaterThan(1);
 });
