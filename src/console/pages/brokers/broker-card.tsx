@@ -67,7 +67,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
     zone,
     broker.isController && !isAlone && "controller",
     broker.version && `Weir ${broker.version}`,
-    broker.sinceMs && `started ${formatAgo(broker.sinceMs, list.atMs)}`,
+    broker.sinceMs && `started ${formatAgo(broker.sinceMs, list.atMs).replaceAll(" ", "\u00a0")}`,
   ];
   const mayDrain = list.mayAlter && state === "serving" && !isAlone;
   return (
