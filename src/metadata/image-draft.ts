@@ -5,9 +5,11 @@
  * Guards, asserted here because nothing may pass them, whoever wrote the record: a committed end never falls and never jumps, a term never falls, a
  * topic id names one topic for ever, WAL positions and producer ids only rise, an object is removed only without references.
  */
+
 import { assert } from "../base/assert.ts";
 import { BrokerTable } from "./broker-table.ts";
 import { FORMAT_FEATURE, formatLevelOf, MEMBERS_FORMAT, MERGE_FORMAT, SIDES_FORMAT, UNCLEANED_FORMAT } from "./cluster-format.ts";
+import { addCount } from "./counts.ts";
 import type { CowMapEdit } from "./cow-map.ts";
 import { CompactionEdits } from "./edits/compaction-edits.ts";
 import { ObjectEdits } from "./edits/object-edits.ts";
@@ -338,7 +340,7 @@ export class ImageDraft {
     topic.partitions.forEach((partition, index) => {
       for (const range of partition.ranges) this.#hash.replace(ENTITY.range, rangeBody(topicId, index, range), undefined);
       this.#compaction.remove(topicId, index, partition);
-      this.#countPartitions(partition.ownerWalId, -1);
+      addCount(this.#partitionCounts, partition.ownerWalId, -1);
       this.#hash.replace(ENTITY.partition, partitionBody(topicId, index, partition), undefined);
     });
     this.#objects.referAll(topic.partitions, -1);
@@ -374,7 +376,7 @@ export class ImageDraft {
     const topic = this.#requireTopic(topicId);
     const partitions = this.#ownPartitions(topic);
     for (const { nodeId, walId, count } of placements) {
-      this.#countPartitions(walId, count);
+      addCount(this.#partitionCounts, walId, count);
       for (let added = 0; added < count; added++) {
         const partition: PartitionState = {
           ownerNodeId: nodeId,
@@ -396,8 +398,8 @@ export class ImageDraft {
     const partition = this.#requirePartition(topicId, index);
     assert(term > partition.term, `term ${term} of ${topicId}-${index} after ${partition.term}`);
     assert(this.#wals.get(walId)?.nodeId === nodeId, `${topicId}-${index} is given to broker ${nodeId}, which has no WAL ${walId}`);
-    this.#countPartitions(partition.ownerWalId, -1);
-    this.#countPartitions(walId, 1);
+    addCount(this.#partitionCounts, partition.ownerWalId, -1);
+    addCount(this.#partitionCounts, walId, 1);
     this.#setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, term });
   }
 
@@ -425,7 +427,7 @@ export class ImageDraft {
     let references = 1;
     let { checkpoint } = partition;
     if (record.hasCheckpoint) {
-      if (checkpoint !== undefined) released.set(checkpoint.object, (released.get(checkpoint.object) ?? 0) + 1);
+      if (checkpoint !== undefined) addCount(released, checkpoint.object, 1);
       checkpoint = { object, endOffset };
       references++;
     }
@@ -571,13 +573,6 @@ export class ImageDraft {
     this.#hash.replace(ENTITY.partition, partitionBody(topicId, index, partitions[index]!), partitionBody(topicId, index, partition));
     partitions[index] = partition;
     this.changedTopicIds.add(topicId);
-  }
-
-  #countPartitions(walId: string, change: number): void {
-    const count = (this.#partitionCounts.get(walId) ?? 0) + change;
-    assert(count >= 0, `${count} partitions depend on WAL ${walId}`);
-    if (count === 0) this.#partitionCounts.delete(walId);
-    else this.#partitionCounts.set(walId, count);
   }
 
   #ownPartitions(topic: TopicState): PartitionState[] {

@@ -12,7 +12,7 @@
  * From cluster format 6 on, such a broker is also suspected, which makes an idle one write.
  */
 
-import { acceptsConnections, askListeners } from "../broker/peer-check.ts";
+import { acceptsConnections, askListeners } from "../broker/start/peer-check.ts";
 import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";

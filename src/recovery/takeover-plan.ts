@@ -9,7 +9,7 @@
  * The remote side comes first because it is sealed exactly. A volume may be an old snapshot of the one that the broker used.
  */
 import { Trouble } from "../base/trouble.ts";
-import { askListeners } from "../broker/peer-check.ts";
+import { askListeners } from "../broker/start/peer-check.ts";
 import { isWalReachable } from "../config/wal-kinds.ts";
 import type { TakeoverClaim } from "../controller/changes.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";

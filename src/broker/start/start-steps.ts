@@ -13,8 +13,8 @@ import { formatWal } from "../../storage/wal/open-wal.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import { hashText } from "../owned-partitions.ts";
-import { refuseLivingPeer } from "../peer-check.ts";
 import type { World } from "../world.ts";
+import { refuseLivingPeer } from "./peer-check.ts";
 import { probeSideStore } from "./probe-side-store.ts";
 import type { StartRetry } from "./start-retry.ts";
 

@@ -3,7 +3,7 @@
  * peer listener and an ApiVersions request at each of its listeners. Neither needs a login or changes anything.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
-import { type AddressState, askListeners } from "../../broker/peer-check.ts";
+import { type AddressState, askListeners } from "../../broker/start/peer-check.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { isLoopbackHost } from "../../config/values.ts";

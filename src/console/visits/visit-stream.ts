@@ -8,10 +8,10 @@
  *      open: JSON of [principal, remote address]; data: bytes of Kafka's protocol; end: nothing
  */
 import type { Clock } from "../../base/clock.ts";
-import { openPipe } from "../../base/memory-pipe.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { FrameReader } from "../../peer/frame-reader.ts";
 import { FrameSender } from "../../peer/frame-sender.ts";
+import { openPipe } from "./memory-pipe.ts";
 import type { AcceptVisitor, Visitor } from "./visitor.ts";
 
 const OPEN = 0;

@@ -4,11 +4,11 @@
  */
 import { readVisitedNode, visitPlaceOf } from "../../api/visit-endpoint.ts";
 import type { Clock } from "../../base/clock.ts";
-import { openPipe } from "../../base/memory-pipe.ts";
 import type { Random } from "../../base/random.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { KafkaClient } from "../../client/kafka-client.ts";
 import { type PeerNetwork, unreachable } from "../../peer/peer-network.ts";
+import { openPipe } from "./memory-pipe.ts";
 import { VISIT_STREAM_BYTE } from "./serve-visits.ts";
 import { VisitStream } from "./visit-stream.ts";
 import type { AcceptVisitor, Visitor } from "./visitor.ts";

@@ -1,3 +1,4 @@
+/** What /session tells of the access rule and of the visitor. */
 import { z } from "@hono/zod-openapi";
 
 export const Session = z

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "bun:test";
-import { openPipe } from "../../../src/base/memory-pipe.ts";
-import { ManualClock } from "../support/manual-clock.ts";
-import { RecordedEnd } from "../support/recorded-end.ts";
+import { openPipe } from "../../../../src/console/visits/memory-pipe.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordedEnd } from "../../support/recorded-end.ts";
 
 let clock: ManualClock;
 let near: RecordedEnd;

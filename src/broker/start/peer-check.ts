@@ -5,13 +5,13 @@
  * A start asks before it registers and thereby fences that process: two machines configured alike would otherwise fence each other for ever. The recovery
  * commands ask before they give a WAL up (`liveness.ts`).
  */
-import type { Clock } from "../base/clock.ts";
-import type { ClientTls, ConnectionEvents, Transport } from "../base/transport.ts";
-import { messageOf, Trouble } from "../base/trouble.ts";
-import { ErrorCodes } from "../protocol/error-codes.ts";
-import { apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
-import { Reader } from "../protocol/reader.ts";
-import { Writer } from "../protocol/writer.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { ClientTls, ConnectionEvents, Transport } from "../../base/transport.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../protocol/messages/api-versions.ts";
+import { Reader } from "../../protocol/reader.ts";
+import { Writer } from "../../protocol/writer.ts";
 
 export interface PeerAddress {
   readonly host: string;

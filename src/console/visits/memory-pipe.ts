@@ -3,9 +3,9 @@
  *
  * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without an answer.
  */
-import type { Clock } from "./clock.ts";
-import { copyBytes } from "./copy-bytes.ts";
-import type { ConnectionEvents, TransportConnection } from "./transport.ts";
+import type { Clock } from "../../base/clock.ts";
+import { copyBytes } from "../../base/copy-bytes.ts";
+import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 
 class PipeEnd implements TransportConnection {
   readonly remoteAddress: string;
