@@ -82,7 +82,7 @@ check("a group is found by its topic and reset through a dry run, but not while 
   await inspect(tab, "group-reset");
   expect(await committed()).toEqual([30, 80, 100]);
   await button(tab, "Apply the reset").click();
-  await page.getByRole("row", { name: "orders 1 30 100 70" }).waitFor();
+  await page.getByRole("row", { name: "orders – 1 30 100 70" }).waitFor();
   expect(await committed()).toEqual([0, 30, 100]);
 });
 
