@@ -36,8 +36,8 @@ const FOLDER = join(repositoryRoot, "docs", "images");
 
 async function logIn(page: Page, { user, password }: DemoCluster): Promise<void> {
   await page.goto("/login");
-  await page.locator("form input").first().fill(user);
-  await page.locator("input[type=password]").fill(password);
+  await page.getByLabel("User").fill(user);
+  await page.getByLabel("Password").fill(password);
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { name: "Overview" }).waitFor();
 }
