@@ -31,7 +31,16 @@ const PAGES: Readonly<Record<string, string>> = {
   quotas: "/access/quotas",
 };
 
-const IN_DOCS = ["login", "overview", "topics", "messages", "group", "brokers", "access"];
+/** The pages of docs/console.md, with the height of their picture. */
+const IN_DOCS: Readonly<Record<string, number>> = {
+  login: 560,
+  overview: 940,
+  topics: 560,
+  messages: 700,
+  group: 860,
+  brokers: 860,
+  access: 560,
+};
 const FOLDER = join(repositoryRoot, "docs", "images");
 
 async function logIn(page: Page, { user, password }: DemoCluster): Promise<void> {
@@ -68,7 +77,7 @@ function readOptions() {
   const unknown = positionals.find((name) => !Object.hasOwn(PAGES, name));
   if (unknown !== undefined) throw new ScriptFailure(`there is no page "${unknown}"; there is ${Object.keys(PAGES).join(", ")}`);
   if (!/^\d+$/.test(values.seconds)) throw new ScriptFailure(`--seconds takes a whole number, not "${values.seconds}"`);
-  const wanted = positionals.length > 0 ? positionals : IN_DOCS;
+  const wanted = positionals.length > 0 ? positionals : Object.keys(IN_DOCS);
   const names = Object.keys(PAGES).filter((name) => wanted.includes(name) || (values.all && positionals.length === 0));
   return { seconds: Number(values.seconds), all: values.all, names };
 }
@@ -79,16 +88,16 @@ await runMain(async () => {
   await using cluster = new DemoCluster();
   await cluster.start();
   console.error(`the cluster runs at ${cluster.origin}; the pictures are taken in ${seconds} s`);
-  await Bun.sleep(seconds * 1000);
+  await cluster.watch(seconds);
   await using browser = await launchBrowser();
   await using tab = await Tab.open(browser, cluster.origin);
   const { page } = tab;
   mkdirSync(FOLDER, { recursive: true });
   for (const name of names) {
-    await page.setViewportSize({ width: 1280, height: name === "login" ? 560 : 860 });
+    await page.setViewportSize({ width: 1280, height: IN_DOCS[name] ?? 860 });
     if (name !== "login" && (await page.context().cookies()).length === 0) await logIn(page, cluster);
     await show(page, PAGES[name]!);
-    if (IN_DOCS.includes(name)) await page.screenshot({ path: join(FOLDER, `${name}.png`), caret: "initial" });
+    if (name in IN_DOCS) await page.screenshot({ path: join(FOLDER, `${name}.png`), caret: "initial" });
     if (all) await takeVariants(tab, name);
   }
   return 0;

@@ -8,7 +8,7 @@ import { TemporaryFolder } from "../../test/support/temporary.ts";
 import { mustRunTool } from "../../test/support/tools.ts";
 import { WeirProcess, weirExecutable } from "../../test/support/weir-process.ts";
 
-const ZONES = ["eu-central-1a", "eu-central-1b", "eu-central-1c"];
+const ZONES = ["zone-a", "zone-b", "zone-c"];
 const TICK_MS = 250;
 
 const pick = <T>(choices: readonly T[]): T => choices[Math.floor(Math.random() * choices.length)]!;
@@ -84,6 +84,14 @@ export class DemoCluster {
     await this.#rejectEmails();
   }
 
+  /** The trends of a group and of a topic are sampled only while somebody looks. */
+  async watch(seconds: number): Promise<void> {
+    for (let passed = 0; passed < seconds; passed += 5) {
+      for (const path of ["/groups/billing", "/groups/mailer", "/cluster/history?topic=orders"]) await this.#call("GET", path);
+      await Bun.sleep(5000);
+    }
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cleanup.disposeAsync();
   }
@@ -98,7 +106,8 @@ export class DemoCluster {
         "node.id": `${index + 1}`,
         "broker.rack": zone,
         listeners: `SASL_PLAINTEXT://127.0.0.1:${kafkaPort}`,
-        wal: `mirror:file:${folder}/wal-${index}?size=512MiB,peer:`,
+        wal: `file:${folder}/wal-${index + 1}?size=128MiB`,
+        "cluster.brokers": "many",
         "sasl.enabled.mechanisms": "SCRAM-SHA-512",
         "authorizer.class.name": STANDARD_AUTHORIZER,
         "super.users": `User:${this.user}`,
@@ -110,10 +119,11 @@ export class DemoCluster {
     await Promise.all(starts);
   }
 
-  async #call(method: string, path: string, body: unknown): Promise<void> {
+  async #call(method: string, path: string, body?: unknown): Promise<void> {
     const headers = { authorization: `Basic ${btoa(`${this.user}:${this.password}`)}`, "content-type": "application/json" };
-    const answer = await fetch(`${this.origin}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
-    if (!answer.ok) throw new Error(`${method} ${path}: ${await answer.text()}`);
+    const answer = await fetch(`${this.origin}/api/v1${path}`, { method, headers, body: body === undefined ? null : JSON.stringify(body) });
+    const text = await answer.text();
+    if (!answer.ok) throw new Error(`${method} ${path}: ${text}`);
   }
 
   async #addUsers(): Promise<void> {

@@ -86,7 +86,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
             items={[
               ["Partitions", formatInteger(broker.partitions)],
               ["Produced", formatByteRate(rates?.producedBytes)],
-              ["Fetched", formatByteRate(rates?.fetchedBytes)],
+              ["Consumed", formatByteRate(rates?.fetchedBytes)],
               ["Connections", formatInteger(broker.connections)],
               ["Produce p50", formatDuration(latency?.p50Ms)],
               ["Produce p99", formatDuration(latency?.p99Ms)],

@@ -54,17 +54,17 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
       )}
       {!isAlone && (
         <Stats>
-          <Stat label="Serving" value={`${serving.length} of ${members}`} hint="brokers" />
+          <Stat label="Serving" value={`${serving.length} of ${members}`} hint="Brokers" />
           <Stat label="Zones" value={zones.length || UNKNOWN} hint={zones.join(", ") || "broker.rack is not set"} />
           <Stat
             label="Partitions"
             value={formatInteger(brokers.reduce((sum, { partitions }) => sum + partitions, 0))}
-            hint="with those of internal topics"
+            hint="With those of internal topics"
           />
           <Stat
             label="Cluster use"
             value={formatPercent(balance.clusterUse)}
-            hint={balance.brokersWanted === null ? "not reported yet" : `the load needs ${formatCount(balance.brokersWanted, "broker")}`}
+            hint={balance.brokersWanted === null ? "Not reported yet" : `The load needs ${formatCount(balance.brokersWanted, "broker")}`}
           />
         </Stats>
       )}

@@ -46,7 +46,7 @@ function makeOptions(element: HTMLElement, { series, format, height = 190 }: Tim
     width: element.clientWidth,
     height,
     ms: 1,
-    padding: [8, 20, 0, 0],
+    padding: [8, 26, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: { y: { range: (_, _min, max) => [0, max > 0 ? max * 1.1 : 4] } },

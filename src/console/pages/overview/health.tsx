@@ -1,6 +1,8 @@
 /** The cluster's health with its reasons, and what needs attention. */
+
+import { useState } from "preact/hooks";
 import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
-import { Badge, formatCount, Icon, streamState, toSentence, UserText } from "../kit/kit.ts";
+import { Badge, Button, formatCount, Icon, streamState, toSentence, UserText } from "../kit/kit.ts";
 
 const LOOKS = {
   healthy: { tone: "ok", icon: "ok", title: "The cluster is healthy" },
@@ -12,6 +14,9 @@ const LOOKS = {
 
 const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"], info: ["info", "Note"] } as const;
 
+/** More would push the figures off the screen. The most severe come first. */
+const FIRST_SHOWN = 4;
+
 function summarize({ health, attention, missing }: ClusterOverview): string {
   if (health.status === "unknown") return "It needs the right to describe the cluster. The figures below are those of your topics.";
   if (missing.length > 0) return `The figures lack ${missing.map(({ id }) => `broker ${id}`).join(", ")}.`;
@@ -21,6 +26,8 @@ function summarize({ health, attention, missing }: ClusterOverview): string {
 }
 
 export function Health({ cluster }: { cluster: ClusterOverview }) {
+  const [showsAll, setShowsAll] = useState(false);
+  const shown = showsAll ? cluster.attention : cluster.attention.slice(0, FIRST_SHOWN);
   const isLost = streamState.value === "lost";
   const { tone, icon, title } = LOOKS[isLost ? "lost" : cluster.health.status];
   return (
@@ -38,20 +45,31 @@ export function Health({ cluster }: { cluster: ClusterOverview }) {
       </div>
       {cluster.attention.length > 0 && (
         <ul class="overview-attention" aria-label="What needs attention">
-          {cluster.attention.map(({ severity, code, message, remedy, broker }) => (
-            <li key={`${code} ${broker}`}>
+          {shown.map(({ severity, code, message, remedy, broker }) => (
+            <li key={`${code} ${message}`}>
               <Badge tone={SEVERITIES[severity][0]}>{SEVERITIES[severity][1]}</Badge>
               <div class="grow">
-                <UserText text={toSentence(message)} />
+                <UserText text={toSentence(message)} />{" "}
+                {broker !== null && (
+                  <a class="nowrap" href="/brokers">
+                    Show brokers
+                  </a>
+                )}
                 {remedy && (
                   <p class="muted small">
                     <UserText text={toSentence(remedy)} />
                   </p>
                 )}
               </div>
-              {broker !== null && <a href="/brokers">Broker {broker}</a>}
             </li>
           ))}
+          {cluster.attention.length > FIRST_SHOWN && (
+            <li>
+              <Button small expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+                {showsAll ? "Show fewer" : `Show all ${cluster.attention.length}`}
+              </Button>
+            </li>
+          )}
         </ul>
       )}
     </section>

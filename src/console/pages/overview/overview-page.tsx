@@ -55,12 +55,12 @@ function Totals({ cluster: { totals, latency, counts } }: { cluster: ClusterOver
       <Stat
         label="Produce latency, p99"
         value={formatDuration(latency?.p99Ms)}
-        hint={latency && `median ${formatDuration(latency.p50Ms)}`}
+        hint={latency && `Median ${formatDuration(latency.p50Ms)}`}
       />
       <Stat
         label="Stored"
         value={formatBytes(totals?.storedBytes)}
-        hint={counts.topics !== null && `in ${formatCount(counts.topics, "topic")}`}
+        hint={counts.topics !== null && `In ${formatCount(counts.topics, "topic")}`}
       />
     </Stats>
   );
