@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
 import { listOperations } from "../../support/api-operations.ts";
 import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";
-import { basicLogin, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
+import { passwordOf, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
 import { runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
@@ -14,8 +14,15 @@ const TIMEOUT_MS = 600_000;
 /** For a longer hunt, or for one operation: TEST_SCHEMATHESIS="--seed 7 --max-examples 200". */
 const MORE_OPTIONS = process.env.TEST_SCHEMATHESIS?.split(" ") ?? [];
 
-// A stream never ends, so only its first event is read.
-const CONFIG = "max-stream-events = 1\n";
+const makeConfig = (cookie: string, spareCookie: string): string => `
+# A stream never ends, so only its first event is read.
+max-stream-events = 1
+headers = { Cookie = "${cookie}" }
+
+[[operations]]
+include-operation-id = "logOut"
+headers = { Cookie = "${spareCookie}" }
+`;
 
 async function prepare(broker: SecuredBroker): Promise<void> {
   await broker.run(["topic", "create", "orders", "--partitions", "2"]);
@@ -26,16 +33,24 @@ async function prepare(broker: SecuredBroker): Promise<void> {
   await broker.must("PUT", "/access/quotas", { entity: { user: ROOT, clientId: CLIENT_ID }, values });
 }
 
+async function logIn(broker: SecuredBroker): Promise<string> {
+  const { headers } = await broker.fetch("POST", "/session", { user: ROOT, password: passwordOf(ROOT) }, null);
+  return headers.getSetCookie()[0]!.split(";")[0]!;
+}
+
 testIf(whyNot === undefined, whyNot ?? "")(
   "Schemathesis finds no fault in the API",
   async () => {
     await using broker = await SecuredBroker.start([], { "offsets.topic.num.partitions": "1" });
     await prepare(broker);
-    writeFileSync(join(broker.folder.path, "schemathesis.toml"), CONFIG);
+    const operations = listOperations(await broker.must("GET", "/openapi.json"));
+    // Wrong passwords ban the address for a moment. A cookie is accepted meanwhile, and a password would not be.
+    const [cookie, spareCookie] = [await logIn(broker), await logIn(broker)];
+    writeFileSync(join(broker.folder.path, "schemathesis.toml"), makeConfig(cookie, spareCookie));
     const options = [
-      ...["--url", `${broker.url}/api/v1`, "--header", `Authorization: ${basicLogin(ROOT)}`, "--max-redirects", "0"],
+      ...["--url", `${broker.url}/api/v1`, "--max-redirects", "0"],
       ...["--checks", "all", "--seed", "1", "--max-examples", "10", "--generation-database", "none", "--no-shrink"],
-      ...["--request-timeout", "30", "--no-color", ...MORE_OPTIONS],
+      ...["--generation-with-security-parameters", "false", "--request-timeout", "30", "--no-color", ...MORE_OPTIONS],
     ];
     const { exitCode, stdout, stderr } = await runTool([schemathesis, "run", `${broker.url}/api/v1/openapi.json`, ...options], {
       cwd: broker.folder.path,
@@ -50,9 +65,11 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(broker.weir.log().match(/^.*request\.failed.*$/gm) ?? []).toEqual([]);
     expect(broker.weir.hasExited, broker.weir.logTail()).toBe(false);
     expect(exitCode).toBe(0);
+    expect(stdout).not.toMatch(/(Rate limited|Authentication failed): ([3-9]|\d\d)/);
+    expect((await fetch(`${broker.url}/api/v1/access`, { headers: { cookie } })).status).toBe(200);
     // Refusals alone would pass too. A few operations need a second broker, a password or dead letters.
     const succeeded = new Set(readFileSync(join(broker.folder.path, "successes"), "utf8").trim().split("\n"));
-    expect(succeeded.size).toBeGreaterThan(0.8 * listOperations(await broker.must("GET", "/openapi.json")).length);
+    expect(succeeded.size).toBeGreaterThan(0.8 * operations.length);
   },
   TIMEOUT_MS,
 );

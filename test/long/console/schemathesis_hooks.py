@@ -9,6 +9,7 @@ BEYOND_SCHEMA = {
     "invalid-scope": "each role needs and takes other resources",
     "invalid-quota": "an address has other quotas than a client, and must be an IP address",
     "invalid-config": "each setting has its own values",
+    "invalid-topic-exception": "internal topics cannot be written, and some names are reserved",
     "invalid-partitions": "the new count must be above the present one",
     "policy-violation": "the cluster limits the partitions that one request creates",
     "offset-out-of-range": "the valid offsets depend on the partition",
@@ -32,6 +33,11 @@ def after_load_schema(context, schema):
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
+    # Schemathesis takes names from earlier answers. It must not delete or throttle its own user.
+    if case.path.startswith("/access/") and isinstance(case.body, dict):
+        for part, field in ((case.body, "name"), (case.body.get("entity"), "user")):
+            if isinstance(part, dict) and part.get(field) == "root":
+                part[field] = "spare"
     # A valid wait is shortened. An invalid one is left as it is.
     wait = str((case.query or {}).get("waitMs", "")) if isinstance(case.query, dict) else ""
     if wait.isascii() and wait.isdigit() and 20 < int(wait) <= 30_000:
