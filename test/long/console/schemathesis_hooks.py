@@ -22,6 +22,8 @@ BEYOND_SCHEMA = {
     "invalid-sequence": "the two headers need each other, and a partition",
 }
 
+INTERNAL_TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state")
+
 # The other operations need this topic and this group.
 KEPT = {"topic": "orders", "group": "billing"}
 
@@ -64,6 +66,9 @@ def filter_failure(context, failure, case, response):
     if isinstance(failure, IgnoredAuth):
         return "got `429 " not in failure.message or "invalid credentials" not in failure.message
     if isinstance(failure, RejectedPositiveData) and response.content.startswith(b"{"):
+        # An internal topic has a valid name, and cannot be forked, grown or deleted.
+        if case.method.upper() != "GET" and (case.path_parameters or {}).get("topic") in INTERNAL_TOPICS:
+            return False
         problem = response.json()
         # The pattern of a 64-bit integer allows 19 digits, and its description has the exact bound.
         return problem["code"] not in BEYOND_SCHEMA and not problem["message"].endswith("does not fit into 64 bits")
