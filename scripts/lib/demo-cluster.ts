@@ -106,7 +106,7 @@ export class DemoCluster {
         "node.id": `${index + 1}`,
         "broker.rack": zone,
         listeners: `SASL_PLAINTEXT://127.0.0.1:${kafkaPort}`,
-        wal: `file:${folder}/wal-${index + 1}?size=128MiB`,
+        wal: `file:wal-${index + 1}?size=128MiB`,
         "cluster.brokers": "many",
         "sasl.enabled.mechanisms": "SCRAM-SHA-512",
         "authorizer.class.name": STANDARD_AUTHORIZER,

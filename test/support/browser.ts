@@ -14,7 +14,6 @@ export const browserMissing = hasWeir ? "chromium is not on the PATH" : weirMiss
 
 const FLAGS = [
   "--disable-gpu",
-  "--disable-lcd-text",
   "--disable-quic",
   "--no-first-run",
   "--disable-background-networking",

@@ -69,7 +69,13 @@ export function TimeChart(props: TimeChartProps) {
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const [pointed, setPointed] = useState<number>();
-  const data = [timesMs, ...series.map(({ values }) => values)] as uPlot.AlignedData;
+  // A history of a few minutes fills the chart too.
+  const first = Math.max(
+    0,
+    timesMs.findIndex((_, index) => series.some(({ values }) => values[index] !== null)),
+  );
+  const columns = [timesMs, ...series.map(({ values }) => values)];
+  const data = columns.map((column) => column.slice(first)) as uPlot.AlignedData;
   useEffect(() => {
     const element = holder.current!;
     const hooks = { setCursor: [({ cursor }: uPlot) => setPointed(cursor.idx ?? undefined)] };
@@ -82,20 +88,20 @@ export function TimeChart(props: TimeChartProps) {
       made.destroy();
     };
   }, [theme.value, isSystemDark.value, series.length, height]);
-  useEffect(() => plot.current?.setData(data), data);
+  useEffect(() => plot.current?.setData(data), columns);
   const hasLine = series.some(({ values }) => values.some((value, index) => value !== null && (values[index - 1] ?? null) !== null));
   return (
     <figure class="chart" aria-label={label}>
       <figcaption>
         {series.map(({ label, values }, index) => {
-          const value = values[pointed ?? values.length - 1] ?? null;
+          const value = values[pointed === undefined ? values.length - 1 : first + pointed] ?? null;
           return (
             <span key={label} class={`legend series-${index}`}>
               {label} <b>{value === null ? UNKNOWN : format(value)}</b>
             </span>
           );
         })}
-        {pointed !== undefined && <span class="chart-time">{formatTime(timesMs[pointed]).slice(11)}</span>}
+        {pointed !== undefined && <span class="chart-time">{formatTime(timesMs[first + pointed]).slice(11)}</span>}
       </figcaption>
       <div ref={holder} class={hasLine ? "plot" : "plot blank"} style={{ height: `${height}px` }} />
       {!hasLine && <p class="chart-note">No measurements yet</p>}

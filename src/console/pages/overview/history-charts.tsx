@@ -1,23 +1,12 @@
 /** Throughput and latency of up to the last hour. */
 import type { History } from "../../api/figures/figure-schemas.ts";
-import { Await, api, Card, formatByteRate, formatDuration, TimeChart, useLoad } from "../kit/kit.ts";
+import { Await, Card, formatByteRate, formatDuration, TimeChart, useApi } from "../kit/kit.ts";
 
 /** The brokers add a point this often. */
 const STEP_MS = 10_000;
 
-/** Brokers that started a few minutes ago fill the chart with those minutes. */
-function trim(history: History): History {
-  const first = Math.max(
-    0,
-    history.producedBytes.findIndex((value) => value !== null),
-  );
-  return Object.fromEntries(
-    Object.entries(history).map(([name, value]) => [name, Array.isArray(value) && name !== "missing" ? value.slice(first) : value]),
-  ) as History;
-}
-
 export function HistoryCharts() {
-  const loaded = useLoad(async (signal) => trim(await api<History>("/cluster/history", { signal })), [], STEP_MS);
+  const loaded = useApi<History>("/cluster/history", { refreshMs: STEP_MS });
   return (
     <Await loaded={loaded}>
       {({ timesMs, producedBytes, fetchedBytes, produceP50Ms, produceP99Ms }) => (
