@@ -1,4 +1,5 @@
 /** The routes that write records. `access/admission.ts` has bounded the body and charged its memory. */
+import { isUtf8 } from "node:buffer";
 import { createRoute } from "@hono/zod-openapi";
 import { Turns } from "../../../base/turns.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
@@ -71,6 +72,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const topic = (await kafka.retrying(() => kafka.topics([context.req.valid("param").topic])))[0]!;
     const query = context.req.valid("query");
     const headers = context.req.valid("header");
+    expectTextQuery(context.req.url);
     const shared = readShared(query, headers, context.req.raw.headers);
     const sequence = readSequence(headers);
     if ((context.req.header("content-encoding") ?? "identity") !== "identity")
@@ -94,6 +96,16 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const { status, code, message, headers: more } = toProblem(writer.failure, services);
     return context.json({ code, message, records: writer.outcomes }, (STATUSES[code] ?? status) as 400, more);
   });
+}
+
+/** The router leaves escapes that are not UTF-8 as they are, so the key `%FF` would be stored as three characters. */
+function expectTextQuery(url: string): void {
+  for (const [escapes] of new URL(url).search.matchAll(/(?:%[\da-f]{2})+/gi)) {
+    if (isUtf8(Buffer.from(escapes.replaceAll("%", ""), "hex"))) continue;
+    throw new ApiProblem(400, "invalid-request", "the query is not UTF-8", {
+      remedy: `send other bytes as keyBase64 or valueBase64, in a body of type ${LINES_TYPE}`,
+    });
+  }
 }
 
 /** What the query and the HTTP headers say about all records. */

@@ -50,6 +50,7 @@ check("KafkaJS reads the bytes that were posted, and puts keys into the same par
     await http.post("in", '[{"value":1e400}, {"value":"text"}]', "key=k%C3%A4", { "content-type": "application/vnd.weir.records+json" }),
   ];
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
+  for (const query of ["key=%FF%00", "header=a:%E4"]) expect((await http.post("in", "x", query)).status).toBe(400);
   const messages: KafkaMessage[] = [];
   const all = Promise.withResolvers<void>();
   const consumer = kafka.consumer({ groupId: "in", maxWaitTimeInMs: 20 });
