@@ -7,6 +7,7 @@ import { messageOf, Trouble } from "../base/trouble.ts";
 import { type Lease, NO_LEASE } from "../cluster/lease.ts";
 import type { Config, ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
+import type { StopGate } from "../console/access/stop-gate.ts";
 import type { HttpServer } from "../console/http-listener.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
@@ -26,6 +27,9 @@ import type { Mirror } from "./wire-mirror.ts";
 import type { Security } from "./wire-security.ts";
 import type { Sides } from "./wire-sides.ts";
 import type { World } from "./world.ts";
+
+/** For the changes that are open at the HTTP API when the broker stops. */
+const HTTP_CHANGES_MS = 2_000;
 
 export interface BrokerParts {
   readonly config: Config;
@@ -48,6 +52,7 @@ export interface BrokerParts {
   readonly relay: Relay | undefined;
   readonly server: KafkaServer;
   readonly http: HttpServer | undefined;
+  readonly stopGate: StopGate;
   readonly handlers: readonly ApiHandler[];
 }
 
@@ -200,7 +205,9 @@ export class Broker {
       deadline.resolve("late");
     });
     const work = async (): Promise<"done"> => {
-      const hasLeft = await cluster.depart(plannedMs * OTHERS_SHARE, relay?.drain(plannedMs * OTHERS_SHARE));
+      const endVisits = http && (() => this.parts.stopGate.close(Math.min(HTTP_CHANGES_MS, plannedMs / 10)));
+      const hasLeft = await cluster.depart(plannedMs * OTHERS_SHARE, relay?.drain(plannedMs * OTHERS_SHARE), endVisits);
+      if (endVisits !== undefined) await endVisits();
       // The others are about to refuse us.
       if (hasLeft) await peers.close();
       // Members that wait for a rebalance would hold up the drain: they are told to look for another coordinator.

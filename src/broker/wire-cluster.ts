@@ -92,7 +92,7 @@ export interface Cluster {
    * Hands all partitions over to other brokers, and waits up to `withinMs` until no WAL depends on a copy here. Takeovers stop then.
    * `drain.linger.ms` ends within that time too. It does not leave before `whenRelayed`. True: this broker has left the cluster.
    */
-  depart(withinMs: number, whenRelayed?: Promise<void>): Promise<boolean>;
+  depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>): Promise<boolean>;
   /** Stops takeovers, balancing and moves. */
   close(): void;
 }
@@ -149,14 +149,14 @@ export function wireCluster({ config, world, metadata, peers, isShared, membersh
       return difference === undefined ? [] : [`the brokers of the cluster do not check their clients alike: ${difference}`];
     },
     beginDrain,
-    depart(withinMs, whenRelayed) {
+    depart(withinMs, whenRelayed, beforeLeaving) {
       // An owner may be dead, and only its holder can take it over.
       const whenReleased = releaseCopies({ metadata, holder, nodeId, clock, logger }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);
       const underWay = Promise.all([leaving.close(), moves.whenBatchEnds]);
       const linger = { forMs: config.getNumber("drain.linger.ms"), untilMs: clock.monotonicMs() + withinMs };
-      return turns.takeNow(depart({ ...giver, whenReleased, underWay, linger, clock }));
+      return turns.takeNow(depart({ ...giver, whenReleased, underWay, linger, beforeLeaving, clock }));
     },
     close() {
       membership.close();

@@ -2,7 +2,8 @@
 import { stackOf } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import { readConsoleAccess } from "../config/security/console-access.ts";
-import { answerRefusal, CONSOLE_OFF, STOPPING } from "../console/access/refusal.ts";
+import { answerRefusal, CONSOLE_OFF } from "../console/access/refusal.ts";
+import type { StopGate } from "../console/access/stop-gate.ts";
 import type { ConsoleServices } from "../console/console-services.ts";
 import type { HttpHandler } from "../console/http-listener.ts";
 import { serveVisits } from "../console/visits/serve-visits.ts";
@@ -21,28 +22,29 @@ export interface ConsoleInputs {
   readonly peers: PeerNetwork;
   readonly server: KafkaServer;
   readonly security: Security;
+  readonly stopGate: StopGate;
 }
 
 /** The console's code is loaded for its first visitor, so a broker without one starts as fast and stays as small. */
-export function wireConsole({ config, world, metadata, peers, server, security }: ConsoleInputs): HttpHandler {
+export function wireConsole({ config, world, metadata, peers, server, security, stopGate }: ConsoleInputs): HttpHandler {
   const accept: AcceptVisitor = (connection, principal) => server.acceptVisitor(connection, principal);
   serveVisits(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, authorizer: security.authorizer };
   if (readConsoleAccess(config).mode === "off") return (request) => answerRefusal(request, CONSOLE_OFF);
   const load = async (): Promise<HttpHandler> => {
-    const { failures, mechanisms, closed } = server;
+    const { failures, mechanisms } = server;
     const authenticator = makeAuthenticator(config, { ...world, failures, onLogin: (host) => failures.countSuccess(host) });
     enableHttpLogins(authenticator, { ...security, config, metadata, mechanisms });
     const { makeConsoleApp } = await import("../console/console-app.ts");
-    return makeConsoleApp(services, { authenticator, credentials: security.credentials }, closed);
+    return makeConsoleApp(services, { authenticator, credentials: security.credentials }, stopGate.closed);
   };
   let app: Promise<HttpHandler> | undefined;
-  return async (request, caller) => {
-    if (server.closed.aborted) return answerRefusal(request, STOPPING);
+  const answer = async (...[request, caller]: Parameters<HttpHandler>): Promise<Response> => {
     app ??= load().catch((error: unknown) => {
       world.logger.error("request.failed", "the console cannot be loaded", { error: stackOf(error) });
       throw error;
     });
     return (await app)(request, caller);
   };
+  return (request, caller) => stopGate.pass(request, () => answer(request, caller));
 }

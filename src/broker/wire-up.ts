@@ -18,6 +18,7 @@ import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
+import { StopGate } from "../console/access/stop-gate.ts";
 import type { HttpAuthenticator } from "../console/http-authenticator.ts";
 import type { HttpHandler } from "../console/http-listener.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -209,8 +210,9 @@ export async function buildBroker(startConfig: Config, world: World, options: St
       clusterStore,
       holder: copies.holder,
     });
-    consoleApp = wireConsole({ ...shared, security: services.security });
-    started = new Broker({ ...shared, ...services, store, http, lease, sides, mirror });
+    const stopGate = new StopGate(world.clock, server.closed);
+    consoleApp = wireConsole({ ...shared, security: services.security, stopGate });
+    started = new Broker({ ...shared, ...services, store, http, stopGate, lease, sides, mirror });
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
     await started.start({
       version,

@@ -35,6 +35,8 @@ export interface DepartureOptions extends Giver {
   /** The empty broker sends its clients to the others for so long, but not beyond that time of the monotonic clock. */
   readonly linger: { readonly forMs: number; readonly untilMs: number };
   readonly clock: Clock;
+  /** Ends the work that needs the other brokers. They refuse a broker that has left. */
+  readonly beforeLeaving?: (() => Promise<void>) | undefined;
 }
 
 export interface ReleaseOptions extends Pick<DepartureOptions, "metadata" | "nodeId" | "clock" | "logger"> {
@@ -59,6 +61,7 @@ export async function depart(options: DepartureOptions): Promise<boolean> {
       await handOverAll(options, () => true);
       await linger(options);
       if (!(await whenReleased)) break;
+      if (options.beforeLeaving !== undefined && isEmpty(options)) await options.beforeLeaving();
       if (isEmpty(options) && (await metadata.leave("drained")) === undefined) return true;
     }
   } catch (error) {

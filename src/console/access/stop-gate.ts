@@ -1,0 +1,48 @@
+/** Ends the console's work when the broker stops. A change that is cut off would leave its caller without the outcome. */
+import type { Clock } from "../../base/clock.ts";
+import { answerRefusal, STOPPING } from "./refusal.ts";
+
+export class StopGate {
+  /** Aborts when no more requests are taken. */
+  readonly closed: AbortSignal;
+  readonly #clock: Clock;
+  readonly #closing = new AbortController();
+  readonly #changes = new Set<Promise<Response>>();
+  #finished: Promise<void> | undefined;
+
+  constructor(clock: Clock, serverClosed: AbortSignal) {
+    this.#clock = clock;
+    this.closed = AbortSignal.any([serverClosed, this.#closing.signal]);
+  }
+
+  async pass(request: Request, answer: () => Promise<Response>): Promise<Response> {
+    if (this.closed.aborted) return answerRefusal(request, STOPPING);
+    const answered = answer();
+    const refused = Promise.withResolvers<Response>();
+    const refuse = (): void => refused.resolve(answerRefusal(request, STOPPING));
+    // A read may be a long poll, and can be repeated at another broker.
+    if (request.method === "GET" || request.method === "HEAD") this.closed.addEventListener("abort", refuse);
+    else this.#changes.add(answered);
+    try {
+      return await Promise.race([answered, refused.promise]);
+    } finally {
+      this.closed.removeEventListener("abort", refuse);
+      this.#changes.delete(answered);
+    }
+  }
+
+  /** Resolves when the open changes are answered, or `withinMs` after the first call. */
+  close(withinMs: number): Promise<void> {
+    this.#finished ??= this.#finish(withinMs);
+    return this.#finished;
+  }
+
+  async #finish(withinMs: number): Promise<void> {
+    this.#closing.abort();
+    if (this.#changes.size === 0) return;
+    const late = Promise.withResolvers<void>();
+    const timer = this.#clock.schedule(withinMs, late.resolve);
+    await Promise.race([Promise.allSettled(this.#changes), late.promise]);
+    timer.cancel();
+  }
+}
