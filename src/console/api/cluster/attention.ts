@@ -38,8 +38,11 @@ export function judgeCluster({ offlinePartitions, missing, cluster }: ClusterFac
   if (cluster === undefined) return { attention, health: { status: "unknown", reasons: attention.map(({ message }) => message) } };
   for (const broker of cluster.brokers) {
     const note = noteOf(broker.id);
-    judgeBroker(broker, note);
-    judgeVitals(broker.id, cluster.vitals.get(broker.id), note);
+    const vitals = cluster.vitals.get(broker.id);
+    // The broker's own warning says the same, with its reason.
+    const isWarnedOf = vitals?.warnings.some((warning) => warning.includes("the WAL is mirrored to")) === true;
+    judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
+    judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
     if (reason !== undefined) note("info", "figures-partial", `The figures lack broker ${broker.id}: ${reason}.`);
   }

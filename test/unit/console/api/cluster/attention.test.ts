@@ -24,3 +24,8 @@ test("the most severe finding comes first, and decides the health", () => {
   const dead = { state: "silent", takeover: { phase: "evacuating", by: 2, attempt: 1 }, waiting: [{ walId: "w", partitions: 3 }] } as const;
   expect(judge(dead, {}, { offlinePartitions: 3 })).toBe("unhealthy partitions-offline broker-silent wal-awaited takeover");
 });
+
+test("a degraded mirror of which its broker warns is listed once", () => {
+  const warnings = ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone"];
+  expect(judge({ degraded: "it uses the bucket" }, { warnings })).toBe("degraded broker-warning");
+});
