@@ -1,6 +1,7 @@
 """What Schemathesis cannot know from the OpenAPI document. No check is switched off."""
 
 import schemathesis
+from schemathesis.core.failures import AcceptedNegativeData
 from schemathesis.openapi.checks import IgnoredAuth, RejectedPositiveData
 
 # A request can fit its schema and still be wrong. Only these codes may refuse it.
@@ -62,6 +63,9 @@ def filter_failure(context, failure, case, response):
     # The runtime refuses a longer head before any route sees it, as the document says. No schema can bound the sum of all parameters.
     if response.status_code == 431:
         return len(response.request.url) + sum(len(name) + len(value) + 4 for name, value in response.request.headers.items()) < 16_000
+    # Status 413 refuses an invalid body too, but is not in this check's list.
+    if isinstance(failure, AcceptedNegativeData):
+        return response.status_code != 413
     # This check tries many wrong passwords, and so meets the ban of its address. That is a refusal too.
     if isinstance(failure, IgnoredAuth):
         return "got `429 " not in failure.message or "invalid credentials" not in failure.message
