@@ -218,7 +218,8 @@ export class Broker {
       waiters.drain();
       await answered;
       relay?.close();
-      await Promise.all([storage.flushToObjects(abort.signal), relay?.writer.deleteAll()]);
+      // A broker that has left can commit nothing. What its WAL still holds is of deleted topics.
+      await Promise.all([hasLeft ? undefined : storage.flushToObjects(abort.signal), relay?.writer.deleteAll()]);
       recovered.close();
       partitions.close();
       await storage.close();

@@ -41,3 +41,19 @@ testIf(hasWeir, weirMissing)(
   },
   60_000,
 );
+
+testIf(hasWeir, weirMissing)(
+  "a broker whose WAL holds records of a deleted topic leaves without an error, and comes back",
+  async () => {
+    await using cluster = await LocalBrokers.start([1, 2]);
+    const http = new HttpRecords(cluster.get(2));
+    await cluster.post(2, "/topics", { name: "gone", partitions: 4 });
+    const records = [0, 1, 2, 3].map((partition) => ({ partition, value: "x" }));
+    expect((await http.postLines("gone", records)).status).toBe(200);
+    expect((await http.fetch("/topics/gone", {}, { method: "DELETE" })).ok).toBe(true);
+    expect(await cluster.get(2).stop()).toBe(0);
+    await cluster.add(2);
+    expect(await cluster.get(2).stop()).toBe(0);
+  },
+  60_000,
+);
