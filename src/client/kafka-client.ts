@@ -23,6 +23,8 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly retries: number;
   /** For so long after the first failure, a leader or coordinator that is away is tried again beyond `retries`. */
   readonly takeoverWaitMs?: number;
+  /** So long after the first failure, a broker that does not answer is given up, also if tries are left. */
+  readonly silenceMs?: number;
   /** Before the second try; doubles up to `MAX_PAUSE_MS`. */
   readonly retryBackoffMs: number;
   /** When it aborts, the connections are closed and nothing is tried again. */
@@ -69,7 +71,7 @@ export class KafkaClient {
 
   /** Runs `body` again while it rejects with a retryable Trouble; `metadata.refresh` in between is the body's own. */
   async retrying<T>(body: () => Promise<T>): Promise<T> {
-    const { clock, random, retries, retryBackoffMs, takeoverWaitMs = 0 } = this.options;
+    const { clock, random, retries, retryBackoffMs, takeoverWaitMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.options;
     const backoff: Backoff = { firstPauseMs: retryBackoffMs, maxPauseMs: MAX_PAUSE_MS, shares: [0.8, 1.2] };
     let firstFailureMs: number | undefined;
     for (let tries = 1; ; tries++) {
@@ -79,6 +81,7 @@ export class KafkaClient {
         if (!(error instanceof Trouble) || !error.retryable || this.options.signal?.aborted === true) throw error;
         firstFailureMs ??= clock.monotonicMs();
         const awaitsTakeover = isEndedByTakeover(error) && clock.monotonicMs() - firstFailureMs < takeoverWaitMs;
+        if (error.code === "broker-unreachable" && clock.monotonicMs() - firstFailureMs >= silenceMs) throw error;
         if (tries > retries && !awaitsTakeover) throw error;
         await clock.sleep(drawPauseMs(backoff, tries, random));
       }

@@ -45,8 +45,15 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
   if (error instanceof Trouble && error.code === "broker-unreachable") {
     // The client's own words suspect the settings of a listener, which a visitor does not use.
     const who = /\bbroker \d+/.exec(nameVisitedBrokers(error.message))?.[0] ?? "a broker";
-    const remedy = "try again; if that broker serves Kafka clients, it runs a release without the HTTP API and needs an upgrade";
+    const remedy = error.message.includes("no answer within")
+      ? "the broker may be waiting for the object store: see the cluster's health. A change can still take effect"
+      : "try again; if that broker serves Kafka clients, it runs a release without the HTTP API and needs an upgrade";
     return new ApiProblem(503, error.code, `${who} does not answer`, { remedy });
+  }
+  if (error instanceof Trouble && error.code === "not-leader-or-follower") {
+    // Kafka's sentence for it is about a client that has asked the wrong broker.
+    const message = `${error.message.split(": ")[0]}: the partition is not served now`;
+    return new ApiProblem(503, error.code, message, { remedy: "try again; the cluster's health says what the brokers wait for" });
   }
   if (error instanceof Trouble) {
     // The remedies of the client name options of the command line.

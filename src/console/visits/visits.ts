@@ -56,6 +56,7 @@ export class Visits {
       retries: 3,
       retryBackoffMs: 50,
       takeoverWaitMs: TAKEOVER_MS,
+      silenceMs: TAKEOVER_MS,
       signal,
     });
   }

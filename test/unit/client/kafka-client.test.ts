@@ -8,11 +8,11 @@ import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 /** Whether a command succeeds when its requests fail for so long. */
-async function outlasts(trouble: Trouble, failingMs: number): Promise<boolean> {
+async function outlasts(trouble: Trouble, failingMs: number, more: { silenceMs?: number } = {}): Promise<boolean> {
   const clock = new ManualClock();
   const client = new KafkaClient({
     ...{ clock, random: new SystemRandom(), transport: {} as Transport, bootstrap: [], clientId: "test", softwareVersion: "1" },
-    ...{ connectTimeoutMs: 1, requestTimeoutMs: 1, retries: 2, retryBackoffMs: 100, takeoverWaitMs: 6_000 },
+    ...{ connectTimeoutMs: 1, requestTimeoutMs: 1, retries: 2, retryBackoffMs: 100, takeoverWaitMs: 6_000, ...more },
   });
   const endMs = clock.monotonicMs() + failingMs;
   const outcome = client.retrying(async () => clock.monotonicMs() >= endMs || Promise.reject(trouble)).catch(() => false);
@@ -31,4 +31,10 @@ test("a command outlasts the takeover of a leader, but does not wait for ever", 
 
 test("a bootstrap server that refuses connections is given up after the retries", async () => {
   expect(await outlasts(refused, 1_000)).toBe(false);
+});
+
+test("silenceMs ends the tries at a broker that does not answer, and no others", async () => {
+  expect(await outlasts(refused, 200)).toBe(true);
+  expect(await outlasts(refused, 200, { silenceMs: 50 })).toBe(false);
+  expect(await outlasts(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, "orders-0"), 200, { silenceMs: 50 })).toBe(true);
 });
