@@ -110,7 +110,7 @@ testIf(hasWeir, weirMissing)(
       expect(weir.errorOutput()).toBe("");
       // Each line says whose it is, and is whole.
       const lines = weir.log().trim().split("\n");
-      for (const line of lines) expect(line).toMatch(/^\S+Z (?:INFO|WARN) (?:supervisor\.|.* broker=[123] )/);
+      for (const line of lines) expect(line).toMatch(/^\S+Z (?:INFO|WARN) (?:supervisor\.|.* broker=[123](?: |$))/);
       expect(lines.filter((line) => line.includes(" broker.stopped "))).toHaveLength(BROKERS);
     }
   },
