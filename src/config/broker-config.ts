@@ -17,8 +17,8 @@ import type {
 } from "./config.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
-import { checkConsoleHosts } from "./security/console-access.ts";
 import { namesRemoteSide, parseObjectStore, parseWal, parseWalSides, splitWal } from "./places.ts";
+import { checkConsoleHosts } from "./security/console-access.ts";
 import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";

@@ -14,7 +14,8 @@ let clock: ManualClock;
 let credentials: CredentialStore;
 let cookie: string;
 
-const newBroker = (seed: number) => new SessionCookies({ clock, credentials, random: new SeededRandom(seed), hasher: new PasswordHasher() });
+const newBroker = (seed: number) =>
+  new SessionCookies({ clock, credentials, random: new SeededRandom(seed), hasher: new PasswordHasher() });
 
 async function setPassword(user: string, password: string, mechanism: ScramMechanism = SHA512): Promise<void> {
   const saltedPassword = await saltPassword(mechanism, password, SALT, 2);
