@@ -54,7 +54,7 @@ const shown = (page: Page, selector: string, text: string) =>
     look();
   })`);
 
-const LARGEST_TOPIC = options.only === "topics" ? "wide" : "large";
+const [FIRST_TOPIC, LARGEST_TOPIC] = options.only === "topics" ? ["team-0-", "wide"] : ["large", "large"];
 
 const PARTS: Readonly<Record<string, Part>> = {
   topics: {
@@ -78,7 +78,7 @@ const PARTS: Readonly<Record<string, Part>> = {
       "/topics/wide/price",
     ],
     steps: {
-      "open the list": (page) => page.goto("/topics", { waitUntil: "commit" }).then(() => shown(page, "tbody tr", "team-0-")),
+      "open the list": (page) => page.goto("/topics", { waitUntil: "commit" }).then(() => shown(page, "tbody tr", FIRST_TOPIC)),
       "sort by size": (page) => page.click("th:has-text('Size') button").then(() => shown(page, "tbody tr", LARGEST_TOPIC)),
       search: (page) => page.fill("[type=search]", "events-77").then(() => shown(page, "tbody tr", "events-77")),
       "open 5,000 partitions": (page) => page.goto("/topics/wide", { waitUntil: "commit" }).then(() => shown(page, "tbody tr", "Broker")),
