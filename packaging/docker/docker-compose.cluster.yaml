@@ -25,7 +25,6 @@ x-settings: &settings
   WEIR_WAL: "s3:"
   WEIR_LISTENERS: "HOST://:9092,INSIDE://:9094"
   WEIR_LISTENER_SECURITY_PROTOCOL_MAP: "HOST:PLAINTEXT,INSIDE:PLAINTEXT"
-  WEIR_PEER_LISTENER: ":9192"
   WEIR_HTTP_LISTENER: "0.0.0.0:8080"
   # Without a login, because the ports are published only on the host's loopback: http://127.0.0.1:8081/
   WEIR_CONSOLE_ACCESS: open
@@ -47,6 +46,8 @@ services:
       <<: *settings
       WEIR_BROKER_RACK: zone-a
       WEIR_ADVERTISED_LISTENERS: "HOST://127.0.0.1:9092,INSIDE://weir-1:9094"
+      # With an empty host, the other brokers would look for this one at the first advertised address, which is their own loopback.
+      WEIR_PEER_LISTENER: "weir-1:9192"
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:8081:8080"]
 
   weir-2:
@@ -55,6 +56,7 @@ services:
       <<: *settings
       WEIR_BROKER_RACK: zone-b
       WEIR_ADVERTISED_LISTENERS: "HOST://127.0.0.1:9093,INSIDE://weir-2:9094"
+      WEIR_PEER_LISTENER: "weir-2:9192"
     ports: ["127.0.0.1:9093:9092", "127.0.0.1:8082:8080"]
 
   weir-3:
@@ -63,6 +65,7 @@ services:
       <<: *settings
       WEIR_BROKER_RACK: zone-c
       WEIR_ADVERTISED_LISTENERS: "HOST://127.0.0.1:9094,INSIDE://weir-3:9094"
+      WEIR_PEER_LISTENER: "weir-3:9192"
     ports: ["127.0.0.1:9094:9092", "127.0.0.1:8083:8080"]
 
 volumes:

@@ -187,6 +187,10 @@ describe("the compose files", () => {
     const countBrokers = async (): Promise<number> =>
       (await hosts.weir(["cluster", "brokers", ...outside])).match(/ zone-. /g)?.length ?? 0;
     await waitUntil("three brokers are listed", async () => (await countBrokers()) === 3);
+    for (const server of ["weir-1:9094", "weir-2:9094", "weir-3:9094"]) {
+      const list = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", server]);
+      await waitUntil(`${server} reaches the others`, async () => (await list()).match(/ serving /g)?.length === 3);
+    }
     const lines = Array.from({ length: 60 }, (_, index) => `${index}`);
     await hosts.weir(["produce", "orders", "--key-separator", ":", ...outside], lines.map((line) => `${line}:${line}\n`).join(""));
     const read = async (...place: string[]) =>
