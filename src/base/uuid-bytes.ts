@@ -1,8 +1,8 @@
 /** Ids as Kafka prints them: 16 bytes as 22 characters of base64url. */
 
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+export const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 /** By character code. -1: not in the alphabet. */
-const DIGITS = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.indexOf(String.fromCharCode(code)));
+const DIGITS = Int8Array.from({ length: 128 }, (_, code) => BASE64URL_DIGITS.indexOf(String.fromCharCode(code)));
 
 /** Writes the 16 bytes of `id` at `at`. False: it is no id. `Buffer.write` takes several times as long, and each batch needs this. */
 export function writeUuidBytes(target: Uint8Array, at: number, id: string): boolean {

@@ -1,6 +1,8 @@
 /** Puts finished blocks and checkpoints together into one segment object (format: `segment-format.ts`). Pure; does no IO. */
+
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { BASE64URL_DIGITS } from "../../base/uuid-bytes.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { setInt64, setUint64 } from "./integers.ts";
 import * as format from "./segment-format.ts";
@@ -33,8 +35,6 @@ export function indexBytes(streamCount: number, blockCount: number): number {
 export function segmentBytes(streamCount: number, blockCount: number, storedBytes: number, checkpointBytes: number): number {
   return format.HEADER_BYTES + storedBytes + checkpointBytes + indexBytes(streamCount, blockCount) + format.FOOTER_BYTES;
 }
-
-const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /** Streams in the order in which an object holds them. */
 export function compareStreams(a: StreamId, b: StreamId): number {
