@@ -27,6 +27,7 @@ import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../se
 import type { SegmentIndex } from "../segment/segment-index.ts";
 import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
+import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { DamagedSource, hasYielded, joinBlocks, type TrimBatch } from "./block-joiner.ts";
@@ -84,6 +85,11 @@ interface Output {
   readonly hasYielded: boolean;
 }
 
+interface OffsetSpan {
+  readonly baseOffset: number;
+  readonly endOffset: number;
+}
+
 interface Pass {
   readonly indexes: ReadonlyMap<string, SegmentIndex>;
   readonly signal: AbortSignal;
@@ -109,6 +115,10 @@ export class Merger {
   #damageClearedMs: number;
   /** By the token of a stream's ranges, so that unchanged streams are not walked again. */
   readonly #unmergedKeys = new WeakMap<object, readonly string[]>();
+  /** By the same token: the offsets from the stream's first large range to its last one. */
+  readonly #largeSpans = new WeakMap<object, OffsetSpan>();
+  /** By object, as far as indexes were read: whether it holds several streams. */
+  readonly #isShared = new Map<string, boolean>();
   readonly #mergedObjects: Counter;
   readonly #mergedBytes: Counter;
 
@@ -127,6 +137,40 @@ export class Merger {
 
   get objectBytes(): number {
     return this.#options.objectBytes;
+  }
+
+  get largeBytes(): number {
+    return findLargeBytes(this.#options.objectBytes);
+  }
+
+  isLarge(range: CommittedRange): boolean {
+    return range.sizeBytes >= this.largeBytes;
+  }
+
+  /**
+   * Whether merging is done with the range. It is large, or it lies between large ones and is alone in its object. A large range may still
+   * share its object, and is then copied once.
+   */
+  isFinal(stream: StreamId, range: CommittedRange): boolean {
+    if (this.isLarge(range)) return true;
+    const { objectKey } = range;
+    if (!this.isEnclosed(stream, range) || this.isSmall(objectKey)) return false;
+    // Forks add references, so the index is the better witness.
+    const ownReferences = this.#options.ranges.getCheckpoint(stream)?.objectKey === objectKey ? 2 : 1;
+    return !(this.#isShared.get(objectKey) ?? this.#options.replacements.describeObject(objectKey)?.references !== ownReferences);
+  }
+
+  /** The stream has large ranges before and behind it. */
+  isEnclosed(stream: StreamId, { baseOffset, endOffset }: OffsetSpan): boolean {
+    const { ranges } = this.#options;
+    const token = ranges.getRangesToken?.(stream);
+    let span = token && this.#largeSpans.get(token);
+    if (span === undefined) {
+      const large = ranges.getRanges(stream).filter((range) => this.isLarge(range));
+      span = { baseOffset: large[0]?.baseOffset ?? 0, endOffset: large.at(-1)?.endOffset ?? 0 };
+      if (token !== undefined) this.#largeSpans.set(token, span);
+    }
+    return baseOffset > span.baseOffset && endOffset < span.endOffset;
   }
 
   /** False: the stream's part of the object has been found damaged. */

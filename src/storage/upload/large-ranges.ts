@@ -1,0 +1,8 @@
+/** A *large* range has an object of its own, and is not merged again (decision 0028). Its size counts before Weir's compression. */
+
+const LARGE_RANGE_BYTES = 8 * 1024 * 1024;
+
+/** From this size on a range is large. It shrinks with the objects. */
+export function findLargeBytes(uploadSizeBytes: number): number {
+  return Math.min(LARGE_RANGE_BYTES, Math.ceil(uploadSizeBytes / 8));
+}
