@@ -27,6 +27,8 @@ import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { BrokerState, WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
+import type { PageMember } from "../metadata/pages/page-members.ts";
+import type { PageReader } from "../metadata/pages/page-reader.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type {
   CommittedRangesPort,
@@ -41,7 +43,7 @@ import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
-import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } from "./changes.ts";
+import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause, PagedRun, WrittenPage } from "./changes.ts";
 import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-link.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
@@ -50,6 +52,7 @@ import type { Loads } from "./placement.ts";
 
 export interface BrokerMetadataDependencies {
   readonly log: MetadataLog;
+  readonly pages: PageReader;
   readonly channel: BrokerChannel;
   readonly relay: Relay;
   readonly controller: Controller;
@@ -70,6 +73,7 @@ const SIGN_OFF_WITHIN_MS = 2_000;
 
 export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, ObjectReplacementPort {
   readonly committedRanges: CommittedRangesPort;
+  readonly pages: PageReader;
   /** Passes a request of this broker's evacuator to the controller. */
   readonly relay: Relay;
   /** `close` has recorded the stop. */
@@ -86,7 +90,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     const { log, channel, controller } = dependencies;
     this.#deps = dependencies;
     this.relay = dependencies.relay;
-    this.committedRanges = new ImageCommittedRanges(log);
+    this.pages = dependencies.pages;
+    this.committedRanges = new ImageCommittedRanges(log, this.pages);
     controller.onFailed((reason) => this.#fail(reason));
     this.#keeper = new LogKeeper({
       ...dependencies,
@@ -347,6 +352,16 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     const outcome = await this.#change({ kind: "replace-ranges", ...change });
     assert(outcome.kind === "ranges" && outcome.accepted.length === replacements.length, `replacements answered with ${outcome.kind}`);
     return outcome.accepted;
+  }
+
+  /** Answers why the page was refused. */
+  pageOut(page: WrittenPage, run: PagedRun): Promise<string | undefined> {
+    return this.#ask({ kind: "page-out", ...page, ...run });
+  }
+
+  /** `stream` has a range in the page. Answers why not. */
+  pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined> {
+    return this.#ask({ kind: "page-in", objectKey, stream, members });
   }
 
   async writeOffObject(objectKey: string): Promise<void> {

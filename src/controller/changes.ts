@@ -26,6 +26,7 @@ import type {
   TopicOutcome,
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
+import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
 import type { SweepNote } from "../metadata/takeovers/sweep-notes.ts";
@@ -96,6 +97,20 @@ export type MoveCause =
 
 export type UncleanedRelease = RecordBodies["uncleaned-released"];
 
+/** A page that is in the bucket. `hash` is that of its list. */
+export interface WrittenPage {
+  readonly objectKey: string;
+  readonly sizeBytes: number;
+  readonly hash: string;
+}
+
+/** Consecutive ranges of a partition, or of a hidden fork's. */
+export interface PagedRun {
+  readonly stream: StreamId;
+  readonly baseOffset: number;
+  readonly endOffset: number;
+}
+
 export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic }
   | { readonly kind: "delete-topic"; readonly topicId: string }
@@ -122,6 +137,12 @@ export type Change =
       /** Set by log compaction. The field travels between brokers, so it keeps this name. */
       readonly cleaning?: RangeCompaction | undefined;
     }
+  /** The page takes the place of these ranges, in all forks that have them. Outcome: done. With "page-refused" the page is written off. */
+  | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
+  /** As "page-out", for objects without references. */
+  | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
+  /** `stream`: one that has a range in the page, unless the page has no references. Outcome: done. */
+  | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
   /** Steps that are gone already are passed over. Outcome: done. */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
@@ -266,6 +287,12 @@ export function estimateBytes(change: Change): number {
       return 256 + 3 * change.objectKey.length + 80 * change.replacements.length;
     case "remove-objects":
       return change.objectKeys.reduce((sum, key) => sum + key.length + 4, 64);
+    case "page-out":
+      return 384;
+    case "page-replaced":
+      return change.memberKeys.reduce((sum, key) => sum + key.length + 4, 384);
+    case "page-in":
+      return 256 + 192 * change.members.length;
     case "release-uncleaned":
       return 64 + 32 * change.releases.length;
     case "advance-log-starts":

@@ -34,6 +34,7 @@ import {
   type UncleanedRelease,
 } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
+import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
@@ -85,10 +86,13 @@ export class Evaluation implements DraftEditor {
       case "release-uncleaned":
         for (const release of change.releases) this.#releaseUncleaned(release);
         return { kind: "done" };
+      case "page-out":
+      case "page-replaced":
+        return pageOut(this, change, asker);
+      case "page-in":
+        return pageIn(this, change);
       case "write-off-object":
-        if (this.draft.getObject(change.objectKey) !== undefined) return refused("object-known", `${change.objectKey} is in the log`);
-        this.add({ type: "object-written-off", objectKey: change.objectKey, nodeId: asker.nodeId, walId: change.walId });
-        return { kind: "done" };
+        return refuseUsedKey(this, change.objectKey) ?? this.#writeOff(change, asker);
       case "remove-objects":
         return this.#removeObjects(change.objectKeys);
       case "advance-log-starts":
@@ -138,7 +142,7 @@ export class Evaluation implements DraftEditor {
   #createTopic({ topicId, topic }: Extract<Change, { kind: "create-topic" }>, asker: BrokerState): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs } = topic;
     if (this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
-    if (this.draft.getTopic(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
+    if (this.draft.getTopicOrHidden(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
     if (partitionCount < 1) return topicOutcome("invalid-partitions", "Number of partitions was set to an invalid non-positive value.");
     if (partitionCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(partitionCount);
     const { fork } = topic;
@@ -225,6 +229,8 @@ export class Evaluation implements DraftEditor {
         return refused("commit-object-known", `${objectKey} is in the log with another size or written off`);
       return { kind: "ranges", accepted: ranges.map((range) => this.#isCommitted(objectKey, range)) };
     }
+    const used = refuseUsedKey(this, objectKey);
+    if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
     // The next attempt of a takeover may read another side, which ends earlier.
     const walCommitted = this.draft.takeovers.custodies.get(walId)?.attempt === undefined ? change.walCommitted : position;
@@ -262,7 +268,8 @@ export class Evaluation implements DraftEditor {
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
     if (!allows(this.draft, "merging")) return refusedByFormat(this.draft, "merging", "Replacing ranges");
-    if (this.draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
+    const used = refuseUsedKey(this, objectKey);
+    if (used !== undefined) return used;
     const judged = replacements.map((replacement) =>
       this.#mayCompact(replacement, compaction) ? this.#judgeReplacement(replacement) : undefined,
     );
@@ -310,6 +317,7 @@ export class Evaluation implements DraftEditor {
       const ranges = partition.ranges.findExactly(baseOffset, endOffset);
       const isUnchanged = ranges?.length === objectKeys.length && ranges.every(({ object }, at) => object.key === objectKeys[at]);
       if (!isUnchanged) return undefined;
+      if (ranges.some(({ object }) => object.page !== undefined)) return undefined;
     } else if (!hasCheckpoint) return undefined;
     return { topicId, partition: index, baseOffset, endOffset, maxTimestampMs, sizeBytes, hasCheckpoint };
   }
@@ -360,9 +368,17 @@ export class Evaluation implements DraftEditor {
     return "done";
   }
 
-  /** Those that are still garbage; others are passed over. */
+  #writeOff({ objectKey, walId }: Extract<Change, { kind: "write-off-object" }>, { nodeId }: BrokerState): ChangeOutcome {
+    this.add({ type: "object-written-off", objectKey, nodeId, walId });
+    return { kind: "done" };
+  }
+
+  /** Those that are still garbage. Others are passed over, and so are pages, which must be paged in first. */
   #removeObjects(keys: readonly string[]): ChangeOutcome {
-    const objectKeys = keys.filter((key) => this.draft.getObject(key)?.references === 0);
+    const objectKeys = keys.filter((key) => {
+      const state = this.draft.getObject(key);
+      return state?.references === 0 && state.object.page === undefined;
+    });
     if (objectKeys.length > 0) this.add({ type: "objects-removed", objectKeys });
     return { kind: "done" };
   }

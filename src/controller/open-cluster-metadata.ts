@@ -18,6 +18,7 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { type FoundClusterId, readOrCreateClusterId } from "../metadata/log/cluster-id.ts";
 import { refuseGap } from "../metadata/log/gaps.ts";
 import { MetadataLog } from "../metadata/log/metadata-log.ts";
+import { PageReader } from "../metadata/pages/page-reader.ts";
 import type { Listener, MemberInfo } from "../metadata/record-parts.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -249,6 +250,7 @@ export class OpenedCluster {
     });
     return new BrokerMetadata({
       log,
+      pages: new PageReader(store, this.#options.crc32c),
       channel,
       relay: links.relay,
       controller,

@@ -30,6 +30,8 @@ export const FORMAT_LEVELS = {
   queues: 9,
   /** Weir's own `_schemas`, and topics that demand schemas, which an older release would not protect. */
   registry: 10,
+  /** Pages, settled counts and hidden forks: records from 35 on. An older release would delete the members of pages as orphans. */
+  pages: 11,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

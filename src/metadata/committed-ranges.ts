@@ -4,13 +4,17 @@ import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findForkedEnd, findSharedEnd, findSourceId } from "./edits/topic-fork.ts";
 import type { PartitionState, TopicState } from "./entities.ts";
 import type { MetadataLog } from "./log/metadata-log.ts";
+import { cutMembers, type PageMember } from "./pages/page-members.ts";
+import type { PageReader } from "./pages/page-reader.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
 
 export class ImageCommittedRanges implements CommittedRangesPort {
   readonly #log: Pick<MetadataLog, "image">;
+  readonly #pages: PageReader;
 
-  constructor(log: Pick<MetadataLog, "image">) {
+  constructor(log: Pick<MetadataLog, "image">, pages: PageReader) {
     this.#log = log;
+    this.#pages = pages;
   }
 
   findRange(stream: StreamId, offset: number): CommittedRange | undefined {
@@ -25,6 +29,14 @@ export class ImageCommittedRanges implements CommittedRangesPort {
       ranges.push(toCommittedRange(range, findStoredAs(topic, stream, range.object)));
     });
     return ranges;
+  }
+
+  async readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined> {
+    return this.#toRanges(stream, range, await this.#pages.read(range.objectKey, range.page!.hash));
+  }
+
+  getCachedPage(stream: StreamId, range: CommittedRange): readonly CommittedRange[] | undefined {
+    return this.#toRanges(stream, range, this.#pages.getCached(range.objectKey));
   }
 
   getRangesToken(stream: StreamId): object | undefined {
@@ -63,6 +75,12 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     return topic === undefined ? 0 : findCheckpointEnd(topic, partition);
   }
 
+  #toRanges(stream: StreamId, page: CommittedRange, members: readonly PageMember[] | undefined): readonly CommittedRange[] | undefined {
+    const topic = this.#topic(stream);
+    if (topic === undefined || members === undefined) return undefined;
+    return cutMembers(members, page.endOffset).map((range) => toCommittedRange(range, findStoredAs(topic, stream, range.object)));
+  }
+
   #topic({ topicId }: StreamId): TopicState | undefined {
     return this.#log.image.parts.topicsById.get(topicId);
   }
@@ -75,6 +93,7 @@ export class ImageCommittedRanges implements CommittedRangesPort {
 function toCommittedRange(range: RangeEntry, storedAs: StreamId | undefined): CommittedRange {
   const { object, baseOffset, endOffset, maxTimestampMs, sizeBytes } = range;
   const committed = { objectKey: object.key, baseOffset, endOffset, maxTimestampMs, sizeBytes };
+  if (object.page !== undefined) return { ...committed, page: object.page };
   return storedAs === undefined ? committed : { ...committed, storedAs };
 }
 

@@ -11,6 +11,7 @@
 import { type ByteReader, ByteWriter } from "./byte-codec.ts";
 import type { TopicView } from "./cluster-metadata.ts";
 import { BYTES, FLAG, I64, type Layout, list, optional, readList, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
+import { PAGE_NOTE } from "./pages/page-members.ts";
 import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, LISTENER, MEMBER, WAL_POSITION } from "./record-parts.ts";
 import { CUSTODY, SUSPICION } from "./takeovers/takeover-state.ts";
@@ -80,7 +81,13 @@ export interface TopicState extends TopicView {
   readonly partitions: readonly PartitionState[];
   /** An entity of its own. */
   readonly fork?: ForkState;
+  /** Only of a hidden fork. An entity of its own. */
+  readonly hidden?: HiddenState;
 }
+
+/** Of a fork that only keeps records for `weir topic undelete`. It has the name of its source, and nobody owns its partitions. */
+const HIDDEN = struct({ hiddenAtMs: I64, cause: STRING });
+export type HiddenState = ValueOf<typeof HIDDEN>;
 
 /** Below it, records are missing that a log which ends there would have. */
 export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
@@ -181,6 +188,9 @@ export const ENTITY = {
   custody: entity(17, CUSTODY),
   suspicion: entity(18, SUSPICION),
   removedNodeId: entity(19, VARINT),
+  /** `SegmentObject.page` */
+  page: entity(20, struct({ objectNumber: VARINT, note: PAGE_NOTE })),
+  hidden: entity(21, struct({ topicId: UUID, hidden: HIDDEN })),
 };
 
 const scratch = new ByteWriter(512);

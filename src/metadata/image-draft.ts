@@ -10,11 +10,12 @@ import { assert } from "../base/assert.ts";
 import { BrokerTable } from "./broker-table.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, type FormatFeature, formatLevelOf } from "./cluster-format.ts";
 import { addCount } from "./counts.ts";
-import type { CowMapEdit } from "./cow-map.ts";
 import { CompactionEdits } from "./edits/compaction-edits.ts";
 import { ObjectEdits } from "./edits/object-edits.ts";
+import { PageEdits } from "./edits/page-edits.ts";
 import { replaceRange } from "./edits/range-replacement.ts";
 import { findCheckpointEnd, forkFrom, forkPartition } from "./edits/topic-fork.ts";
+import { TopicTable } from "./edits/topic-table.ts";
 import { WalTable } from "./edits/wal-table.ts";
 import {
   type BrokerState,
@@ -40,7 +41,6 @@ import { undoSteps } from "./uncleaned.ts";
 export class ImageDraft {
   /** Slot that the batch will take. */
   readonly slot: number;
-  readonly changedTopicIds = new Set<string>();
   readonly #base: ImageParts;
   readonly #hash: ImageHash;
   #controller: ControllerState;
@@ -50,13 +50,11 @@ export class ImageDraft {
   readonly #wals: WalTable;
   readonly #takeovers: TakeoverTable;
   #configs: ImageParts["configs"];
-  readonly #topics: CowMapEdit<TopicState>;
-  readonly #topicIdsByName: CowMapEdit<string>;
+  readonly #topics: TopicTable;
   readonly #objects: ObjectEdits;
   readonly #compaction: CompactionEdits;
+  readonly #pages: PageEdits;
   readonly #partitionCounts: Map<string, number>;
-  /** Partition arrays that belong to this draft alone. */
-  readonly #ownedPartitions = new Map<string, PartitionState[]>();
 
   constructor(base: ClusterImage) {
     const { parts } = base;
@@ -70,11 +68,15 @@ export class ImageDraft {
     this.#wals = new WalTable(parts.wals, this.#hash);
     this.#takeovers = new TakeoverTable(parts.takeovers, this.#hash, this.slot);
     this.#configs = parts.configs;
-    this.#topics = parts.topicsById.edit();
-    this.#topicIdsByName = parts.topicIdsByName.edit();
+    this.#topics = new TopicTable(parts, this.#hash);
     this.#objects = new ObjectEdits(parts, this.#hash);
     this.#compaction = new CompactionEdits(this.#hash, this.#objects);
+    this.#pages = new PageEdits(this.#objects, this.#topics);
     this.#partitionCounts = new Map(parts.partitionCounts);
+  }
+
+  get changedTopicIds(): ReadonlySet<string> {
+    return this.#topics.changedIds;
   }
 
   get hash(): bigint {
@@ -141,7 +143,15 @@ export class ImageDraft {
   }
 
   topics(): Iterable<TopicState> {
-    return this.#topics.values();
+    return this.#topics.all();
+  }
+
+  getTopicOrHidden(topicId: string): TopicState | undefined {
+    return this.#topics.getOrHidden(topicId);
+  }
+
+  topicsAndHidden(): Iterable<TopicState> {
+    return this.#topics.allAndHidden();
   }
 
   /** Partitions that belong to the broker, whichever of its WALs they depend on. */
@@ -152,8 +162,7 @@ export class ImageDraft {
   }
 
   getTopicByName(name: string): TopicState | undefined {
-    const topicId = this.#topicIdsByName.get(name);
-    return topicId === undefined ? undefined : this.#topics.get(topicId);
+    return this.#topics.getByName(name);
   }
 
   getObject(key: string): ObjectState | undefined {
@@ -174,8 +183,7 @@ export class ImageDraft {
       wals: this.#wals.byId,
       takeovers: this.#takeovers.state,
       configs: this.#configs,
-      topicsById: this.#topics.done(),
-      topicIdsByName: this.#topicIdsByName.done(),
+      ...this.#topics.done(),
       ...this.#objects.done(),
       partitionCounts: this.#partitionCounts,
     });
@@ -208,7 +216,7 @@ export class ImageDraft {
         this.#commitObject(record);
         return;
       case "objects-removed":
-        for (const key of record.objectKeys) this.#objects.remove(key);
+        for (const key of record.objectKeys) this.#removeObject(key);
         return;
       case "object-written-off":
         assert(this.#objects.get(record.objectKey) === undefined, `object ${record.objectKey} is written off and known`);
@@ -268,6 +276,15 @@ export class ImageDraft {
       case "topic-restored":
         this.#forkTopic(record, record.type === "topic-restored");
         return;
+      case "ranges-paged":
+        this.#pages.takeRanges(this.#addPage(record), record);
+        return;
+      case "replaced-paged":
+        this.#pages.takeReplaced(this.#addPage(record), record);
+        return;
+      case "paged-in":
+        this.#pages.pageIn(record);
+        return;
       default:
         this.#applyTakeoverRecord(record);
     }
@@ -287,7 +304,7 @@ export class ImageDraft {
     this.#takeovers.closeSuspicion(nodeId);
     // Its partitions may have come online or gone offline.
     for (const topic of this.#base.topicsById.values()) {
-      if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.changedTopicIds.add(topic.topicId);
+      if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.#topics.changedIds.add(topic.topicId);
     }
   }
 
@@ -318,80 +335,55 @@ export class ImageDraft {
 
   #createTopic(record: RecordBodies["topic-created"]): void {
     const { topicId, name, replicationFactor, isInternal, configs, placements } = record;
-    assert(this.#topics.get(topicId) === undefined, `topic id ${topicId} exists`);
-    assert(this.#topicIdsByName.get(name) === undefined, `topic ${name} exists`);
-    const topic = { topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [] };
-    this.#setTopic(topic, undefined);
-    this.#topicIdsByName.set(name, topicId);
+    this.#topics.add({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [] });
     this.#addPartitions(topicId, placements);
   }
 
+  /** Or a hidden fork. */
   #deleteTopic(topicId: string): void {
-    const topic = this.#requireTopic(topicId);
+    const topic = this.#topics.require(topicId);
     topic.partitions.forEach((partition, index) => {
-      for (const range of partition.ranges) this.#hash.replace(ENTITY.range, { topicId, index, value: range }, undefined);
       this.#compaction.remove(topicId, index, partition);
-      addCount(this.#partitionCounts, partition.ownerWalId, -1);
-      this.#hash.replace(ENTITY.partition, { topicId, index, value: partition }, undefined);
+      if (topic.hidden === undefined) addCount(this.#partitionCounts, partition.ownerWalId, -1);
     });
     this.#objects.referAll(topic.partitions, -1);
-    this.#hash.replace(ENTITY.topic, topic, undefined);
-    if (topic.fork !== undefined) this.#hash.replace(ENTITY.fork, { topicId, fork: topic.fork }, undefined);
-    this.#topics.delete(topicId);
-    this.#topicIdsByName.delete(topic.name);
-    this.#ownedPartitions.delete(topicId);
-    this.changedTopicIds.add(topicId);
+    this.#topics.remove(topic);
   }
 
   /** The ranges are those of the source in this image, which every reader has. */
   #forkTopic({ topicId, sourceTopicId, endOffsets }: RecordBodies["topic-forked"], isUncleaned: boolean): void {
     this.#requireFormat(isUncleaned ? "uncleaned" : "merging");
-    const source = this.#requireTopic(sourceTopicId);
+    const source = this.#topics.require(sourceTopicId);
     assert(endOffsets.length === source.partitionCount, `a fork of ${source.partitionCount} partitions has ${endOffsets.length}`);
     const sources = isUncleaned ? source.partitions.map(undoSteps) : source.partitions;
     endOffsets.forEach((endOffset, index) => {
-      const partition = forkPartition(sources[index]!, this.#requirePartition(topicId, index), endOffset);
-      this.#setPartition(topicId, index, partition);
+      const partition = forkPartition(sources[index]!, this.#topics.requirePartition(topicId, index), endOffset);
+      this.#topics.setPartition(topicId, index, partition);
       this.#compaction.addForked(topicId, index, partition);
-      for (const range of partition.ranges) this.#hash.replace(ENTITY.range, undefined, { topicId, index, value: range });
+      this.#topics.rehashRanges(topicId, index, [], partition.ranges);
     });
-    const topic = this.#requireTopic(topicId);
+    const topic = this.#topics.require(topicId);
     this.#objects.referAll(topic.partitions, 1);
     assert(topic.partitionCount === endOffsets.length && topic.fork === undefined, `${topicId} is forked when it was created`);
-    const fork = forkFrom(source, endOffsets, this.#counters.nextObjectNumber);
-    this.#topics.set(topicId, { ...topic, fork });
-    this.#hash.replace(ENTITY.fork, undefined, { topicId, fork });
+    this.#topics.set({ ...topic, fork: forkFrom(source, endOffsets, this.#counters.nextObjectNumber) });
   }
 
   #addPartitions(topicId: string, placements: readonly Placement[]): void {
-    const topic = this.#requireTopic(topicId);
-    const partitions = this.#ownPartitions(topic);
-    for (const { nodeId, walId, count } of placements) {
+    const empty = { term: 0, logStartOffset: 0, committedEndOffset: 0, ranges: RangeRun.EMPTY, checkpoint: undefined };
+    const added = placements.flatMap(({ nodeId, walId, count }) => {
       addCount(this.#partitionCounts, walId, count);
-      for (let added = 0; added < count; added++) {
-        const partition: PartitionState = {
-          ownerNodeId: nodeId,
-          ownerWalId: walId,
-          term: 0,
-          logStartOffset: 0,
-          committedEndOffset: 0,
-          ranges: RangeRun.EMPTY,
-          checkpoint: undefined,
-        };
-        this.#hash.replace(ENTITY.partition, undefined, { topicId, index: partitions.length, value: partition });
-        partitions.push(partition);
-      }
-    }
-    this.#setTopic({ ...topic, partitionCount: partitions.length, partitions }, topic);
+      return Array.from({ length: count }, (): PartitionState => ({ ownerNodeId: nodeId, ownerWalId: walId, ...empty }));
+    });
+    this.#topics.addPartitions(topicId, added);
   }
 
   #setOwner({ topicId, partition: index, nodeId, walId, term }: RecordBodies["partition-owner"]): void {
-    const partition = this.#requirePartition(topicId, index);
+    const partition = this.#topics.requirePartition(topicId, index);
     assert(term > partition.term, `term ${term} of ${topicId}-${index} after ${partition.term}`);
     assert(this.#wals.get(walId)?.nodeId === nodeId, `${topicId}-${index} is given to broker ${nodeId}, which has no WAL ${walId}`);
     addCount(this.#partitionCounts, partition.ownerWalId, -1);
     addCount(this.#partitionCounts, walId, 1);
-    this.#setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, term });
+    this.#topics.setPartition(topicId, index, { ...partition, ownerNodeId: nodeId, ownerWalId: walId, term });
   }
 
   #commitObject(record: RecordBodies["object-committed"]): void {
@@ -409,7 +401,7 @@ export class ImageDraft {
   /** Answers how many references to the object it made, and adds that of the older checkpoint to `released`. */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, term, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
-    const partition = this.#requirePartition(topicId, index);
+    const partition = this.#topics.requirePartition(topicId, index);
     assert(term === partition.term, "a commit has the term of its partition", topicId, index);
     const end = partition.committedEndOffset;
     assert(baseOffset === end && endOffset > end, "a commit begins at the committed end of its partition", topicId, index);
@@ -422,7 +414,12 @@ export class ImageDraft {
       checkpoint = { object, endOffset };
       references++;
     }
-    this.#setPartition(topicId, index, { ...partition, committedEndOffset: endOffset, ranges: partition.ranges.append(range), checkpoint });
+    this.#topics.setPartition(topicId, index, {
+      ...partition,
+      committedEndOffset: endOffset,
+      ranges: partition.ranges.append(range),
+      checkpoint,
+    });
     if (record.hasCheckpoint) return references - this.#dropRanges(topicId, index, Math.min(partition.logStartOffset, endOffset), object);
     return references;
   }
@@ -443,10 +440,10 @@ export class ImageDraft {
   /** Answers how many references to the new object it made, and adds those that it took to `released`. */
   #replaceRange(object: SegmentObject, replacement: ReplacementRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index } = replacement;
-    const { partition, removed, added, movedFrom } = replaceRange(this.#requirePartition(topicId, index), replacement, object);
-    for (const old of removed) this.#hash.replace(ENTITY.range, { topicId, index, value: old }, undefined);
-    if (added !== undefined) this.#hash.replace(ENTITY.range, undefined, { topicId, index, value: added });
-    this.#setPartition(topicId, index, partition);
+    const { partition, removed, added, movedFrom } = replaceRange(this.#topics.requirePartition(topicId, index), replacement, object);
+    assert(!removed.some((old) => old.object.page !== undefined), "a page is replaced", topicId, index);
+    this.#topics.rehashRanges(topicId, index, removed, added === undefined ? [] : [added]);
+    this.#topics.setPartition(topicId, index, partition);
     const left = removed.map((range) => range.object).concat(movedFrom ?? []);
     for (const old of left) released.set(old, (released.get(old) ?? 0) + 1);
     return (added === undefined ? 0 : 1) + (movedFrom === undefined ? 0 : 1);
@@ -459,7 +456,7 @@ export class ImageDraft {
     edit: (before: PartitionState) => PartitionState,
   ): void {
     this.#requireFormat(feature);
-    this.#setPartition(topicId, index, edit(this.#requirePartition(topicId, index)));
+    this.#topics.setPartition(topicId, index, edit(this.#topics.requirePartition(topicId, index)));
   }
 
   /**
@@ -467,21 +464,21 @@ export class ImageDraft {
    * checkpoint covers them or they are released.
    */
   #raiseLogStart({ topicId, partition: index, offset }: RecordBodies["log-start-offset"]): void {
-    const partition = this.#requirePartition(topicId, index);
+    const partition = this.#topics.requirePartition(topicId, index);
     assert(offset >= partition.logStartOffset, `log start ${offset} of ${topicId}-${index} after ${partition.logStartOffset}`);
-    this.#setPartition(topicId, index, { ...partition, logStartOffset: offset });
-    this.#dropRanges(topicId, index, Math.min(offset, findCheckpointEnd(this.#requireTopic(topicId), index)));
+    this.#topics.setPartition(topicId, index, { ...partition, logStartOffset: offset });
+    this.#dropRanges(topicId, index, Math.min(offset, findCheckpointEnd(this.#topics.require(topicId), index)));
   }
 
   #releaseRanges({ topicId, partition: index, offset }: RecordBodies["ranges-released"]): void {
-    const { logStartOffset } = this.#requirePartition(topicId, index);
+    const { logStartOffset } = this.#topics.requirePartition(topicId, index);
     assert(offset <= logStartOffset, `ranges of ${topicId}-${index} released up to ${offset}, above the log start ${logStartOffset}`);
     this.#dropRanges(topicId, index, offset);
   }
 
   /** Drops ranges that end at or below `offset`. Answers how many of them lie in `counted`, whose references the caller counts. */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
-    const partition = this.#requirePartition(topicId, index);
+    const partition = this.#topics.requirePartition(topicId, index);
     const ranges = partition.ranges.dropBelow(offset);
     const dropped = partition.ranges.count - ranges.count;
     if (dropped === 0) return 0;
@@ -492,16 +489,16 @@ export class ImageDraft {
       if (range.object.key === counted?.key) inCounted++;
       else this.#objects.refer(range.object, -1);
     }
-    this.#setPartition(topicId, index, { ...partition, ranges });
+    this.#topics.setPartition(topicId, index, { ...partition, ranges });
     return inCounted;
   }
 
   #setTopicConfig({ topicId, name, value }: RecordBodies["topic-config"]): void {
-    const topic = this.#requireTopic(topicId);
+    const topic = this.#topics.require(topicId);
     const configs = new Map(topic.configs);
     if (value === undefined) configs.delete(name);
     else configs.set(name, value);
-    this.#setTopic({ ...topic, configs }, topic);
+    this.#topics.set({ ...topic, configs });
   }
 
   #setConfig(record: RecordBodies["config"]): void {
@@ -532,10 +529,21 @@ export class ImageDraft {
     assert(allows(this, feature), `a record of cluster format ${FORMAT_LEVELS[feature]} in format ${this.formatLevel}`);
   }
 
+  #removeObject(key: string): void {
+    assert(this.#objects.get(key)?.object.page === undefined, "a page is removed with its members", key);
+    this.#objects.remove(key);
+  }
+
+  #addPage({ objectKey: key, sizeBytes, nodeId, walId, note }: RecordBodies["ranges-paged" | "replaced-paged"]): SegmentObject {
+    this.#requireFormat("pages");
+    return this.#addObject({ number: this.#counters.nextObjectNumber, key, sizeBytes, nodeId, walId, page: note });
+  }
+
   #internObject(key: string, sizeBytes: number, nodeId: number, walId: string): SegmentObject {
-    const existing = this.#objects.get(key);
-    if (existing !== undefined) return existing.object;
-    const object = { number: this.#counters.nextObjectNumber, key, sizeBytes, nodeId, walId };
+    return this.#objects.get(key)?.object ?? this.#addObject({ number: this.#counters.nextObjectNumber, key, sizeBytes, nodeId, walId });
+  }
+
+  #addObject(object: SegmentObject): SegmentObject {
     this.#setCounters({ ...this.#counters, nextObjectNumber: object.number + 1 });
     this.#objects.add(object);
     return object;
@@ -546,44 +554,5 @@ export class ImageDraft {
     const before = nextProducerId === 0 && nextObjectNumber === 0 ? undefined : this.#counters;
     this.#counters = counters;
     this.#hash.replace(ENTITY.counters, before, counters);
-  }
-
-  #setTopic(topic: TopicState, before: TopicState | undefined): void {
-    this.#topics.set(topic.topicId, topic);
-    this.#hash.replace(ENTITY.topic, before, topic);
-    this.changedTopicIds.add(topic.topicId);
-  }
-
-  #setPartition(topicId: string, index: number, partition: PartitionState): void {
-    const topic = this.#requireTopic(topicId);
-    let partitions = this.#ownedPartitions.get(topicId);
-    if (partitions === undefined) {
-      partitions = this.#ownPartitions(topic);
-      this.#topics.set(topicId, { ...topic, partitions });
-    }
-    this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });
-    partitions[index] = partition;
-    this.changedTopicIds.add(topicId);
-  }
-
-  #ownPartitions(topic: TopicState): PartitionState[] {
-    let partitions = this.#ownedPartitions.get(topic.topicId);
-    if (partitions === undefined) {
-      partitions = topic.partitions.slice();
-      this.#ownedPartitions.set(topic.topicId, partitions);
-    }
-    return partitions;
-  }
-
-  #requireTopic(topicId: string): TopicState {
-    const topic = this.#topics.get(topicId);
-    assert(topic !== undefined, "no topic", topicId);
-    return topic;
-  }
-
-  #requirePartition(topicId: string, index: number): PartitionState {
-    const partition = this.#requireTopic(topicId).partitions[index];
-    assert(partition !== undefined, "no partition", topicId, index);
-    return partition;
   }
 }

@@ -39,7 +39,9 @@ export interface ImageParts {
   /** By topic id. */
   readonly topicsById: CowMap<TopicState>;
   readonly topicIdsByName: CowMap<string>;
-  /** By object key. */
+  /** Hidden forks, by their own id. They refer to objects like topics, and are no topics in any other way. */
+  readonly hiddenById: CowMap<TopicState>;
+  /** By object key. Without the members of pages. */
   readonly objects: CowMap<ObjectState>;
   /** Those of `objects` that nothing refers to. Derived, not hashed. */
   readonly garbage: CowMap<ObjectState>;
@@ -63,6 +65,7 @@ export function emptyParts(clusterId: string): ImageParts {
     configs: new Map(),
     topicsById: CowMap.empty(),
     topicIdsByName: CowMap.empty(),
+    hiddenById: CowMap.empty(),
     objects: CowMap.empty(),
     garbage: CowMap.empty(),
     partitionCounts: new Map(),
@@ -146,10 +149,20 @@ export class ClusterImage implements ImageView {
     return this.parts.topicsById.values();
   }
 
+  getTopicOrHidden(topicId: string): TopicState | undefined {
+    return this.parts.topicsById.get(topicId) ?? this.parts.hiddenById.get(topicId);
+  }
+
+  /** Everything that refers to objects. */
+  *topicsAndHidden(): Generator<TopicState> {
+    yield* this.parts.topicsById.values();
+    yield* this.parts.hiddenById.values();
+  }
+
   /** With the uncleaned ones. Visits every partition. */
   countRanges(): number {
     let count = 0;
-    for (const { partitions } of this.topics()) {
+    for (const { partitions } of this.topicsAndHidden()) {
       for (const { ranges, uncleaned } of partitions) {
         count += ranges.count;
         for (const step of uncleaned ?? []) count += step.ranges.length;
@@ -219,7 +232,7 @@ export class ClusterImage implements ImageView {
     return this.parts.wals.values();
   }
 
-  /** Undefined if the object was never committed or written off, or has been removed from the log. */
+  /** Undefined if the object was never committed or written off, has been removed from the log, or is a member of a page. */
   getObject(key: string): ObjectState | undefined {
     return this.parts.objects.get(key);
   }

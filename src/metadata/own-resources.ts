@@ -31,4 +31,6 @@ export const OwnResourceType = {
   REBOOT: 214,
   /** One resource: the addresses whose next broker begins with the mark `unwritable` (`balance/quarantines.ts`). */
   QUARANTINE: 215,
+  /** One resource: below which count the object keys of each broker epoch are settled (`tables/settled-counts.ts`). */
+  SETTLED_COUNT: 216,
 } as const;

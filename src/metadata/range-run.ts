@@ -14,6 +14,20 @@ export interface SegmentObject {
   readonly sizeBytes: number;
   readonly nodeId: number;
   readonly walId: string;
+  /** Only of a page. An entity of its own. */
+  readonly page?: PageNote | undefined;
+}
+
+/** What the image knows of a page without reading it (`pages/README.md`). The sums include the members of its members. */
+export interface PageNote {
+  /** 1 if no member is a page. */
+  readonly depth: number;
+  /** Of its list. */
+  readonly hash: string;
+  readonly objectCount: number;
+  readonly storedBytes: number;
+  /** One of the objects has blocks that were left uncompressed. */
+  readonly hasYielded: boolean;
 }
 
 export interface RangeEntry {
@@ -22,6 +36,13 @@ export interface RangeEntry {
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
   readonly object: SegmentObject;
+}
+
+/** What lies below `offset` of a range that begins below it. */
+export function cutRange(range: RangeEntry, offset: number): RangeEntry {
+  if (range.endOffset <= offset) return range;
+  const share = (offset - range.baseOffset) / (range.endOffset - range.baseOffset);
+  return { ...range, endOffset: offset, sizeBytes: Math.ceil(range.sizeBytes * share) };
 }
 
 class Columns {
@@ -114,12 +135,17 @@ export class RangeRun {
 
   /** With `entry` in the place of the ranges that make up exactly its offsets. */
   replace(entry: RangeEntry): RangeRun {
-    const replaced = this.findExactly(entry.baseOffset, entry.endOffset);
-    assert(replaced !== undefined, `no ranges make up [${entry.baseOffset}, ${entry.endOffset})`);
-    const first = this.#firstEndingAbove(entry.baseOffset);
+    return this.splice(entry.baseOffset, entry.endOffset, [entry]);
+  }
+
+  /** With `entries` in the place of the ranges that make up exactly [baseOffset, endOffset). */
+  splice(baseOffset: number, endOffset: number, entries: readonly RangeEntry[]): RangeRun {
+    const replaced = this.findExactly(baseOffset, endOffset);
+    assert(replaced !== undefined, `no ranges make up [${baseOffset}, ${endOffset})`);
+    const first = this.#firstEndingAbove(baseOffset);
     const columns = new Columns();
     for (let index = 0; index < this.count; index++) {
-      if (index === first) columns.push(entry);
+      if (index === first) for (const entry of entries) columns.push(entry);
       if (index < first || index >= first + replaced.length) columns.push(this.get(index));
     }
     return new RangeRun(columns, 0, columns.bases.length);
@@ -140,8 +166,7 @@ export class RangeRun {
     const whole = to === this.#from ? RangeRun.EMPTY : new RangeRun(this.#columns, this.#from, to);
     const next = to < this.#to ? this.#columns.at(to) : undefined;
     if (next === undefined || next.baseOffset >= offset) return whole;
-    const share = (offset - next.baseOffset) / (next.endOffset - next.baseOffset);
-    return whole.append({ ...next, endOffset: offset, sizeBytes: Math.ceil(next.sizeBytes * share) });
+    return whole.append(cutRange(next, offset));
   }
 
   /** The range that contains `offset`, else the first above it. */

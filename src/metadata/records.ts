@@ -10,6 +10,7 @@
  */
 import { type ByteReader, ByteWriter, DamagedBytes } from "./byte-codec.ts";
 import { BYTES, type Fields, FLAG, I64, type Layout, list, optional, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
+import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
 import { COMMITTED_RANGE, CONFIGS, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, WAL_POSITION } from "./record-parts.ts";
 import { ACCUSATION, CUSTODIAN, SIDE } from "./takeovers/takeover-state.ts";
 
@@ -34,6 +35,19 @@ const TAKEOVER_RECORDS = {
   "wal-retired": record(33, { walId: STRING }),
   /** No partition and no registration refers to the WAL. The image forgets it. */
   "wal-removed": record(34, { walId: STRING }),
+};
+
+const WRITTEN_PAGE = { objectKey: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: STRING, note: PAGE_NOTE };
+const SHARED_PARTITION = { topicIds: list(UUID), partition: VARINT };
+
+/** They move objects between the image and pages (`pages/README.md`). */
+const PAGE_RECORDS = {
+  /** In each of the topics, one range in the new page takes the place of those that make up [baseOffset, endOffset). Their objects leave the image. */
+  "ranges-paged": record(35, { ...WRITTEN_PAGE, ...SHARED_PARTITION, baseOffset: VARINT, endOffset: VARINT }),
+  /** These objects have no references, and leave the image. The new page has none either. */
+  "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
+  /** The members return, and their ranges take the place of the page's in each of the topics. The page becomes an ordinary object without references. */
+  "paged-in": record(37, { objectKey: STRING, ...SHARED_PARTITION, members: PAGE_LIST }),
 };
 
 const RECORDS = {
@@ -102,6 +116,7 @@ const RECORDS = {
   /** As "topic-forked", from the source as it would be without its steps. */
   "topic-restored": record(28, FORKED_TOPIC),
   ...TAKEOVER_RECORDS,
+  ...PAGE_RECORDS,
 };
 
 export type RecordType = keyof typeof RECORDS;

@@ -13,6 +13,7 @@ import { LiveConfig } from "../config/live-config.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import { PageReader } from "../metadata/pages/page-reader.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
@@ -69,7 +70,7 @@ export async function listOpenTransactions(search: TransactionSearch): Promise<r
   if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return [];
   const undo = new Undo();
   try {
-    const ranges = new ImageCommittedRanges({ image });
+    const ranges = new ImageCommittedRanges({ image }, new PageReader(search.cluster.clusterStore, search.world.crc32c));
     return await new TransactionFinder(search, image, ranges, await openReader(search, image, ranges, undo)).list();
   } finally {
     await undo.run();

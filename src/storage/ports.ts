@@ -14,6 +14,8 @@ export interface CommittedRange {
    * end within a block, at the border of a batch.
    */
   readonly storedAs?: StreamId;
+  /** The object is a page: it has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
+  readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean };
 }
 
 export interface CheckpointPlace {
@@ -124,10 +126,17 @@ export interface ObjectCommitPort {
 }
 
 export interface CommittedRangesPort {
-  /** The committed range that contains `offset`; else the first above it; undefined when none. */
+  /** The committed range that contains `offset`; else the first above it; undefined when none. It may be a page. */
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
-  /** All committed ranges in offset order (for time lookups). */
+  /** All committed ranges in offset order, as the image has them. Some may be pages. */
   getRanges(stream: StreamId): readonly CommittedRange[];
+  /**
+   * The ranges that make up a range of the stream that is a page. Some may be pages again. Undefined: the bucket lacks the page, or the
+   * stream was deleted. Rejects with a Trouble.
+   */
+  readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined>;
+  /** As `readPage`. Undefined: the page is not in memory. */
+  getCachedPage(stream: StreamId, range: CommittedRange): readonly CommittedRange[] | undefined;
   /** The same object only as long as the stream's ranges are the same. Absent or undefined: they may have changed. */
   getRangesToken?(stream: StreamId): object | undefined;
   /** The size of a segment object. Absent or undefined: it is not known. */

@@ -25,8 +25,16 @@ export class ObjectEdits {
     return this.#objects.get(key);
   }
 
+  require(key: string): ObjectState {
+    const state = this.#objects.get(key);
+    assert(state !== undefined, "no object", key);
+    return state;
+  }
+
   /** Nothing refers to it yet. */
   add(object: SegmentObject): void {
+    assert(this.#objects.get(object.key) === undefined, "an object enters the image twice", object.key);
+    this.#hash.replace(ENTITY.page, undefined, pageEntityOf(object));
     this.#set({ object, references: 0 }, undefined);
   }
 
@@ -34,6 +42,7 @@ export class ObjectEdits {
     const state = this.#objects.get(key);
     assert(state !== undefined && state.references === 0, `object ${key} is removed with ${state?.references} references`);
     this.#hash.replace(ENTITY.object, state, undefined);
+    this.#hash.replace(ENTITY.page, pageEntityOf(state.object), undefined);
     if (state.replacedAtMs !== undefined)
       this.#hash.replace(ENTITY.replaced, { objectNumber: state.object.number, replacedAtMs: state.replacedAtMs }, undefined);
     this.#objects.delete(key);
@@ -75,4 +84,8 @@ export class ObjectEdits {
     if (state.references === 0) this.#garbage.set(state.object.key, state);
     else this.#garbage.delete(state.object.key);
   }
+}
+
+function pageEntityOf({ number, page }: SegmentObject) {
+  return page && { objectNumber: number, note: page };
 }

@@ -5,6 +5,7 @@
 import { type ByteReader, DamagedBytes } from "../byte-codec.ts";
 import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";
 import type { TopicView } from "../cluster-metadata.ts";
+import { addCount } from "../counts.ts";
 import { CowMap } from "../cow-map.ts";
 import {
   type BrokerState,
@@ -13,6 +14,7 @@ import {
   ENTITY,
   type Entity,
   type ForkState,
+  type HiddenState,
   hashEntity,
   type MemberState,
   type ObjectState,
@@ -34,6 +36,7 @@ interface LoadedTopic {
   readonly view: TopicView;
   readonly partitions: PartitionState[];
   readonly fork?: ForkState;
+  readonly hidden?: HiddenState;
 }
 
 export class ImageLoader {
@@ -117,9 +120,13 @@ export class ImageLoader {
       }
       case ENTITY.replaced.kind: {
         const { objectNumber, replacedAtMs } = this.#read(ENTITY.replaced, reader);
-        const state = this.#objects.get(objectNumber);
-        if (state === undefined) throw new DamagedBytes(`unknown object ${objectNumber} was replaced`);
-        this.#objects.set(objectNumber, { ...state, replacedAtMs });
+        this.#objects.set(objectNumber, { ...this.#object(objectNumber), replacedAtMs });
+        return;
+      }
+      case ENTITY.page.kind: {
+        const { objectNumber, note } = this.#read(ENTITY.page, reader);
+        const state = this.#object(objectNumber);
+        this.#objects.set(objectNumber, { ...state, object: { ...state.object, page: note } });
         return;
       }
       case ENTITY.topic.kind: {
@@ -130,6 +137,11 @@ export class ImageLoader {
       case ENTITY.fork.kind: {
         const { topicId, fork } = this.#read(ENTITY.fork, reader);
         this.#topics.set(topicId, { ...this.#topic(topicId), fork });
+        return;
+      }
+      case ENTITY.hidden.kind: {
+        const { topicId, hidden } = this.#read(ENTITY.hidden, reader);
+        this.#topics.set(topicId, { ...this.#topic(topicId), hidden });
         return;
       }
       case ENTITY.partition.kind:
@@ -160,10 +172,12 @@ export class ImageLoader {
     }
     const topicsById = CowMap.empty<TopicState>().edit();
     const topicIdsByName = CowMap.empty<string>().edit();
-    for (const { view, partitions, fork } of this.#topics.values()) {
-      if (partitions.length !== view.partitionCount) throw new DamagedBytes(`topic ${view.name} has ${partitions.length} partitions`);
-      topicsById.set(view.topicId, { ...view, partitions, ...(fork === undefined ? {} : { fork }) });
-      topicIdsByName.set(view.name, view.topicId);
+    const hiddenById = CowMap.empty<TopicState>().edit();
+    for (const { view, ...rest } of this.#topics.values()) {
+      const { length } = rest.partitions;
+      if (length !== view.partitionCount) throw new DamagedBytes(`topic ${view.name} has ${length} partitions`);
+      (rest.hidden === undefined ? topicsById : hiddenById).set(view.topicId, { ...view, ...rest });
+      if (rest.hidden === undefined) topicIdsByName.set(view.name, view.topicId);
     }
     return new ClusterImage({
       clusterId: this.#clusterId,
@@ -179,6 +193,7 @@ export class ImageLoader {
       configs: this.#configs,
       topicsById: topicsById.done(),
       topicIdsByName: topicIdsByName.done(),
+      hiddenById: hiddenById.done(),
       objects: objects.done(),
       garbage: garbage.done(),
       partitionCounts: this.#partitionCounts,
@@ -188,11 +203,11 @@ export class ImageLoader {
   #addPartition(reader: ByteReader): void {
     const topicId = reader.uuid();
     const index = reader.varint();
-    const { partitions } = this.#topic(topicId);
+    const { partitions, hidden } = this.#topic(topicId);
     if (index !== partitions.length) throw new DamagedBytes(`partition ${index} after ${partitions.length}`);
     const partition = readPartition(reader, (objectNumber) => this.#refer(objectNumber));
     partitions.push(partition);
-    this.#partitionCounts.set(partition.ownerWalId, (this.#partitionCounts.get(partition.ownerWalId) ?? 0) + 1);
+    if (hidden === undefined) addCount(this.#partitionCounts, partition.ownerWalId, 1);
     this.#count(ENTITY.partition, { topicId, index, value: partition });
   }
 
@@ -225,9 +240,14 @@ export class ImageLoader {
     return topic;
   }
 
-  #refer(objectNumber: number): SegmentObject {
+  #object(objectNumber: number): ObjectState {
     const state = this.#objects.get(objectNumber);
     if (state === undefined) throw new DamagedBytes(`reference to unknown object ${objectNumber}`);
+    return state;
+  }
+
+  #refer(objectNumber: number): SegmentObject {
+    const state = this.#object(objectNumber);
     this.#references.set(objectNumber, (this.#references.get(objectNumber) ?? 0) + 1);
     return state.object;
   }

@@ -12,6 +12,7 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
+import type { CowMap } from "../cow-map.ts";
 import { ENTITY, type Entity, type ObjectState, type TopicState } from "../entities.ts";
 import type { ClusterImage } from "../image.ts";
 import { beginChecked, openChecked, sealChecked, troubleOf } from "./log-batch.ts";
@@ -48,7 +49,8 @@ export function chunkHash(bytes: Uint8Array): bigint {
 export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Generator<Uint8Array> {
   yield sealChecked(encodeCluster(image), crc32c);
   yield* encodeObjects(image, crc32c);
-  yield* encodeTopics(image, crc32c);
+  yield* encodeTopics(image.parts.topicsById, crc32c);
+  yield* encodeTopics(image.parts.hiddenById, crc32c);
 }
 
 /** Calls `visit` for each entity of a chunk, with a reader at its body. Throws a Trouble that names `key`. */
@@ -131,15 +133,16 @@ function* encodeObjects({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint
     states.sort((left, right) => left.object.number - right.object.number);
     for (const { object, references, replacedAtMs } of states) {
       writeEntity(writer, ENTITY.object, { object, references });
+      if (object.page !== undefined) writeEntity(writer, ENTITY.page, { objectNumber: object.number, note: object.page });
       if (replacedAtMs !== undefined) writeEntity(writer, ENTITY.replaced, { objectNumber: object.number, replacedAtMs });
     }
     yield sealChecked(writer, crc32c);
   }
 }
 
-function* encodeTopics({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint8Array> {
+function* encodeTopics(byId: CowMap<TopicState>, crc32c: Crc32c): Generator<Uint8Array> {
   let entities = 0;
-  for (const topic of parts.topicsById.values()) {
+  for (const topic of byId.values()) {
     entities += 1 + topic.partitions.length;
     for (const { ranges, uncleaned = [] } of topic.partitions) {
       entities += uncleaned.reduce((sum, step) => sum + step.ranges.length, ranges.count);
@@ -148,7 +151,7 @@ function* encodeTopics({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint8
   let groups = 1;
   while (groups < MAX_TOPIC_CHUNKS && entities / groups > ENTITIES_PER_TOPIC_CHUNK) groups *= 2;
   for (let group = 0; group < groups; group++) {
-    const topics = parts.topicsById.valuesOfGroup(group, groups);
+    const topics = byId.valuesOfGroup(group, groups);
     if (topics.length === 0) continue;
     const writer = beginChecked(CHUNK_MAGIC, VERSION);
     topics.sort((left, right) => (left.topicId < right.topicId ? -1 : 1));
@@ -161,6 +164,7 @@ function writeTopic(writer: ByteWriter, topic: TopicState): void {
   const { topicId } = topic;
   writeEntity(writer, ENTITY.topic, topic);
   if (topic.fork !== undefined) writeEntity(writer, ENTITY.fork, { topicId, fork: topic.fork });
+  if (topic.hidden !== undefined) writeEntity(writer, ENTITY.hidden, { topicId, hidden: topic.hidden });
   topic.partitions.forEach((partition, index) => {
     writeEntity(writer, ENTITY.partition, { topicId, index, value: partition });
     const { compactedEndOffset, forkLimitOffset } = partition;

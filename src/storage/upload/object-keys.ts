@@ -8,6 +8,7 @@ export type MakeObjectKey = () => string;
 
 const MERGED_SUFFIX = "-merged";
 const YIELDED_SUFFIX = "-raw";
+const PAGE_SUFFIX = "-page";
 
 /**
  * The name of an object with blocks that were left uncompressed for lack of processor time. The name is all that records it, so releases
@@ -28,6 +29,15 @@ export function mergedKey(key: string): string {
 
 export function isMergedKey(key: string): boolean {
   return key.endsWith(MERGED_SUFFIX);
+}
+
+/** The name of a page (`metadata/pages/README.md`). It is for people and for repairs: only the image says what is a page. */
+export function pageKey(key: string): string {
+  return key + PAGE_SUFFIX;
+}
+
+export function isPageKey(key: string): boolean {
+  return key.endsWith(PAGE_SUFFIX);
 }
 
 /** The beginning of the id of the WAL whose broker wrote the object; undefined for a foreign key. */

@@ -83,7 +83,7 @@ test("ranges name the topic under which their blocks are stored, also in a fork 
   const second = await mustFork("second", first, [40, 30]);
   await remove(source);
   await remove(first);
-  const ranges = new ImageCommittedRanges({ image: broker.image } as never);
+  const ranges = new ImageCommittedRanges({ image: broker.image }, broker.pages);
   const storedAs = ranges.getRanges({ topicId: second, partition: 0 }).map((range) => [range.objectKey, range.storedAs?.topicId]);
   expect(storedAs).toEqual([
     ["data/1-merged", first],
@@ -99,7 +99,7 @@ test("a fork of a fork knows producers and transactions up to where the checkpoi
   const world = await startWorld();
   const { clock, broker, source, mustFork } = world;
   const endsOf = (topicId: string): readonly number[] => {
-    const ranges = new ImageCommittedRanges({ image: broker.image } as never);
+    const ranges = new ImageCommittedRanges({ image: broker.image }, broker.pages);
     return [0, 1].map((partition) => ranges.getStateEnd({ topicId, partition }));
   };
   // The source's checkpoint ends at 20.

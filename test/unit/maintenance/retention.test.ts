@@ -9,6 +9,7 @@ import type { CommittedRange, CommittedRangesPort } from "../../../src/storage/p
 import { fakeConfig } from "../support/fake-config.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { NO_PAGES } from "../support/no-pages.ts";
 import { onBug } from "../support/on-bug.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
@@ -61,6 +62,8 @@ describe("the retained start", () => {
 });
 
 class Ranges implements CommittedRangesPort {
+  readonly readPage = NO_PAGES.readPage;
+  readonly getCachedPage = NO_PAGES.getCachedPage;
   readonly byPartition = new Map<number, readonly CommittedRange[]>();
   findRange = () => undefined;
   getCommittedEnd = () => 0;

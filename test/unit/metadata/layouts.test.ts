@@ -38,6 +38,7 @@ const partition = {
   checkpoint: { object, endOffset: 6 },
 };
 const side = { number: 2, place: { kind: "peer", nodeId: 3 } } as const;
+const note = { depth: 2, hash: "h", objectCount: 3, storedBytes: 4, hasYielded: true };
 
 /** Within a sample the fields have different values, so two that swap places change the bytes. */
 const RECORDS: RecordBodies = {
@@ -75,6 +76,14 @@ const RECORDS: RecordBodies = {
   "takeover-begun": { walId: "w", custodian },
   "wal-retired": { walId: "w" },
   "wal-removed": { walId: "w" },
+  "ranges-paged": { ...written, note, topicIds: [topicId], partition: 5, baseOffset: 6, endOffset: 7 },
+  "replaced-paged": { ...written, note, memberKeys: ["a", "b"] },
+  "paged-in": {
+    objectKey: "p",
+    topicIds: [topicId],
+    partition: 2,
+    members: [{ ...span, object: { ...object, page: note }, replacedAtMs: 10 }],
+  },
 };
 
 const ENTITIES: Record<keyof typeof ENTITY, unknown> = {
@@ -111,6 +120,8 @@ const ENTITIES: Record<keyof typeof ENTITY, unknown> = {
   custody: { walId: "w", side, listedSlot: 4, stores: ["s"], attempt: { count: 5, brokerEpoch: 6, custodian }, retiredSlot: 9 },
   suspicion: { ...accusation, slot: 5 },
   removedNodeId: 1,
+  page: { objectNumber: 1, note },
+  hidden: { topicId, hidden: { hiddenAtMs: 2, cause: "c" } },
 };
 
 function toHex(write: (writer: ByteWriter) => void): string {

@@ -14,6 +14,7 @@ import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, TOKEN_KEY_NOTES } from 
 import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metadata/tables/ended-epochs.ts";
 import { MetadataTable, NUMBER } from "../../../src/metadata/tables/metadata-table.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/tables/reboots.ts";
+import { SETTLED_COUNTS } from "../../../src/metadata/tables/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../../../src/metadata/tables/wal-places.ts";
 import { SWEEP_NOTES } from "../../../src/metadata/takeovers/sweep-notes.ts";
 import { ACLS } from "../../../src/security/acl-store.ts";
@@ -87,6 +88,7 @@ const ROWS = [
   row(REGISTRY_NOTES, "reserved-id", 12, 211, "_schemas", "reserved-id", "12"),
   row(REBOOTS, "a b", true, 214, "", "a b", "1"),
   row(QUARANTINES, "h:1", { brokerEpoch: 5, count: 2, bytes: 4096 }, 215, "addresses", "h:1", "5;2;4096"),
+  row(SETTLED_COUNTS, 5, 12, 216, "", "5", "12"),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {

@@ -1,4 +1,5 @@
 /** What a fork takes over of its source's producers: nothing but which transactions were aborted. */
+
 import { expect, test } from "bun:test";
 import { encodeCheckpoint, type PartitionCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { cutCheckpoint } from "../../../src/partition/forking.ts";
@@ -9,6 +10,7 @@ import type { CheckpointPlace, CommittedRangesPort } from "../../../src/storage/
 import { ApiHarnessOver } from "../support/api-harness.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage } from "../support/fake-storage.ts";
+import { NO_PAGES } from "../support/no-pages.ts";
 import { makeBatch } from "../support/record-batches.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 
@@ -54,6 +56,7 @@ function makeFork() {
   metadata.setPartition(topic.topicId, 0, { term: 5 });
   const place: CheckpointPlace = { objectKey: "k", endOffset: 2, storedAs: { topicId: "s", partition: 0 } };
   const ranges: CommittedRangesPort = {
+    ...NO_PAGES,
     findRange: () => undefined,
     getRanges: () => [],
     getCommittedEnd: () => 4,

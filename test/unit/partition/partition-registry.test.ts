@@ -9,6 +9,7 @@ import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import { ApiHarness, ApiHarnessOver } from "../support/api-harness.ts";
 import { FakeMetadata } from "../support/fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "../support/fake-storage.ts";
+import { NO_PAGES } from "../support/no-pages.ts";
 import { makeBatch } from "../support/record-batches.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 
@@ -251,6 +252,7 @@ describe("producer state over a restart", () => {
 describe("compacted partitions", () => {
   test("committed batches are read from objects alone, also above the newest checkpoint", async () => {
     const ranges: CommittedRangesPort = {
+      ...NO_PAGES,
       findRange: () => undefined,
       getRanges: () => [],
       getForkedEnd: () => undefined,

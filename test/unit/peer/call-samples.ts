@@ -62,6 +62,10 @@ const averages = { short: 2_000_000, long: 1_500_000 };
 const scaling = { use: 0.25, brokersWanted: 2, wantedAgoMs: 4_000 };
 const move = { reason: "load", why: "broker 1 has more" } as const;
 const sets = [{ name: "retention.ms", expected: "1", value: "2" }];
+const page = { objectKey: "page-1", sizeBytes: 300, hash: "00000000000000ff" };
+const note = { depth: 1, hash: "00000000000000fe", objectCount: 32, storedBytes: 8192, hasYielded: false };
+const paged = { number: 7, key: "page-0", sizeBytes: 300, nodeId: 1, walId: "wal-1", page: note };
+const member = { baseOffset: 10, endOffset: 20, maxTimestampMs: 5, sizeBytes: 512, object: paged, replacedAtMs: 6 };
 
 const CHANGES: EachKind<Change> = {
   "create-topic": {
@@ -117,6 +121,9 @@ const CHANGES: EachKind<Change> = {
   adopt: { kind: "adopt", nodeId: 3 },
   pin: { kind: "pin", partitions: [stream], untilMs: 1_700_000_003_000 },
   mark: { kind: "mark", nodeId: 3, brokerEpoch: 9, mark: "slow", isSet: true, untilMs: 1_700_000_004_000 },
+  "page-out": { kind: "page-out", ...page, stream, baseOffset: 10, endOffset: 20 },
+  "page-replaced": { kind: "page-replaced", ...page, memberKeys: ["object-1"] },
+  "page-in": { kind: "page-in", objectKey: "page-1", stream, members: [member] },
 };
 
 const BROKER_CONFIG: Complete<Change> = { kind: "alter-configs", change: { resource: { kind: "other", type: 4, name: "1" }, sets } };

@@ -1,4 +1,5 @@
 /** What the storage tests share: a whole LocalStorage over a small WAL in memory, a metadata log's stand-in behind the ports, and a way to let time pass. */
+
 import { expect } from "bun:test";
 import type { Clock } from "../../../src/base/clock.ts";
 import type { Jobs } from "../../../src/base/jobs.ts";
@@ -24,6 +25,7 @@ import type { OpenedWal, OpenWalOptions } from "../../../src/storage/wal/wal.ts"
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../../src/storage/wal/wal-device.ts";
 import { compressBlocks } from "../support/compress-blocks.ts";
 import type { ManualClock } from "../support/manual-clock.ts";
+import { NO_PAGES } from "../support/no-pages.ts";
 import { NO_METRICS, type RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { crc32c, deviceBytes, openTestWal, TOPIC_A, TOPIC_B } from "./wal/wal-harness.ts";
@@ -60,6 +62,8 @@ interface FakePartition {
 
 /** The metadata log's stand-in: answers range by range as DESIGN section 3 (9) says, and asserts what it may rely on. */
 export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, CommittedRangesPort {
+  readonly readPage = NO_PAGES.readPage;
+  readonly getCachedPage = NO_PAGES.getCachedPage;
   readonly partitions = new Map<string, FakePartition>();
   readonly commits: ObjectCommit[] = [];
   walCommitted: WalPosition | undefined;

@@ -42,6 +42,7 @@ import { FakeShareOwners } from "./fake-share-ports.ts";
 import { FakeStorage, type FakeStream } from "./fake-storage.ts";
 import { makeInProcessDecoder } from "./in-process-decoder.ts";
 import { ManualClock } from "./manual-clock.ts";
+import { NO_PAGES } from "./no-pages.ts";
 import { onBug } from "./on-bug.ts";
 import { decompressForTest } from "./record-batches.ts";
 import { NO_METRICS, RecordingLogger } from "./recording-telemetry.ts";
@@ -60,6 +61,7 @@ export interface HarnessParts {
 
 /** Nothing below a log start is kept. */
 const NO_RANGES: CommittedRangesPort = {
+  ...NO_PAGES,
   findRange: () => undefined,
   getRanges: () => [],
   getCommittedEnd: () => Number.MAX_SAFE_INTEGER,

@@ -14,6 +14,7 @@ import type { StreamId } from "../../../../src/storage/types.ts";
 import { ApiHarnessOver } from "../../support/api-harness.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage } from "../../support/fake-storage.ts";
+import { NO_PAGES } from "../../support/no-pages.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
@@ -29,6 +30,7 @@ function openDue(
   configs: Readonly<Record<string, string>> = {},
 ) {
   const ranges: CommittedRangesPort = {
+    ...NO_PAGES,
     findRange: () => all[0],
     getRanges: () => all,
     getForkedEnd: () => undefined,

@@ -1,0 +1,73 @@
+/** Decides whether objects leave the image for a page, or return from it. A page is judged as a whole (`metadata/pages/README.md`). Pure. */
+import { allows } from "../metadata/cluster-format.ts";
+import type { BrokerState } from "../metadata/entities.ts";
+import { describePage, hashMembers, toReplacedMember } from "../metadata/pages/page-members.ts";
+import { findPageUsers, findUnsettled, judgeRun } from "../metadata/pages/page-users.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
+import { isBelowSettled } from "../metadata/tables/settled-counts.ts";
+import { type Change, type ChangeOutcome, refused, refusedByFormat } from "./changes.ts";
+import type { DraftEditor } from "./registration.ts";
+
+type PageOut = Extract<Change, { kind: "page-out" }>;
+type PageReplaced = Extract<Change, { kind: "page-replaced" }>;
+
+const CHANGED = "the image no longer has the entries that it lists";
+
+/** Undefined: the key is new to the log. A settled key may be that of a member, which would become garbage if it were written off. */
+export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
+  if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
+  return isBelowSettled(draft, objectKey) ? refused("object-settled", `${objectKey} is below the settled count of its writer`) : undefined;
+}
+
+export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { nodeId, walId }: BrokerState): ChangeOutcome {
+  const { objectKey } = change;
+  if (!allows(editor.draft, "pages")) return refusedByFormat(editor.draft, "pages", "A page");
+  const used = refuseUsedKey(editor, objectKey);
+  if (used !== undefined) return used;
+  const written = { objectKey, sizeBytes: change.sizeBytes, nodeId, walId };
+  const verdict = change.kind === "page-out" ? judgeRanges(editor, change, written) : judgeReplaced(editor, change, written);
+  if (typeof verdict === "string") {
+    editor.add({ type: "object-written-off", objectKey, nodeId, walId });
+    return refused("page-refused", `page ${objectKey} is written off: ${verdict}`);
+  }
+  editor.add(verdict);
+  return { kind: "done" };
+}
+
+interface Written {
+  readonly objectKey: string;
+  readonly sizeBytes: number;
+  readonly nodeId: number;
+  readonly walId: string;
+}
+
+/** Answers the record, or why there is none. */
+function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {
+  const run = draft.getTopicOrHidden(stream.topicId)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
+  if (run === undefined) return CHANGED;
+  const note = describePage(run);
+  if (note.hash !== hash) return CHANGED;
+  const verdict = judgeRun(draft, stream, run);
+  if ("refusal" in verdict) return verdict.refusal;
+  const topicIds = verdict.users.map(({ topicId }) => topicId);
+  return { type: "ranges-paged", ...written, note, topicIds, partition: stream.partition, baseOffset, endOffset };
+}
+
+function judgeReplaced({ draft }: DraftEditor, { memberKeys, hash }: PageReplaced, written: Written): MetadataRecord | string {
+  const states = [...new Set(memberKeys)].flatMap((key) => draft.getObject(key) ?? []);
+  if (states.length === 0 || states.length !== memberKeys.length || states.some(({ references }) => references > 0)) return CHANGED;
+  const note = describePage(states.map(toReplacedMember));
+  if (note.hash !== hash) return CHANGED;
+  return findUnsettled(draft, states) ?? { type: "replaced-paged", ...written, note, memberKeys };
+}
+
+export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extract<Change, { kind: "page-in" }>): ChangeOutcome {
+  const { draft } = editor;
+  const state = draft.getObject(objectKey);
+  if (state?.object.page === undefined) return refused("page-unknown", `${objectKey} is no page of the image`);
+  if (state.object.page.hash !== hashMembers(members)) return refused("page-refused", `${objectKey} has another list`);
+  const users = stream === undefined ? [] : findPageUsers(draft, stream, state, members[0]!.baseOffset);
+  if (users.length !== state.references) return refused("page-refused", `${objectKey} has other references`);
+  editor.add({ type: "paged-in", objectKey, topicIds: users.map(({ topicId }) => topicId), partition: stream?.partition ?? 0, members });
+  return { kind: "done" };
+}

@@ -1,0 +1,69 @@
+/**
+ * What paging out and in does to the next image (`../pages/README.md`). The controller has judged each record. The guards here keep the
+ * invariant whoever wrote it: an object leaves the image with all its references, and returns only from the page that lists it.
+ */
+import { assert } from "../../base/assert.ts";
+import { cutMembers, hashMembers, spanMembers, toReplacedMember } from "../pages/page-members.ts";
+import type { RangeEntry, SegmentObject } from "../range-run.ts";
+import type { RecordBodies } from "../records.ts";
+import type { ObjectEdits } from "./object-edits.ts";
+import { findCheckpointEnd } from "./topic-fork.ts";
+import type { TopicTable } from "./topic-table.ts";
+
+export class PageEdits {
+  readonly #objects: ObjectEdits;
+  readonly #topics: TopicTable;
+
+  constructor(objects: ObjectEdits, topics: TopicTable) {
+    this.#objects = objects;
+    this.#topics = topics;
+  }
+
+  /** `page` is in the image without references. */
+  takeRanges(page: SegmentObject, { topicIds, partition: index, baseOffset, endOffset }: RecordBodies["ranges-paged"]): void {
+    let members: readonly RangeEntry[] = [];
+    for (const topicId of topicIds) {
+      const run = this.#topics.requirePartition(topicId, index).ranges.findExactly(baseOffset, endOffset);
+      assert(run !== undefined && hashMembers(run) === page.page?.hash, `${page.key} does not list the ranges of ${topicId}-${index}`);
+      this.#splice(topicId, index, run, [spanMembers(run, page)]);
+      members = run;
+    }
+    for (const { object } of members) this.#objects.remove(object.key);
+  }
+
+  /** `page` is due when its first member is. */
+  takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
+    const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
+    assert(hashMembers(members) === page.page?.hash, `${page.key} does not list the objects that it takes`);
+    for (const key of memberKeys) this.#objects.remove(key);
+    this.#objects.release(page, 0, Math.min(...members.map(({ replacedAtMs = 0 }) => replacedAtMs)));
+  }
+
+  pageIn({ objectKey, topicIds, partition: index, members }: RecordBodies["paged-in"]): void {
+    const { page, ...plain } = this.#objects.require(objectKey).object;
+    assert(page?.hash === hashMembers(members), `${objectKey} is no page with this list`);
+    for (const { object, replacedAtMs } of members) {
+      this.#objects.add(object);
+      if (replacedAtMs !== undefined) this.#objects.release(object, 0, replacedAtMs);
+    }
+    for (const topicId of topicIds) {
+      const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
+      const range = ranges.find(members[0]!.baseOffset);
+      assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
+      const keepFrom = Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index));
+      const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);
+      this.#splice(topicId, index, [range], kept);
+    }
+    this.#objects.remove(objectKey);
+    this.#objects.add(plain);
+  }
+
+  #splice(topicId: string, index: number, removed: readonly RangeEntry[], added: readonly RangeEntry[]): void {
+    const partition = this.#topics.requirePartition(topicId, index);
+    const ranges = partition.ranges.splice(removed[0]!.baseOffset, removed.at(-1)!.endOffset, added);
+    this.#topics.setPartition(topicId, index, { ...partition, ranges });
+    this.#topics.rehashRanges(topicId, index, removed, added);
+    for (const { object } of removed) this.#objects.refer(object, -1);
+    for (const { object } of added) this.#objects.refer(object, 1);
+  }
+}
