@@ -18,7 +18,6 @@ import { TopicRulesCache } from "../partition/topic-rules.ts";
 import { ATTRIBUTES_AT, COMPRESSION_MASK } from "../protocol/record-batch.ts";
 import { LocalStorage } from "../storage/local-storage.ts";
 import { toWalPosition, type WalPosition } from "../storage/types.ts";
-import { makeObjectKeys } from "../storage/upload/object-keys.ts";
 import { openWal } from "../storage/wal/open-wal.ts";
 import type { WalSide } from "../storage/wal/sides/wal-side.ts";
 import type { OpenedWal, Wal } from "../storage/wal/wal.ts";
@@ -126,7 +125,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     committedPosition: committedPosition(metadata, wasKnown),
     commits: metadata,
     ranges,
-    makeObjectKey: makeObjectKeys(metadata.brokerEpoch, wal.walId, world.random),
+    makeObjectKey: () => metadata.makeObjectKey(),
     isBatchCompressed: (bytes, start) => ((bytes[start + ATTRIBUTES_AT + 1] ?? 0) & COMPRESSION_MASK) !== CODEC_NONE,
     blockCacheBytes: config.blockCacheBytes,
     catchUpMemoryBytes: config.catchUpMemoryBytes,

@@ -43,6 +43,8 @@ export interface World {
   readonly keyTables: KeyTables;
   /** A world may have the logs of coordinators rewritten at a smaller size than the default. */
   readonly rewriteAboveBytes?: number | undefined;
+  /** A world may give all pages this many members, so that few objects make a deep tree. */
+  readonly pageWidth?: number | undefined;
   /** Page-aligned, its untouched pages not resident. */
   allocateRing(capacityBytes: number): Uint8Array;
   /** Rejects with a Trouble that names the setting. */

@@ -29,6 +29,7 @@ import type { ClusterImage } from "../metadata/image.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { PageReader } from "../metadata/pages/page-reader.ts";
+import type { RangeEntry } from "../metadata/range-run.ts";
 import type { Accusation } from "../metadata/takeovers/takeover-state.ts";
 import type {
   CommittedRangesPort,
@@ -43,16 +44,20 @@ import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
-import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause, PagedRun, WrittenPage } from "./changes.ts";
+import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } from "./changes.ts";
 import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-link.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
+import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 import { LogKeeper } from "./log-keeper.ts";
+import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement.ts";
 
 export interface BrokerMetadataDependencies {
   readonly log: MetadataLog;
   readonly pages: PageReader;
+  readonly pageWriter: PageWriter;
+  readonly keys: KeyLedger;
   readonly channel: BrokerChannel;
   readonly relay: Relay;
   readonly controller: Controller;
@@ -324,9 +329,14 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
+  /** Until the key is committed or written off, it holds up this broker's settled count. */
+  makeObjectKey(): string {
+    return this.#deps.keys.make();
+  }
+
   async commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]> {
     const { objectKey, objectSizeBytes: sizeBytes, walId, walCommitted, ranges } = commit;
-    const outcome = await this.#change({ kind: "commit-object", objectKey, sizeBytes, walId, walCommitted, ranges });
+    const outcome = await this.#changeObject({ kind: "commit-object", objectKey, sizeBytes, walId, walCommitted, ranges });
     assert(outcome.kind === "ranges" && outcome.accepted.length === ranges.length, `commit answered with ${outcome.kind}`);
     return outcome.accepted.map((accepted) => (accepted ? "accepted" : "gone"));
   }
@@ -349,14 +359,14 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   async replaceRanges({ objectKey, objectSizeBytes, replacements, compaction }: ObjectReplacement): Promise<readonly boolean[]> {
     const { walId, clock } = this.#deps;
     const change = { objectKey, sizeBytes: objectSizeBytes, walId, replacedAtMs: clock.latestWallMs(), replacements, cleaning: compaction };
-    const outcome = await this.#change({ kind: "replace-ranges", ...change });
+    const outcome = await this.#changeObject({ kind: "replace-ranges", ...change });
     assert(outcome.kind === "ranges" && outcome.accepted.length === replacements.length, `replacements answered with ${outcome.kind}`);
     return outcome.accepted;
   }
 
-  /** Answers why the page was refused. */
-  pageOut(page: WrittenPage, run: PagedRun): Promise<string | undefined> {
-    return this.#ask({ kind: "page-out", ...page, ...run });
+  /** Writes a page of consecutive ranges. Answers why it was refused. Rejects with a Trouble, or with the reason of `signal`. */
+  pageOut(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined> {
+    return this.#deps.pageWriter.writeRanges(stream, members, signal);
   }
 
   /** `stream` has a range in the page. Answers why not. */
@@ -365,7 +375,7 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   }
 
   async writeOffObject(objectKey: string): Promise<void> {
-    const outcome = await this.#deps.channel.submit({ kind: "write-off-object", objectKey, walId: this.#deps.walId });
+    const outcome = await this.#deps.keys.submit({ kind: "write-off-object", objectKey, walId: this.#deps.walId });
     if (outcome.kind !== "refused") return;
     this.#deps.logger.warn("objects.write-off-refused", outcome.message, { objectKey });
   }
@@ -376,8 +386,9 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
    * `waitsForStore`: the sign-off is the purpose of this process, so it waits out an outage of the object store.
    */
   async close({ signOff = false, isWalEmpty = false, waitsForStore = false } = {}): Promise<void> {
-    const { channel, collector, controller } = this.#deps;
+    const { channel, collector, controller, keys } = this.#deps;
     collector.close();
+    keys.close();
     await this.#keeper.close();
     if (signOff) await this.#signOff(isWalEmpty, waitsForStore);
     channel.fail(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
@@ -417,15 +428,11 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   }
 
   async #change(change: Change, ticket?: Ticket): Promise<ChangeOutcome> {
-    const outcome = await this.#deps.channel.submit(change, ticket);
-    if (outcome.kind !== "refused") return outcome;
-    throw new Trouble({
-      code: outcome.code,
-      message: `the metadata log rejected a change: ${outcome.message}`,
-      remedy: "Restart this broker. It recovers from the metadata log and its WAL.",
-      retryable: false,
-      exitCode: 70,
-    });
+    return requireAccepted(await this.#deps.channel.submit(change, ticket));
+  }
+
+  async #changeObject(change: ObjectChange): Promise<ChangeOutcome> {
+    return requireAccepted(await this.#deps.keys.submit(change));
   }
 
   async #refillProducerIds(): Promise<void> {
@@ -453,6 +460,17 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     this.#deps.channel.fail(reason);
     for (const listener of this.#fencedListeners.splice(0)) listener(reason);
   }
+}
+
+function requireAccepted(outcome: ChangeOutcome): ChangeOutcome {
+  if (outcome.kind !== "refused") return outcome;
+  throw new Trouble({
+    code: outcome.code,
+    message: `the metadata log rejected a change: ${outcome.message}`,
+    remedy: "Restart this broker. It recovers from the metadata log and its WAL.",
+    retryable: false,
+    exitCode: 70,
+  });
 }
 
 function toTopicOutcome(outcome: ChangeOutcome, getTopic: () => TopicView): TopicOutcome {

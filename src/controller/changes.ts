@@ -29,6 +29,7 @@ import type { BrokerState } from "../metadata/entities.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
+import type { EndedEpoch } from "../metadata/tables/ended-epochs.ts";
 import type { SweepNote } from "../metadata/takeovers/sweep-notes.ts";
 import type { Accusation, Custodian } from "../metadata/takeovers/takeover-state.ts";
 import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports.ts";
@@ -111,6 +112,12 @@ export interface PagedRun {
   readonly endOffset: number;
 }
 
+/** `walParts`: its writers that had ended when the sweep began. */
+export interface SweptEpoch {
+  readonly epoch: EndedEpoch;
+  readonly walParts: readonly string[];
+}
+
 export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic }
   | { readonly kind: "delete-topic"; readonly topicId: string }
@@ -143,6 +150,10 @@ export type Change =
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /** `stream`: one that has a range in the page, unless the page has no references. Outcome: done. */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
+  /** Raises the asker's settled count. Outcome: done. */
+  | { readonly kind: "settle"; readonly count: number }
+  /** Removes the notes and settled counts of epochs after their last orphan sweep. Outcome: done. */
+  | { readonly kind: "forget-epochs"; readonly swept: readonly SweptEpoch[] }
   /** Steps that are gone already are passed over. Outcome: done. */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
@@ -293,6 +304,8 @@ export function estimateBytes(change: Change): number {
       return change.memberKeys.reduce((sum, key) => sum + key.length + 4, 384);
     case "page-in":
       return 256 + 192 * change.members.length;
+    case "forget-epochs":
+      return 192 * change.swept.length;
     case "release-uncleaned":
       return 64 + 32 * change.releases.length;
     case "advance-log-starts":

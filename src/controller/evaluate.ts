@@ -38,6 +38,7 @@ import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
+import { forgetEpochs, raiseCount } from "./settling-rules.ts";
 import { closeSuspicion, findHeldCopy, retireWal, setSide, suspect } from "./takeover-rules.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
@@ -91,6 +92,10 @@ export class Evaluation implements DraftEditor {
         return pageOut(this, change, asker);
       case "page-in":
         return pageIn(this, change);
+      case "settle":
+        return raiseCount(this, asker, change.count);
+      case "forget-epochs":
+        return forgetEpochs(this, change.swept);
       case "write-off-object":
         return refuseUsedKey(this, change.objectKey) ?? this.#writeOff(change, asker);
       case "remove-objects":

@@ -35,7 +35,9 @@ import { Controller } from "./controller.ts";
 import { linkThroughCustodian, linkToController, type Relay } from "./controller-link.ts";
 import { GarbageCollector } from "./gc/garbage-collector.ts";
 import { DEFAULT_SWEEP_INTERVAL_MS, standsInForController } from "./gc/sweep-times.ts";
+import { KeyLedger } from "./key-ledger.ts";
 import { claimNodeId } from "./node-id.ts";
+import { PageWriter } from "./page-writer.ts";
 import { occupiedTrouble } from "./sole-broker.ts";
 
 export interface OpenClusterOptions {
@@ -63,6 +65,8 @@ export interface OpenClusterOptions {
   readonly sweepIntervalMs?: number;
   /** As in `World`. Absent: this process sweeps no WALs. */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
+  /** As in `World`. */
+  readonly pageWidth?: number | undefined;
   /** Default 1,000. */
   readonly snapshotEverySlots?: number;
   /** Default false, see `sole-broker.ts`. */
@@ -233,6 +237,8 @@ export class OpenedCluster {
     const snapshotEverySlots = this.#options.snapshotEverySlots ?? DEFAULT_SNAPSHOT_EVERY_SLOTS;
     const isReigning = (): boolean => controller.isReigning;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
+    const keys = new KeyLedger({ log, channel, writer: { brokerEpoch: channel.brokerEpoch, walId }, clock, random, onBug });
+    const pageWriter = new PageWriter(store, keys, this.#options.crc32c);
     const collector = new GarbageCollector({
       log,
       store,
@@ -251,6 +257,8 @@ export class OpenedCluster {
     return new BrokerMetadata({
       log,
       pages: new PageReader(store, this.#options.crc32c),
+      pageWriter,
+      keys,
       channel,
       relay: links.relay,
       controller,

@@ -15,11 +15,13 @@ import type { MetadataRecord } from "../metadata/records.ts";
 import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES } from "../metadata/tables/broker-notes.ts";
 import { endedEpochNote } from "../metadata/tables/ended-epochs.ts";
 import { listRebootNotes } from "../metadata/tables/reboots.ts";
+import { settledCountRecord } from "../metadata/tables/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
 import type { BrokerRegistration, Request, Verdict } from "./changes.ts";
 import { wasNodeIdUsed } from "./node-id.ts";
 import { forgetWal } from "./removal-rules.ts";
+import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
 
 /** The part of an `Evaluation` that registrations use. */
@@ -65,6 +67,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   for (const record of listRebootNotes(draft, nodeId, walId, member.machineId)) evaluation.add(record);
   FORMER_WAL_PLACES.remove(evaluation, walId);
   evaluation.add({ type: "broker-registered", ...registered });
+  if (allows(draft, "pages")) evaluation.add(settledCountRecord(draft, { brokerEpoch, walId }, 0));
   if (side !== undefined) evaluation.add({ type: "side-listed", walId, side });
   if (takeover !== undefined) evaluation.add({ type: "takeover-begun", walId, custodian: takeover.custodian });
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
@@ -145,7 +148,9 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
 /** What the notes of the first format say becomes records. */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
+  const hadPages = allows(draft, "pages");
   evaluation.add({ type: "cluster-format", level });
+  if (!hadPages && allows(draft, "pages")) beginCounts(evaluation);
   for (const { nodeId, brokerEpoch } of [...draft.brokers()]) {
     const note = MEMBER_NOTES.get(draft, nodeId);
     if (note === undefined) continue;

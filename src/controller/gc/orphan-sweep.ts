@@ -5,6 +5,9 @@
  * An unreferenced object of an ended epoch can never be committed: the image shows the end, so it shows every commit made under the epoch. No clock is asked. A process that
  * does not know yet that it was replaced may still upload, so each epoch is swept a second time, an hour later. Then its note is removed.
  *
+ * A member of a page is not in the image either. So a cluster with pages sweeps only the keys from their writer's settled count on, and no
+ * epoch without a count (rules D2 and D3 of `metadata/pages/README.md`).
+ *
  * A controller that ends before that leaves the notes to the next one. With remote sides every broker may be replaced within the hour. The
  * first sweep then comes soon, and the log notes its time.
  */
@@ -14,12 +17,23 @@ import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { DATA_PREFIX, PARCEL_PREFIX, parcelPrefix, parseParcelKey, writerEpochOf, writerPrefix } from "../../metadata/log/keys.ts";
+import {
+  DATA_PREFIX,
+  PARCEL_PREFIX,
+  parcelPrefix,
+  parseParcelKey,
+  parseWriterKey,
+  writerEpochOf,
+  writerPrefix,
+} from "../../metadata/log/keys.ts";
 import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import { ENDED_EPOCHS, type EndedEpoch, hasEnded, noteEpochSweeps, readEndedEpochs } from "../../metadata/tables/ended-epochs.ts";
+import { findSettledCount, isBelowSettled, listUnsweptEpochs, listUnsweptWriters } from "../../metadata/tables/settled-counts.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { keyPrefixAt } from "../../storage/upload/object-keys.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { BrokerChannel } from "../broker-channel.ts";
+import type { Change, SweptEpoch } from "../changes.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
 
@@ -69,7 +83,7 @@ export class OrphanSweep {
     const token = ENDED_EPOCHS.getToken(log.image);
     if (token === this.#token) return;
     this.#token = token;
-    const noted = new Set(readEndedEpochs(log.image));
+    const noted = new Set([...readEndedEpochs(log.image), ...listUnsweptEpochs(log.image)]);
     for (const epoch of this.#planned.keys()) if (!noted.has(epoch)) this.#planned.delete(epoch);
     for (const epoch of noted) {
       const firstAtMs = ENDED_EPOCHS.get(log.image, epoch)?.firstAtMs;
@@ -99,18 +113,22 @@ export class OrphanSweep {
   }
 
   async #sweep(): Promise<void> {
-    const { clock, graceMs, sweepIntervalMs } = this.#deps;
+    const { log, clock, graceMs, sweepIntervalMs } = this.#deps;
     const due = [...this.#planned].filter(([, { dueMs }]) => dueMs <= clock.monotonicMs());
     const epochs = due.map(([epoch]) => epoch);
     const last = due.filter(([, { isLast }]) => isLast).map(([epoch]) => epoch);
     const first = this.#hasRemoteSides ? epochs.filter((epoch) => !last.includes(epoch)) : [];
-    const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(last, first));
+    const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
+    const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
       // The log may have changed the plan meanwhile.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
+    // A count without a note may have gone.
+    this.#token = undefined;
+    this.#plan();
   }
 
   /** False when some may be left. */
@@ -131,12 +149,14 @@ export class OrphanSweep {
   }
 
   /** False when the notes may be as before. */
-  async #note(forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[]): Promise<boolean> {
+  async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
-    const change = noteEpochSweeps(log.image, forgotten, swept, clock.latestWallMs());
-    if (change.sets.length === 0) return true;
-    const outcome = await channel.submit({ kind: "alter-configs", change }).catch(ignoreTrouble);
-    return outcome?.kind === "config" && outcome.outcome === "done";
+    const hasCounts = allows(log.image, "pages");
+    const change = noteEpochSweeps(log.image, hasCounts ? [] : last.map(({ epoch }) => epoch), first, clock.latestWallMs());
+    const changes: Change[] = change.sets.length === 0 ? [] : [{ kind: "alter-configs", change }];
+    if (hasCounts && last.length > 0) changes.push({ kind: "forget-epochs", swept: last });
+    const outcomes = await Promise.all(changes.map((each) => channel.submit(each).catch(ignoreTrouble)));
+    return outcomes.every((outcome) => outcome?.kind === "done" || (outcome?.kind === "config" && outcome.outcome === "done"));
   }
 }
 
@@ -154,8 +174,8 @@ async function* listOrphans(
       const image = getImage();
       const orphans = page.objects.map((object) => object.key).filter((key) => isOrphan(key, image));
       if (orphans.length > 0) yield orphans;
-      after = page.next;
-      if (after === undefined) break;
+      if (page.next === undefined) break;
+      after = skipSettled(page.next, image);
     }
   }
 }
@@ -165,7 +185,20 @@ function mayHaveParcels(image: ClusterImage): boolean {
   return allows(image, "zones") && (image.brokers().length > 1 || image.removedNodeId > 0);
 }
 
+/** Where a listing goes on after `key`. It passes over the rest of the writer's settled keys, which may be millions. */
+function skipSettled(key: string, image: ClusterImage): string {
+  const parsed = parseWriterKey(key);
+  if (parsed === undefined || !isBelowSettled(image, key)) return key;
+  const first = keyPrefixAt(parsed.brokerEpoch, parsed.walPart, findSettledCount(image, key)!);
+  return first > key ? first : key;
+}
+
 export function isOrphan(key: string, image: ClusterImage): boolean {
-  const epoch = writerEpochOf(key) ?? parseParcelKey(key)?.brokerEpoch;
-  return epoch !== undefined && image.getObject(key) === undefined && hasEnded(epoch, image);
+  const parcel = parseParcelKey(key);
+  if (parcel !== undefined) return hasEnded(parcel.brokerEpoch, image);
+  const epoch = writerEpochOf(key);
+  if (epoch === undefined || image.getObject(key) !== undefined) return false;
+  if (allows(image, "pages") && findSettledCount(image, key) === undefined) return false;
+  if (isBelowSettled(image, key)) return false;
+  return hasEnded(epoch, image) || listUnsweptWriters(image, epoch).includes(parseWriterKey(key)?.walPart ?? "");
 }

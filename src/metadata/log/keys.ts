@@ -85,10 +85,12 @@ export function writerEpochOf(key: string): number | undefined {
   return match === null ? undefined : Number(match[1]);
 }
 
-/** The number of a segment object or page among those of its broker epoch; undefined for a foreign key. */
-export function writerCountOf(key: string): number | undefined {
-  const match = /^data\/\d{1,16}-.+-(\d{1,16})-[0-9a-f]{16}(?:-[a-z]+)*$/.exec(key);
-  return match === null ? undefined : Number(match[1]);
+/** Who wrote a segment object or page, and its number among that writer's keys. Undefined for a foreign key. */
+export function parseWriterKey(
+  key: string,
+): { readonly brokerEpoch: number; readonly walPart: string; readonly count: number } | undefined {
+  const match = /^data\/(\d{1,16})-(.+)-(\d{1,16})-[0-9a-f]{16}(?:-[a-z]+)*$/.exec(key);
+  return match === null ? undefined : { brokerEpoch: Number(match[1]), walPart: match[2]!, count: Number(match[3]) };
 }
 
 /** What the keys of all parcels begin with that were written under the broker epoch. */

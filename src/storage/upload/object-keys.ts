@@ -9,6 +9,7 @@ export type MakeObjectKey = () => string;
 const MERGED_SUFFIX = "-merged";
 const YIELDED_SUFFIX = "-raw";
 const PAGE_SUFFIX = "-page";
+const COUNT_DIGITS = 12;
 
 /**
  * The name of an object with blocks that were left uncompressed for lack of processor time. The name is all that records it, so releases
@@ -45,11 +46,21 @@ export function walPartOf(key: string): string | undefined {
   return /^data\/\d+-(.+?)-\d+-[0-9a-f]{16}/.exec(key)?.[1];
 }
 
+export function toWalPart(walId: string): string {
+  return walId.slice(0, 8);
+}
+
+/** What the key with this count begins with. Keys sort by their counts, so that a listing can begin here. Earlier releases did not pad. */
+export function keyPrefixAt(brokerEpoch: number, walPart: string, count: number): string {
+  return `data/${brokerEpoch}-${walPart}-${String(count).padStart(COUNT_DIGITS, "0")}`;
+}
+
+/** Counts from 1. A broker has one sequence, that of `controller/key-ledger.ts`. */
 export function makeObjectKeys(brokerEpoch: number, walId: string, random: Random): MakeObjectKey {
   let count = 0;
   return () => {
     count += 1;
     const nonce = Buffer.from(random.fillBytes(new Uint8Array(8))).toString("hex");
-    return `data/${brokerEpoch}-${walId.slice(0, 8)}-${count}-${nonce}`;
+    return `${keyPrefixAt(brokerEpoch, toWalPart(walId), count)}-${nonce}`;
   };
 }

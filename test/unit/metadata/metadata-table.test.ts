@@ -88,7 +88,7 @@ const ROWS = [
   row(REGISTRY_NOTES, "reserved-id", 12, 211, "_schemas", "reserved-id", "12"),
   row(REBOOTS, "a b", true, 214, "", "a b", "1"),
   row(QUARANTINES, "h:1", { brokerEpoch: 5, count: 2, bytes: 4096 }, 215, "addresses", "h:1", "5;2;4096"),
-  row(SETTLED_COUNTS, 5, 12, 216, "", "5", "12"),
+  row(SETTLED_COUNTS, 5, new Map([["wal", 12]]), 216, "", "5", '[["wal",12]]'),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {

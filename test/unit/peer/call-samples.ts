@@ -123,6 +123,8 @@ const CHANGES: EachKind<Change> = {
   mark: { kind: "mark", nodeId: 3, brokerEpoch: 9, mark: "slow", isSet: true, untilMs: 1_700_000_004_000 },
   "page-out": { kind: "page-out", ...page, stream, baseOffset: 10, endOffset: 20 },
   "page-replaced": { kind: "page-replaced", ...page, memberKeys: ["object-1"] },
+  settle: { kind: "settle", count: 12 },
+  "forget-epochs": { kind: "forget-epochs", swept: [{ epoch: 5, walParts: ["wal"] }] },
   "page-in": { kind: "page-in", objectKey: "page-1", stream, members: [member] },
 };
 

@@ -1,0 +1,48 @@
+/** Creates pages in the bucket, and asks the controller to put them in the place of their members (`metadata/pages/README.md`). */
+import type { Crc32c } from "../base/crc32c.ts";
+import { encodePage } from "../metadata/pages/page-format.ts";
+import { hashMembers, type PageMember } from "../metadata/pages/page-members.ts";
+import type { RangeEntry } from "../metadata/range-run.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import type { StreamId } from "../storage/types.ts";
+import { pageKey } from "../storage/upload/object-keys.ts";
+import type { WrittenPage } from "./changes.ts";
+import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
+
+const PUT_DEADLINE_MS = 60_000;
+
+/** Its methods answer why the page was refused. They reject with a Trouble, or with the reason of `signal`. */
+export class PageWriter {
+  readonly #store: ObjectStore;
+  readonly #keys: KeyLedger;
+  readonly #crc32c: Crc32c;
+
+  constructor(store: ObjectStore, keys: KeyLedger, crc32c: Crc32c) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#crc32c = crc32c;
+  }
+
+  writeRanges(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined> {
+    const run = { stream, baseOffset: members[0]!.baseOffset, endOffset: members.at(-1)!.endOffset };
+    return this.#write(members, signal, (page) => ({ kind: "page-out", ...page, ...run }));
+  }
+
+  async #write(members: readonly PageMember[], signal: AbortSignal, toChange: (page: WrittenPage) => ObjectChange) {
+    signal.throwIfAborted();
+    const bytes = encodePage(members, this.#crc32c);
+    const objectKey = pageKey(this.#keys.make());
+    if (!(await this.#create(objectKey, bytes, signal))) return `${objectKey} exists with other content`;
+    const outcome = await this.#keys.submit(toChange({ objectKey, sizeBytes: bytes.length, hash: hashMembers(members) }));
+    return outcome.kind === "refused" ? outcome.message : undefined;
+  }
+
+  /** An attempt whose answer was lost may have created it. */
+  async #create(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<boolean> {
+    const options = { signal, deadlineMs: PUT_DEADLINE_MS };
+    const { outcome } = await this.#store.createOnce(key, bytes, options);
+    if (outcome === "created") return true;
+    const found = await this.#store.get(key, undefined, options);
+    return found !== undefined && Buffer.compare(found, bytes) === 0;
+  }
+}

@@ -1,0 +1,42 @@
+/** How the settled counts of writers begin, rise and go (`metadata/tables/settled-counts.ts`). Pure. */
+import { hasLeft } from "../metadata/broker-status.ts";
+import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
+import { ENDED_EPOCHS, readEndedEpochs } from "../metadata/tables/ended-epochs.ts";
+import {
+  ALL_SETTLED,
+  getSettledCount,
+  listUnsweptWriters,
+  SETTLED_COUNTS,
+  settledCountRecord,
+  type Writer,
+} from "../metadata/tables/settled-counts.ts";
+import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
+import type { DraftEditor } from "./registration.ts";
+
+/** Once, when the cluster reaches the format that has pages. An evacuator writes too, although it has no listeners. */
+export function beginCounts(editor: DraftEditor): void {
+  const { draft } = editor;
+  for (const epoch of readEndedEpochs(draft)) if (epoch !== undefined) editor.add(SETTLED_COUNTS.record(epoch, new Map()));
+  for (const broker of [...draft.brokers()]) {
+    if (!hasLeft(broker) && !isEmptyWalNoted(draft, broker)) editor.add(settledCountRecord(draft, broker, 0));
+  }
+}
+
+export function raiseCount(editor: DraftEditor, writer: Writer, count: number): ChangeOutcome {
+  const before = getSettledCount(editor.draft, writer);
+  if (before !== undefined && count > before) editor.add(settledCountRecord(editor.draft, writer, count));
+  return { kind: "done" };
+}
+
+/** After the last sweep. A writer that has ended since that sweep began keeps its count, and is swept later. */
+export function forgetEpochs(editor: DraftEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
+  for (const { epoch, walParts } of swept) {
+    ENDED_EPOCHS.remove(editor, epoch);
+    if (epoch === undefined) continue;
+    const counts = new Map(SETTLED_COUNTS.get(editor.draft, epoch));
+    for (const walPart of listUnsweptWriters(editor.draft, epoch)) if (walParts.includes(walPart)) counts.set(walPart, ALL_SETTLED);
+    if (counts.values().every((count) => count === ALL_SETTLED)) SETTLED_COUNTS.remove(editor, epoch);
+    else editor.add(SETTLED_COUNTS.record(epoch, counts));
+  }
+  return { kind: "done" };
+}
