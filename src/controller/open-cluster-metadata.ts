@@ -256,7 +256,7 @@ export class OpenedCluster {
     });
     return new BrokerMetadata({
       log,
-      pages: new PageReader(store, this.#options.crc32c),
+      pages: new PageReader(store, this.#options.crc32c, this.#options),
       pageWriter,
       keys,
       channel,

@@ -78,7 +78,10 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   #toRanges(stream: StreamId, page: CommittedRange, members: readonly PageMember[] | undefined): readonly CommittedRange[] | undefined {
     const topic = this.#topic(stream);
     if (topic === undefined || members === undefined) return undefined;
-    return cutMembers(members, page.endOffset).map((range) => toCommittedRange(range, findStoredAs(topic, stream, range.object)));
+    return cutMembers(members, page.endOffset).map((range) => ({
+      ...toCommittedRange(range, findStoredAs(topic, stream, range.object)),
+      objectBytes: range.object.sizeBytes,
+    }));
   }
 
   #topic({ topicId }: StreamId): TopicState | undefined {

@@ -14,6 +14,8 @@ export interface CommittedRange {
    * end within a block, at the border of a batch.
    */
   readonly storedAs?: StreamId;
+  /** The size of the whole object, for a member of a page. `CommittedRangesPort.getObjectBytes` knows only the image's objects. */
+  readonly objectBytes?: number;
   /** The object is a page: it has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
   readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean };
 }

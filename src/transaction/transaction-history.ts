@@ -15,6 +15,7 @@ import { copySlice, forEachBatch, type PartitionLog } from "../partition/partiti
 import type { OpenTransaction } from "../partition/transaction-ports.ts";
 import { CONTROL_BIT } from "../protocol/record-batch.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
+import { resolveRange } from "../storage/stream/paged-ranges.ts";
 import { partitionKey, type TransactionFields } from "./transaction-entry.ts";
 import { replayTransactions } from "./transaction-records.ts";
 import type { Ending, ProducerIdentity } from "./transaction-types.ts";
@@ -125,9 +126,8 @@ export function isProvenCommit(candidates: readonly Ending[], { hasRecordsBehind
 async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Promise<EarlierCount> {
   const { producerId, producerEpoch, firstOffset } = open;
   const startOffset = ranges.getForkedEnd(log) ?? 0;
-  const below = ranges.getRanges(log).filter(({ baseOffset, endOffset }) => endOffset > startOffset && baseOffset <= firstOffset);
-  const sizeBytes = below.reduce((sum, range) => sum + range.sizeBytes, 0);
-  if (wasCompacted || log.logStartOffset > startOffset || sizeBytes > MAX_COUNTED_BYTES) return NOT_COUNTED;
+  const isIncomplete = (): boolean => wasCompacted || log.logStartOffset > startOffset;
+  if (isIncomplete() || (await isTooLong(ranges, log, startOffset, firstOffset)) || isIncomplete()) return NOT_COUNTED;
   const count = { atLeast: 0, atMost: 0 };
   let firstSequence: number | undefined;
   let hasRecords = false;
@@ -146,6 +146,18 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
   }
   // The producer's first batches are missing: they were lost in an earlier gap, or went to a deleted topic of the same name.
   return hasGap || firstSequence === undefined || firstSequence > 0 ? NOT_COUNTED : count;
+}
+
+/** A page is judged by its members, so that paging out changes no verdict. */
+async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
+  let sizeBytes = 0;
+  for (let at = startOffset; at <= lastOffset && sizeBytes <= MAX_COUNTED_BYTES; ) {
+    const range = await resolveRange(ranges, log, at);
+    if (range === undefined || range.baseOffset > lastOffset) break;
+    sizeBytes += range.sizeBytes;
+    at = range.endOffset;
+  }
+  return sizeBytes > MAX_COUNTED_BYTES;
 }
 
 /** Whole batches, until `endOffset` is reached or passed. */

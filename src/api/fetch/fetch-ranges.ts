@@ -1,10 +1,12 @@
 /**
  * Committed records for a relay. The owner does not read them. It names the ranges that hold them, in the same look as the aborted
  * transactions. Objects never change, so the relay reads what the owner would have read at that moment.
+ * The owner resolves pages, so a named range is never one.
  */
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import type { CommittedRange, CommittedRangesPort } from "../../storage/ports.ts";
+import { findCachedRange, prefetchPages } from "../../storage/stream/paged-ranges.ts";
 import type { ReadLimits } from "../../storage/types.ts";
 
 export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
@@ -16,7 +18,7 @@ const RANGES_MAX = 4;
 /** A range may have thousands of aborted transactions, and one answer takes only its first records. */
 const ABORTED_MAX = 64;
 
-/** Undefined: no committed record lies between `fromOffset` and the limit. `sizeBytes` is an estimate. */
+/** Undefined: no committed record lies between `fromOffset` and the limit, or a page must be read first. `sizeBytes` is an estimate. */
 export function nameRanges(
   committed: CommittedRangesPort,
   log: PartitionLog,
@@ -28,13 +30,14 @@ export function nameRanges(
   let sizeBytes = 0;
   let endOffset = fromOffset;
   do {
-    const range = committed.findRange(log, endOffset);
-    if (range === undefined || range.baseOffset >= limits.endOffset) break;
+    const range = findCachedRange(committed, log, endOffset);
+    if (range === undefined || range.page !== undefined || range.baseOffset >= limits.endOffset) break;
     ranges.push(range);
     sizeBytes += (range.sizeBytes * (range.endOffset - Math.max(endOffset, range.baseOffset))) / (range.endOffset - range.baseOffset);
     endOffset = Math.min(range.endOffset, limits.endOffset);
   } while (endOffset < limits.endOffset && sizeBytes < limits.maxBytes && ranges.length < RANGES_MAX);
   if (ranges.length === 0) return undefined;
+  if (endOffset < limits.endOffset) prefetchPages(committed, log, endOffset);
   const aborted = isReadCommitted ? log.listAborted(fromOffset, endOffset) : [];
   // A transaction begins with a batch, so its first offset is a border at which the read can end.
   const borders = aborted.map(({ firstOffset }) => firstOffset).filter((offset) => offset > fromOffset);

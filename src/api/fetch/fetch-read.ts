@@ -17,7 +17,8 @@ import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
-import type { RecordsSlice } from "../../storage/types.ts";
+import { findCachedRange, resolveRange } from "../../storage/stream/paged-ranges.ts";
+import type { ReadLimits, RecordsSlice } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
@@ -310,16 +311,25 @@ function tryReadOne(services: ApiServices, read: FetchRead, one: TargetRead & { 
   const atLeastOneBatch = read.bytes === 0;
   if (left <= 0 && !atLeastOneBatch) return true;
   const limits = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch };
-  const found = options.namesRanges?.(one.target) && nameRanges(services.ranges, one.log, one.fromOffset, limits, options.isReadCommitted);
-  if (found) {
-    one.named = { records: found.named, sizeBytes: found.sizeBytes };
-    one.aborted = found.aborted;
-    read.bytes += found.sizeBytes;
-    return true;
-  }
+  if (tryName(services, read, one, limits, options)) return true;
   const slice = one.log.tryRead(one.fromOffset, limits);
   if (slice === undefined) return false;
   take(read, one, one.log, slice, options.isReadCommitted);
+  return true;
+}
+
+function tryName(
+  services: ApiServices,
+  read: FetchRead,
+  one: TargetRead & { log: PartitionLog },
+  limits: ReadLimits,
+  options: FetchReadOptions,
+): boolean {
+  const found = options.namesRanges?.(one.target) && nameRanges(services.ranges, one.log, one.fromOffset, limits, options.isReadCommitted);
+  if (!found) return false;
+  one.named = { records: found.named, sizeBytes: found.sizeBytes };
+  one.aborted = found.aborted;
+  read.bytes += found.sizeBytes;
   return true;
 }
 
@@ -359,7 +369,7 @@ async function readCold(
 
 /** Later partitions were read from memory before `first` got its whole batch. */
 function makeRoomFor(first: TargetRead, read: FetchRead, maxBytes: number): void {
-  if (first.slice === undefined) return;
+  if ((first.slice ?? first.named) === undefined) return;
   for (const one of read.reads.toReversed()) {
     if (read.bytes <= maxBytes || one === first) return;
     read.bytes -= (one.slice ?? one.named)?.sizeBytes ?? 0;
@@ -378,13 +388,19 @@ async function readColdOne(
   one: TargetRead,
   share: number,
   atLeastOneBatch: boolean,
-  { signal, isReadCommitted }: FetchReadOptions,
+  options: FetchReadOptions,
 ): Promise<void> {
+  if (!isReadable(one)) return;
   const { log } = one;
-  if (log === undefined) return;
+  const { signal, isReadCommitted } = options;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
-  const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
   try {
+    if (options.namesRanges?.(one.target) && findCachedRange(services.ranges, log, one.fromOffset)?.page !== undefined) {
+      await resolveRange(services.ranges, log, one.fromOffset);
+      if (!checkPosition(one, isReadCommitted) || (maxBytes === 0 && !atLeastOneBatch)) return;
+      if (tryName(services, read, one, { endOffset: one.seenEnd, maxBytes, atLeastOneBatch }, options)) return;
+    }
+    const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
     while (one.fromOffset < one.seenEnd) {
       const { fromOffset } = one;
       const { purgedEndOffset } = log;

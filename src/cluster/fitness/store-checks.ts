@@ -7,7 +7,11 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { isFaulty } from "../../metadata/balance/marks.ts";
 import { changeQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
+import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { writerEpochOf } from "../../metadata/log/keys.ts";
+import { isSettled } from "../../metadata/tables/settled-counts.ts";
 import { type PeerCall, peerCall } from "../../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import { getProbeLimitMs, type StoreProbe } from "./store-probe.ts";
@@ -93,7 +97,7 @@ export class StoreChecks {
   async #try({ mark, bytes, side, key = "" }: Check): Promise<boolean> {
     const { metadata, probe, isTroubled, onWriteFailed } = this.#options;
     if (isTroubled(mark)) return false;
-    if (mark === "unreadable") return metadata.image.getObject(key) !== undefined && (await probe.read({ key, bytes })) === undefined;
+    if (mark === "unreadable") return mayBeLive(metadata.image, key) && (await probe.read({ key, bytes })) === undefined;
     const failure = await probe.write(side, bytes);
     if (failure !== undefined) onWriteFailed();
     return failure === undefined;
@@ -108,4 +112,9 @@ export class StoreChecks {
     const [refusal] = await Promise.all([metadata.mark(broker, mark, MARK_WITHIN_MS), metadata.alterConfigs(quarantines, MARK_WITHIN_MS)]);
     return refusal === undefined;
   }
+}
+
+/** The image does not know the members of pages. Any settled object may be one. */
+function mayBeLive(image: ClusterImage, key: string): boolean {
+  return image.getObject(key) !== undefined || (allows(image, "pages") && writerEpochOf(key) !== undefined && isSettled(image, key));
 }

@@ -1,32 +1,58 @@
 /** Reads pages on demand, into a cache with a limit. A page never changes, so nothing in the cache is ever stale. */
+import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { codeOf, Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { PAGE_REMEDY } from "../../storage/stream/paged-ranges.ts";
+import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import { DamagedBytes } from "../byte-codec.ts";
 import { UnknownRecord } from "../records.ts";
 import { decodePage } from "./page-format.ts";
 import { hashMembers, type PageMember } from "./page-members.ts";
 
+export { PAGE_MISSING, pageMissing } from "../../storage/stream/paged-ranges.ts";
+
 export const PAGE_DAMAGED = "page-damaged";
-export const PAGE_MISSING = "page-missing";
 
 /** About 2,000 pages. */
 const CACHE_BYTES = 16 * 1024 * 1024;
 const MEMBER_BYTES = 256;
 /** Bytes that were changed on their way are no damage. */
 const READ_ATTEMPTS = 3;
-const REMEDY = "Restore the object from the bucket's versions or a backup. Otherwise run `weir audit`, which says how to repair it.";
+/** A GET that takes longer may hang, so later readers send their own. */
+const SHARED_FOR_MS = 2_000;
+
+type Outcome = "read" | "missing" | "damaged" | "failed";
+
+interface Reading {
+  readonly members: Promise<readonly PageMember[] | undefined>;
+  readonly startMs: number;
+}
 
 export class PageReader {
   readonly #store: ObjectStore;
   readonly #crc32c: Crc32c;
   readonly #cache = new LruCache<readonly PageMember[]>(CACHE_BYTES);
-  readonly #reading = new Map<string, Promise<readonly PageMember[] | undefined>>();
+  readonly #reading = new Map<string, Reading>();
+  readonly #clock: Clock | undefined;
+  readonly #reads: Readonly<Record<Outcome, Counter>> | undefined;
 
-  constructor(store: ObjectStore, crc32c: Crc32c) {
+  /** A command that reads once needs no `broker`. */
+  constructor(store: ObjectStore, crc32c: Crc32c, broker?: { readonly clock: Clock; readonly metrics: Metrics }) {
     this.#store = store;
     this.#crc32c = crc32c;
+    if (broker === undefined) return;
+    const { clock, metrics } = broker;
+    this.#clock = clock;
+    const count = (outcome: Outcome): Counter =>
+      metrics.counter(
+        "weir_page_reads_total",
+        "Reads of pages, which list old objects, from the object store. The outcome is read, missing, damaged or failed.",
+        { outcome },
+      );
+    this.#reads = { read: count("read"), missing: count("missing"), damaged: count("damaged"), failed: count("failed") };
+    metrics.observedGauge("weir_page_cache_bytes", "Estimated memory of cached pages.", () => this.#cache.usedBytes);
   }
 
   getCached(key: string): readonly PageMember[] | undefined {
@@ -38,16 +64,23 @@ export class PageReader {
    * the store's Trouble, or with "page-damaged".
    */
   async read(key: string, hash: string): Promise<readonly PageMember[] | undefined> {
-    const known = this.#cache.get(key) ?? this.#reading.get(key);
-    if (known !== undefined) return known;
-    const reading = readPage(this.#store, this.#crc32c, key, hash);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
+    const nowMs = this.#clock?.monotonicMs() ?? 0;
+    const shared = this.#reading.get(key);
+    if (shared !== undefined && nowMs - shared.startMs < SHARED_FOR_MS) return shared.members;
+    const reading = { members: readPage(this.#store, this.#crc32c, key, hash), startMs: nowMs };
     this.#reading.set(key, reading);
     try {
-      const members = await reading;
+      const members = await reading.members;
+      this.#reads?.[members === undefined ? "missing" : "read"].add(1);
       if (members !== undefined) this.#cache.set(key, members, members.length * MEMBER_BYTES);
       return members;
+    } catch (error) {
+      this.#reads?.[codeOf(error) === PAGE_DAMAGED ? "damaged" : "failed"].add(1);
+      throw error;
     } finally {
-      this.#reading.delete(key);
+      if (this.#reading.get(key) === reading) this.#reading.delete(key);
     }
   }
 }
@@ -64,13 +97,7 @@ export async function readPage(store: ObjectStore, crc32c: Crc32c, key: string, 
     } catch (error) {
       if (!(error instanceof DamagedBytes || error instanceof UnknownRecord)) throw error;
       if (attempt < READ_ATTEMPTS) continue;
-      throw new Trouble({ code: PAGE_DAMAGED, message: `page ${key} is damaged: ${error.message}`, remedy: REMEDY, retryable: false });
+      throw new Trouble({ code: PAGE_DAMAGED, message: `page ${key} is damaged: ${error.message}`, remedy: PAGE_REMEDY, retryable: false });
     }
   }
-}
-
-/** For a page that the newest image still leads to. */
-export function pageMissing(key: string): Trouble {
-  const message = `page ${key} is not in the store, but the metadata log names it`;
-  return new Trouble({ code: PAGE_MISSING, message, remedy: REMEDY, retryable: true });
 }

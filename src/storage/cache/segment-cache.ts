@@ -118,16 +118,18 @@ export class SegmentCache {
   }
 
   /** Undefined: there is no such object. One ranged read; of a small object it brings `stream`'s blocks along. */
-  getIndex(objectKey: string, stream: StreamId): Promise<SegmentIndex | undefined> {
+  getIndex(objectKey: string, stream: StreamId, objectBytes?: number): Promise<SegmentIndex | undefined> {
     const cached = this.#indexes.get(objectKey);
     if (cached !== undefined) return Promise.resolve(cached);
-    return this.#singleFlight(this.#indexFlights, objectKey, () => this.#fetchIndex(objectKey, stream));
+    return this.#singleFlight(this.#indexFlights, objectKey, () =>
+      this.#fetchIndex(objectKey, stream, objectBytes ?? this.#ranges?.getObjectBytes?.(objectKey)),
+    );
   }
 
-  async #fetchIndex(objectKey: string, stream: StreamId): Promise<SegmentIndex | undefined> {
+  async #fetchIndex(objectKey: string, stream: StreamId, objectBytes: number | undefined): Promise<SegmentIndex | undefined> {
     const lease = await this.#fetchBudget.acquire(SEGMENT_TAIL_BYTES);
     try {
-      const tail = await this.#store.getTail(objectKey, SEGMENT_TAIL_BYTES, { objectBytes: this.#ranges?.getObjectBytes?.(objectKey) });
+      const tail = await this.#store.getTail(objectKey, SEGMENT_TAIL_BYTES, { objectBytes });
       if (tail === undefined) return undefined;
       const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#crc32c);
       this.#indexes.set(objectKey, index, index.sizeBytes);

@@ -1,13 +1,14 @@
 /**
- * Finds committed batches: metadata's ranges -> an object's index -> a block. A 404 is resolved again from the metadata, since
+ * Finds committed batches: metadata's ranges -> pages -> an object's index -> a block. A 404 is resolved again from the metadata, since
  * compaction may have moved the range; the same answer twice is a Trouble, never an empty result.
  */
 import type { HeldBlock } from "../cache/held-block.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
-import type { CommittedRange, CommittedRangesPort } from "../ports.ts";
+import type { CommittedRange } from "../ports.ts";
 import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { SegmentIndex, StreamEntry } from "../segment/segment-index.ts";
 import { type ReadLimits, type StreamId, streamKey } from "../types.ts";
+import { findCachedRange, prefetchPages, type RangeSource, resolveRange } from "./paged-ranges.ts";
 import type { Cursor } from "./read-ahead.ts";
 
 /** Batches [firstBatch, endBatch) of a block, and a hold on it. */
@@ -44,29 +45,26 @@ export interface Located {
   readonly blockNumber: number;
 }
 
-type RangeSource = Pick<CommittedRangesPort, "findRange" | "getRanges">;
-
 const RESOLVE_ATTEMPTS = 4;
 /** Objects whose indexes are asked for together. */
 const INDEXES_AHEAD = 8;
 
 export class ObjectReader {
-  readonly #ranges: RangeSource;
+  readonly ranges: RangeSource;
   readonly cache: SegmentCache;
 
   constructor(ranges: RangeSource, cache: SegmentCache) {
-    this.#ranges = ranges;
+    this.ranges = ranges;
     this.cache = cache;
   }
 
-  /** A reader of the same cache that knows only these ranges of one stream. */
+  /** A reader of the same cache that knows only these ranges of one stream. None of them is a page. */
   within(ranges: readonly CommittedRange[]): ObjectReader {
     const findRange = (_: StreamId, offset: number) => ranges.find(({ endOffset }) => offset < endOffset);
-    return new ObjectReader({ findRange, getRanges: () => ranges }, this.cache);
-  }
-
-  getRanges(id: StreamId): readonly CommittedRange[] {
-    return this.#ranges.getRanges(id);
+    return new ObjectReader(
+      { findRange, getRanges: () => ranges, readPage: async () => undefined, getCachedPage: () => undefined },
+      this.cache,
+    );
   }
 
   /**
@@ -138,10 +136,11 @@ export class ObjectReader {
   async locate(id: StreamId, offset: number, missingKey: string | undefined): Promise<Located | undefined> {
     let missing = missingKey;
     for (let attempt = 0; attempt < RESOLVE_ATTEMPTS; attempt += 1) {
-      const range = this.#ranges.findRange(id, offset);
+      let range = findCachedRange(this.ranges, id, offset);
+      if (range?.page !== undefined) range = await resolveRange(this.ranges, id, offset);
       if (range === undefined) return undefined;
       if (range.objectKey === missing) throw segmentMissing(range.objectKey, `${streamKey(id)} at offset ${offset}`);
-      const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id);
+      const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id, range.objectBytes);
       if (index === undefined) {
         missing = range.objectKey;
         continue;
@@ -153,7 +152,7 @@ export class ObjectReader {
 
   /** The border of committed batches at `offset`, or the last one below it. Reads a block at most. */
   async findBorder(id: StreamId, offset: number): Promise<number> {
-    const range = this.#ranges.findRange(id, offset);
+    const range = findCachedRange(this.ranges, id, offset);
     if (range === undefined || range.baseOffset >= offset) return offset;
     const found = await this.fetchBlock(id, offset, 0);
     if (found === undefined) return offset;
@@ -169,7 +168,7 @@ export class ObjectReader {
   }
 
   async #findEndBefore(id: StreamId, { range, blockNumber }: FoundBlock): Promise<number> {
-    const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id);
+    const index = await this.cache.getIndex(range.objectKey, range.storedAs ?? id, range.objectBytes);
     const first = index?.findStream(range.storedAs ?? id)?.firstBlock;
     return index === undefined || first === undefined || first === blockNumber ? 0 : index.getBlock(blockNumber - 1).endOffset;
   }
@@ -185,13 +184,13 @@ export class ObjectReader {
 
   /** The block that holds `offset` is at hand or on its way. */
   isNear(id: StreamId, offset: number): boolean {
-    const range = this.#ranges.findRange(id, offset);
+    const range = findCachedRange(this.ranges, id, offset);
     const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
     return range !== undefined && index !== undefined && this.cache.isNear(range.objectKey, locateIn(index, range, id, offset).blockNumber);
   }
 
   #takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
-    const range = this.#ranges.findRange(id, offset);
+    const range = findCachedRange(this.ranges, id, offset);
     const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
     if (range === undefined || index === undefined) return undefined;
     const { blockNumber } = locateIn(index, range, id, offset);
@@ -229,10 +228,14 @@ export class ObjectReader {
   #askForIndexes(id: StreamId, fromOffset: number, endOffset: number): void {
     let offset = fromOffset;
     for (let count = 0; count < INDEXES_AHEAD && offset < endOffset && this.cache.canReadAhead; count += 1) {
-      const range = this.#ranges.findRange(id, offset);
+      const range = findCachedRange(this.ranges, id, offset);
       if (range === undefined) return;
+      if (range.page !== undefined) {
+        prefetchPages(this.ranges, id, offset);
+        return;
+      }
       // Whoever needs it asks again, and receives the error.
-      this.cache.getIndex(range.objectKey, range.storedAs ?? id).catch(() => undefined);
+      this.cache.getIndex(range.objectKey, range.storedAs ?? id, range.objectBytes).catch(() => undefined);
       offset = range.endOffset;
     }
   }

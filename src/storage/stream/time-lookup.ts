@@ -1,10 +1,12 @@
 /**
  * ListOffsets by time, exact at batch level: ranges and index entries carry the greatest timestamp, so a lookup opens one object's
  * index and one block: two ranged reads, if a bound of the search does not cut through a block that hides the answer behind it.
+ * A page carries the greatest timestamp too, and is read only if it can hold the answer.
  */
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
 import type { ObjectReader } from "./object-reader.ts";
+import { readMembers } from "./paged-ranges.ts";
 import type { StreamLog } from "./stream-log.ts";
 
 export interface TimedBatch {
@@ -24,13 +26,15 @@ export async function findFirstAtTime(
   // While objects are read, the tail's start may move on: what it leaves behind is looked up in objects too.
   while (offset < Math.min(endOffset, log.tailStartOffset)) {
     const objectsEnd = Math.min(endOffset, log.tailStartOffset);
-    for (const range of objects.getRanges(log.id)) {
-      if (range.endOffset <= offset || range.maxTimestampMs < timestampMs) continue;
-      if (range.baseOffset >= objectsEnd) break;
-      const isCandidate = (maximum: number) => maximum >= timestampMs;
-      const found = await findInRange(log, objects, range, offset, objectsEnd, isCandidate, firstMatch(timestampMs));
-      if (found !== undefined) return found;
-    }
+    let found: TimedBatch | undefined;
+    await walkRanges(log, objects, {
+      order: (ranges) => ranges,
+      isWanted: (range) => found === undefined && overlaps(range, offset, objectsEnd) && range.maxTimestampMs >= timestampMs,
+      visit: async (range) => {
+        found = await findInRange(log, objects, range, offset, objectsEnd, (maximum) => maximum >= timestampMs, firstMatch(timestampMs));
+      },
+    });
+    if (found !== undefined) return found;
     offset = objectsEnd;
   }
   const index = log.index;
@@ -58,23 +62,50 @@ export async function findGreatestTime(
     if (best === undefined || maxTimestampMs > best.maxTimestampMs) best = { baseOffset: index.baseOffset(sequence), maxTimestampMs };
   }
   const objectsEnd = Math.min(endOffset, tailStart);
-  const ranges = objects.getRanges(log.id).filter((range) => range.endOffset > fromOffset && range.baseOffset < objectsEnd);
-  // The most promising range first, the earlier of equals: once one is known to hold its maximum, lesser ones are never opened.
-  for (const range of ranges.sort((a, b) => b.maxTimestampMs - a.maxTimestampMs || a.baseOffset - b.baseOffset)) {
-    if (best !== undefined && !couldBeat(best, range)) continue;
-    const isCandidate = (maximum: number, base: number) =>
-      best === undefined || maximum > best.maxTimestampMs || (maximum === best.maxTimestampMs && base < best.baseOffset);
-    for (;;) {
-      const found = await findInRange(log, objects, range, fromOffset, objectsEnd, isCandidate, greatestMatch);
-      if (found === undefined || !isCandidate(found.maxTimestampMs, found.baseOffset)) break;
-      best = found;
-    }
-  }
+  const isCandidate = (maximum: number, base: number) =>
+    best === undefined || maximum > best.maxTimestampMs || (maximum === best.maxTimestampMs && base < best.baseOffset);
+  await walkRanges(log, objects, {
+    // The most promising range first, the earlier of equals: once one is known to hold its maximum, lesser ones are never opened.
+    order: (ranges) => ranges.toSorted((a, b) => b.maxTimestampMs - a.maxTimestampMs || a.baseOffset - b.baseOffset),
+    isWanted: (range) => overlaps(range, fromOffset, objectsEnd) && isCandidate(range.maxTimestampMs, range.baseOffset),
+    visit: async (range) => {
+      for (;;) {
+        const found = await findInRange(log, objects, range, fromOffset, objectsEnd, isCandidate, greatestMatch);
+        if (found === undefined || !isCandidate(found.maxTimestampMs, found.baseOffset)) return;
+        best = found;
+      }
+    },
+  });
   return best;
 }
 
-function couldBeat(best: TimedBatch, range: CommittedRange): boolean {
-  return range.maxTimestampMs > best.maxTimestampMs || (range.maxTimestampMs === best.maxTimestampMs && range.baseOffset < best.baseOffset);
+interface RangeWalk {
+  /** Of the image's ranges, and of those of each page. */
+  order(ranges: readonly CommittedRange[]): readonly CommittedRange[];
+  /** False for a page: none of its ranges is wanted. */
+  isWanted(range: CommittedRange): boolean;
+  /** Never receives a page. It may receive a range twice. */
+  visit(range: CommittedRange): Promise<void>;
+}
+
+/** Depth first. It begins again when a page that it is in has left the image. */
+async function walkRanges({ id }: StreamLog, { ranges: source }: ObjectReader, { order, isWanted, visit }: RangeWalk): Promise<void> {
+  const walk = async (ranges: readonly CommittedRange[], root?: CommittedRange): Promise<boolean> => {
+    for (const range of order(ranges)) {
+      if (!isWanted(range)) continue;
+      if (range.page === undefined) await visit(range);
+      else {
+        const members = await readMembers(source, id, range, root ?? range);
+        if (members === undefined || !(await walk(members, root ?? range))) return false;
+      }
+    }
+    return true;
+  };
+  for (let isDone = false; !isDone; ) isDone = await walk(source.getRanges(id));
+}
+
+function overlaps(range: CommittedRange, fromOffset: number, endOffset: number): boolean {
+  return range.endOffset > fromOffset && range.baseOffset < endOffset;
 }
 
 type MatchBatch = (block: DataBlock, first: number, end: number) => number | undefined;

@@ -1,0 +1,73 @@
+/**
+ * Finds the ranges of segment objects below pages (`metadata/pages/`). Every search begins at the newest image. Nothing changes inside a
+ * page, so what lies below a range of the image is valid exactly as long as the image has that range.
+ */
+import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
+import type { CommittedRange, CommittedRangesPort } from "../ports.ts";
+import type { StreamId } from "../types.ts";
+
+export type RangeSource = Pick<CommittedRangesPort, "findRange" | "getRanges" | "readPage" | "getCachedPage">;
+
+export const PAGE_MISSING = "page-missing";
+export const PAGE_REMEDY =
+  "Restore the object from the bucket's versions or a backup. Otherwise run `weir audit`, which says how to repair it.";
+
+/** For a page that the newest image still leads to. */
+export function pageMissing(key: string): Trouble {
+  const message = `page ${key} is not in the store, but the metadata log names it`;
+  return new Trouble({ code: PAGE_MISSING, message, remedy: PAGE_REMEDY, retryable: true });
+}
+
+/** As `findRange`, through the pages that are in memory. If the result is a page, it must be read first. */
+export function findCachedRange(source: RangeSource, id: StreamId, offset: number): CommittedRange | undefined {
+  let range = source.findRange(id, offset);
+  while (range?.page !== undefined) {
+    const members = source.getCachedPage(id, range);
+    if (members === undefined) return range;
+    range = findMember(members, offset) ?? findCachedRange(source, id, range.endOffset);
+  }
+  return range;
+}
+
+/** As `findRange`, but the result is never a page. Rejects with a Trouble if a page cannot be read. */
+export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
+  // Each further round follows a change of the image, or begins at a higher offset.
+  for (let at = offset; ; ) {
+    const root = source.findRange(id, at);
+    if (root === undefined) return undefined;
+    let range: CommittedRange | undefined = root;
+    while (range?.page !== undefined) {
+      const page: CommittedRange = range;
+      const members = await readMembers(source, id, page, root);
+      range = members && findMember(members, at);
+      if (members !== undefined && range === undefined) at = page.endOffset;
+    }
+    if (range !== undefined) return range;
+  }
+}
+
+/** Begins to read the pages that lead to `offset`. Whoever needs them asks again, and receives the error. */
+export function prefetchPages(source: RangeSource, id: StreamId, offset: number): void {
+  if (findCachedRange(source, id, offset)?.page !== undefined) void resolveRange(source, id, offset).catch(ignoreTrouble);
+}
+
+/**
+ * The ranges of `page`, which is the image's range `root` or lies below it. Undefined: the image no longer has `root`, and the caller
+ * begins again. Rejects with a Trouble.
+ */
+export async function readMembers(
+  source: RangeSource,
+  id: StreamId,
+  page: CommittedRange,
+  root: CommittedRange,
+): Promise<readonly CommittedRange[] | undefined> {
+  const members = await source.readPage(id, page).catch(keepTrouble);
+  if (source.findRange(id, root.baseOffset)?.objectKey !== root.objectKey) return undefined;
+  if (members === undefined) throw pageMissing(page.objectKey);
+  if (members instanceof Trouble) throw members;
+  return members;
+}
+
+function findMember(members: readonly CommittedRange[], offset: number): CommittedRange | undefined {
+  return members.find(({ endOffset }) => offset < endOffset);
+}
