@@ -4,8 +4,11 @@
  *
  * Names and keys are logged, and never values: settings, passwords and tokens are secrets.
  */
+
+import { UNDELETE_SOURCE } from "../config/fork-settings.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { MARK_ORDER } from "../protocol/balance-report.ts";
+import { PURGE } from "../protocol/deleted-topics.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import { addRaftVoterApi } from "../protocol/messages/add-raft-voter.ts";
 import { alterClientQuotasApi } from "../protocol/messages/alter-client-quotas.ts";
@@ -101,8 +104,16 @@ const describeAcl = ({ permissionType, principal, operation, resourceType, resou
   `${nameOf(Permission, permissionType)} ${principal} ${nameOf(Operation, operation)} on ${nameOf(AclResource, resourceType)} ${resourceName}`;
 
 const ACTIONS: readonly Action[] = [
-  action(createTopicsApi, ({ topics }) => topics),
-  action(deleteTopicsApi, ({ responses }) => responses.map(({ name, topicId, errorCode }) => ({ name: name ?? topicId, errorCode }))),
+  action(createTopicsApi, ({ topics }, request) => {
+    const sources = new Map(
+      request.topics.map(({ name, configs }) => [name, configs.find((each) => each.name === UNDELETE_SOURCE)?.value]),
+    );
+    return topics.map(({ name, errorCode }) => ({ name: sources.get(name) ? `${name} (undelete ${sources.get(name)})` : name, errorCode }));
+  }),
+  action(deleteTopicsApi, ({ responses }, request) => {
+    const how = PURGE.read(request) === undefined ? "" : " (purge)";
+    return responses.map(({ name, topicId, errorCode }) => ({ name: `${name ?? topicId}${how}`, errorCode }));
+  }),
   action(deleteRecordsApi, ({ topics }) => ofPartitions(topics)),
   action(writeTxnMarkersApi, ({ markers }) => markers.flatMap(({ topics }) => ofPartitions(topics))),
   action(createAclsApi, ({ results }, { creations }) =>

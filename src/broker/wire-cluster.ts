@@ -15,6 +15,7 @@ import { logRelayObstacles } from "../cluster/relay-obstacles.ts";
 import { OfflinePartitions } from "../cluster/takeover/offline-partitions.ts";
 import { Takeover } from "../cluster/takeover/takeover.ts";
 import { UploadWatch } from "../cluster/takeover/upload-watch.ts";
+import { TopicUploads } from "../cluster/topic-uploads.ts";
 import { ProcessFencer } from "../machine/process-fencer.ts";
 import type { StreamId } from "../storage/types.ts";
 import { type Fitness, wireFitness } from "./fitness/wire-fitness.ts";
@@ -88,6 +89,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
   const { clock, logger, metrics, onBug } = world;
   const { nodeId } = config;
   const moves = new MoveQueue({ ...toCommonOptions(parts), pinMs: config.getNumber("balance.pin.ms") });
+  const uploads = new TopicUploads({ ...toCommonOptions(parts), peers });
   const admin: PeerClusterAdmin = new PeerClusterAdmin({
     metadata,
     peers,
@@ -98,6 +100,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     config,
     stance: readAuthorizerMode(config),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),
+    uploadTopics: (topicIds, deadlineMs) => uploads.upload(topicIds, deadlineMs),
   });
   const askAuthorizerModes = (deadlineMs: number) => admin.listStances(deadlineMs);
   const access = isShared ? new AccessWatch({ askAuthorizerModes, clock, logger, metrics, onBug }) : undefined;

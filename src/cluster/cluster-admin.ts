@@ -66,6 +66,8 @@ export interface ClusterAdmin {
   describeWals(brokers: readonly BrokerReport[]): ReadonlyMap<number, WalReport>;
   /** Undefined: there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not answer. */
   describeBalance(question: BalanceQuestion, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
+  /** Every owner uploads the newest records of these topics. Rejects with a Trouble. */
+  uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /** Sets or removes the operator's mark. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */
   keepEmpty(nodeId: number, isKeptEmpty: boolean, deadlineMs: number): Promise<string | undefined>;
   /** Forgets a broker that has left. Answers why not. Rejects with a Trouble when the metadata log cannot be written in time. */

@@ -35,6 +35,7 @@ export interface ClusterAdminOptions {
   readonly stance: AuthorizerMode;
   readonly config: Pick<Config, "objectStore" | "walRemote">;
   readonly describeBalance: ClusterAdmin["describeBalance"];
+  readonly uploadTopics: ClusterAdmin["uploadTopics"];
 }
 
 interface Status {
@@ -160,6 +161,10 @@ export class PeerClusterAdmin implements ClusterAdmin {
 
   describeBalance(question: BalanceQuestion, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined> {
     return this.#options.describeBalance(question, deadlineMs);
+  }
+
+  uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void> {
+    return this.#options.uploadTopics(topicIds, deadlineMs);
   }
 
   async keepEmpty(nodeId: number, isKeptEmpty: boolean, deadlineMs: number): Promise<string | undefined> {

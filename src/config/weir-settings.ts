@@ -282,6 +282,13 @@ export const WEIR_SETTINGS = [
     },
   ),
   ours(
+    "deleted.topic.retention.ms",
+    "long",
+    "86400000",
+    "`weir topic undelete` can undo the deletion of a topic, or a shortened retention, for this time. 0 turns that off. The time is part of `deleted.records.removal.ms`, which shortens it if necessary.",
+    { min: 0 },
+  ),
+  ours(
     "deleted.records.removal.ms",
     "long",
     "259200000",

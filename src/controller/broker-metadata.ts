@@ -19,8 +19,10 @@ import type {
   FeatureUpdate,
   LogStart,
   NewTopic,
+  RetentionUse,
   TopicGrowth,
   TopicOutcome,
+  TopicRetention,
   TopicView,
 } from "../metadata/cluster-metadata.ts";
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
@@ -53,7 +55,16 @@ import { LogKeeper } from "./log-keeper.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement.ts";
 
+/** From the settings of a broker. */
+export interface UndeleteOptions {
+  /** How long hidden forks stay. 0: none is made. */
+  readonly keptMs: number;
+  /** Of a topic with these settings of its own. */
+  getRetention(configs: ReadonlyMap<string, string>): TopicRetention;
+}
+
 export interface BrokerMetadataDependencies {
+  readonly undelete: UndeleteOptions | undefined;
   readonly log: MetadataLog;
   readonly pages: PageReader;
   readonly pageWriter: PageWriter;
@@ -176,20 +187,41 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     const ticket = Symbol();
     const work = topics.map(async (topic) => {
       const topicId = randomUuid(this.#deps.random);
-      const outcome = await this.#change({ kind: "create-topic", topicId, topic }, ticket);
+      const retention = this.#undelete?.getRetention(topic.configs);
+      const outcome = await this.#change({ kind: "create-topic", topicId, topic, ...(retention && { retention }) }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? viewOf(topicId, topic));
     });
     return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
-  async deleteTopics(topicIds: readonly string[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+  async deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged = false): Promise<readonly TopicOutcome[]> {
+    const hiding = isPurged || this.#undelete === undefined ? {} : { hiddenAtMs: this.#deps.clock.latestWallMs() };
     const ticket = Symbol();
     const work = topicIds.map(async (topicId): Promise<TopicOutcome> => {
       const topic = this.image.getTopicById(topicId);
       if (topic === undefined) return { kind: "unknown-topic" };
-      return toTopicOutcome(await this.#change({ kind: "delete-topic", topicId }, ticket), () => topic);
+      return toTopicOutcome(await this.#change({ kind: "delete-topic", topicId, ...hiding }, ticket), () => topic);
     });
     return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
+  }
+
+  async removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void> {
+    if (topicIds.length > 0) await this.#changeWithin({ kind: "remove-hidden", topicIds }, deadlineMs);
+  }
+
+  async noteRetentions(uses: readonly RetentionUse[], deadlineMs: number): Promise<void> {
+    const { random, clock } = this.#deps;
+    const notes = uses.map(({ topicId, retention, isShortened }) => {
+      const fork = isShortened ? { topicId: randomUuid(random), hiddenAtMs: clock.latestWallMs() } : undefined;
+      return { topicId, retention, fork };
+    });
+    await this.#changeWithin({ kind: "note-retentions", notes }, deadlineMs);
+  }
+
+  /** Undefined: no hidden forks are made. */
+  get #undelete(): UndeleteOptions | undefined {
+    const { undelete } = this.#deps;
+    return undelete !== undefined && undelete.keptMs > 0 && allows(this.image, "pages") ? undelete : undefined;
   }
 
   async createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]> {

@@ -24,6 +24,7 @@ import type {
   NewTopic,
   TopicGrowth,
   TopicOutcome,
+  TopicRetention,
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
@@ -118,9 +119,21 @@ export interface SweptEpoch {
   readonly walParts: readonly string[];
 }
 
+/** `fork`: the hidden fork that is made if the retention is shorter than the noted one. Without it, the note only grows. */
+export interface RetentionNote {
+  readonly topicId: string;
+  readonly retention: TopicRetention;
+  readonly fork: { readonly topicId: string; readonly hiddenAtMs: number } | undefined;
+}
+
 export type Change =
-  | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic }
-  | { readonly kind: "delete-topic"; readonly topicId: string }
+  | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic; readonly retention?: TopicRetention | undefined }
+  /** With `hiddenAtMs` it becomes a hidden fork. */
+  | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
+  /** Outcome: done. */
+  | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
+  /** Outcome: done. */
+  | { readonly kind: "note-retentions"; readonly notes: readonly RetentionNote[] }
   | { readonly kind: "create-partitions"; readonly growth: TopicGrowth }
   | {
       readonly kind: "commit-object";
@@ -285,11 +298,15 @@ const PLACEMENT_BYTES = 48;
 export function estimateBytes(change: Change): number {
   switch (change.kind) {
     case "create-topic": {
-      let bytes = 128 + 3 * change.topic.name.length + PLACEMENT_BYTES * (change.topic.owners?.length ?? 0);
+      let bytes = 256 + 3 * change.topic.name.length + PLACEMENT_BYTES * (change.topic.owners?.length ?? 0);
       for (const [name, value] of change.topic.configs) bytes += 8 + 3 * (name.length + value.length);
       bytes += 8 * (change.topic.fork?.endOffsets.length ?? 0);
       return bytes + estimateAssignmentBytes(change.topic.assignments);
     }
+    case "remove-hidden":
+      return 64 + 24 * change.topicIds.length;
+    case "note-retentions":
+      return 64 + 256 * change.notes.length;
     case "create-partitions":
       return 192 + PLACEMENT_BYTES * (change.growth.owners?.length ?? 0) + estimateAssignmentBytes(change.growth.assignments);
     case "commit-object":

@@ -40,6 +40,7 @@ import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
 import { forgetEpochs, raiseCount } from "./settling-rules.ts";
 import { closeSuspicion, findHeldCopy, retireWal, setSide, suspect } from "./takeover-rules.ts";
+import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
 
 /** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
@@ -77,7 +78,12 @@ export class Evaluation implements DraftEditor {
       case "create-topic":
         return this.#createTopic(change, asker);
       case "delete-topic":
-        return this.#deleteTopic(change.topicId);
+        return this.#deleteTopic(change.topicId, change.hiddenAtMs);
+      case "remove-hidden":
+        return removeHidden(this, change.topicIds);
+      case "note-retentions":
+        for (const note of change.notes) noteRetention(this, note);
+        return { kind: "done" };
       case "create-partitions":
         return this.#createPartitions(change, asker);
       case "commit-object":
@@ -144,7 +150,7 @@ export class Evaluation implements DraftEditor {
     }
   }
 
-  #createTopic({ topicId, topic }: Extract<Change, { kind: "create-topic" }>, asker: BrokerState): ChangeOutcome {
+  #createTopic({ topicId, topic, retention }: Extract<Change, { kind: "create-topic" }>, asker: BrokerState): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs } = topic;
     if (this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
     if (this.draft.getTopicOrHidden(topicId) !== undefined) return refused("topic-id-taken", `topic id ${topicId} is taken`);
@@ -160,15 +166,17 @@ export class Evaluation implements DraftEditor {
     if (fork !== undefined) {
       const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
       this.add({ type: isUncleaned ? "topic-restored" : "topic-forked", topicId, sourceTopicId, endOffsets });
+      if (fork.hiddenSource === "removed") removeHidden(this, [sourceTopicId]);
     }
+    noteFirstRetention(this, topicId, retention);
     return topicOutcome("done");
   }
 
-  #deleteTopic(topicId: string): ChangeOutcome {
+  #deleteTopic(topicId: string, hiddenAtMs: number | undefined): ChangeOutcome {
     const topic = this.draft.getTopic(topicId);
     if (topic === undefined) return topicOutcome("unknown-topic");
     if (isRegistryTopic(topic)) return adoptedMeanwhile();
-    this.add({ type: "topic-deleted", topicId });
+    this.add(toDeletionRecord(this, topic, hiddenAtMs));
     const pins = PINS.listRemovals(this.draft, (resource) => topicIdOf(resource) === topicId);
     // A release without replica lists leaves those of the topics that it deletes.
     const lists = ASSIGNMENTS.listRemovals(this.draft, (resource) => this.draft.getTopic(topicIdOf(resource)) === undefined);

@@ -5,7 +5,7 @@ import type { TopicFork } from "../metadata/cluster-metadata.ts";
 import { findForkLimit, type TopicState } from "../metadata/entities.ts";
 
 interface ForkSources extends FormatSource {
-  getTopic(topicId: string): TopicState | undefined;
+  getTopicOrHidden(topicId: string): TopicState | undefined;
 }
 
 const NO_WAY_BACK = "Earlier releases cannot open the cluster afterwards.";
@@ -16,8 +16,10 @@ export function findForkError(metadata: ForkSources, fork: TopicFork, partitionC
   if (isUncleaned && !allows(metadata, "uncleaned"))
     return `Nothing can be restored. ${describeFormatNeed("uncleaned", "Keeping what log compaction removes")} ${NO_WAY_BACK}`;
   if (!allows(metadata, "merging")) return `${describeFormatNeed("merging", "A fork")} ${NO_WAY_BACK}`;
-  const source = metadata.getTopic(sourceTopicId);
-  if (source === undefined) return "The topic to fork has been deleted.";
+  const source = metadata.getTopicOrHidden(sourceTopicId);
+  if (fork.hiddenSource !== undefined) {
+    if (source?.hidden === undefined) return "The deleted topic has just been undeleted or removed.";
+  } else if (source === undefined || source.hidden !== undefined) return "The topic to fork has been deleted.";
   const { name, partitions } = source;
   if (partitionCount !== partitions.length || endOffsets.length !== partitions.length) {
     return `Topic ${name} has ${partitions.length} partitions, and so must its fork.`;

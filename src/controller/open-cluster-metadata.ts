@@ -28,7 +28,7 @@ import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type CheckPresence, checkByPing } from "./absence.ts";
 import { BrokerChannel } from "./broker-channel.ts";
-import { BrokerMetadata } from "./broker-metadata.ts";
+import { BrokerMetadata, type UndeleteOptions } from "./broker-metadata.ts";
 import { catchUp } from "./catch-up.ts";
 import type { BrokerRegistration, Request } from "./changes.ts";
 import { Controller } from "./controller.ts";
@@ -61,6 +61,8 @@ export interface OpenClusterOptions {
   readonly garbageGraceMs?: number;
   /** How long objects stay whose data was copied into others; default 24 hours. */
   readonly replacedRetentionMs?: number;
+  /** Absent: this process makes no hidden forks, and lets none expire. */
+  readonly undelete?: UndeleteOptions;
   /** `sweep.interval.ms`; default an hour. */
   readonly sweepIntervalMs?: number;
   /** As in `World`. Absent: this process sweeps no WALs. */
@@ -253,6 +255,7 @@ export class OpenedCluster {
       sweepIntervalMs: this.#options.sweepIntervalMs ?? DEFAULT_SWEEP_INTERVAL_MS,
       graceMs,
       replacedRetentionMs,
+      undeleteMs: this.#options.undelete?.keptMs,
     });
     return new BrokerMetadata({
       log,
@@ -269,6 +272,7 @@ export class OpenedCluster {
       nodeId,
       walId,
       snapshotEverySlots,
+      undelete: this.#options.undelete,
     });
   }
 }

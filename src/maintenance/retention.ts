@@ -20,6 +20,7 @@ import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { RetentionGuard } from "./retention-guard.ts";
 
 export interface RetentionOptions {
   readonly metadata: ClusterMetadata;
@@ -127,13 +128,18 @@ export class Retention {
 
   /** One pass over the partitions that this broker owns. What fails is tried again by the next pass. */
   async run(): Promise<void> {
-    const { metadata, logger } = this.#options;
+    const { metadata, clock, logger } = this.#options;
     const starts: LogStart[] = [];
     const trims: TopicTrim[] = [];
+    const nowMs = clock.earliestWallMs();
+    const guard = new RetentionGuard(this.#options);
     for (const topic of metadata.image.topics()) {
-      if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, starts));
+      const first = starts.length;
+      if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, starts, nowMs));
+      guard.check(topic, (rules) => starts.slice(first).some((start) => this.#deletesMore(start, rules, nowMs)));
     }
     try {
+      await guard.commit(CHANGE_DEADLINE_MS);
       for (let at = 0; at < starts.length && !this.#tasks.isClosed; at += STARTS_PER_CHANGE) {
         await metadata.advanceLogStarts(starts.slice(at, at + STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
       }
@@ -142,6 +148,12 @@ export class Retention {
       if (!(error instanceof Trouble)) throw error;
       logger.warn("retention.failed", error.message, { code: error.code, partitions: starts.length });
     }
+  }
+
+  #deletesMore({ topicId, partition, offset }: LogStart, rules: RetentionRules, nowMs: number): boolean {
+    const { metadata, ranges } = this.#options;
+    const { logStartOffset } = metadata.image.getPartition(topicId, partition)!;
+    return offset > findRetainedStart(ranges.getRanges({ topicId, partition }), logStartOffset, rules, nowMs);
   }
 
   /** The oldest first: the logger names so many topics and no more, and records that are too old are the greatest surprise. */
@@ -164,26 +176,25 @@ export class Retention {
     }
   }
 
-  #collect(topic: TopicView, starts: LogStart[]): TopicTrim {
+  #collect(topic: TopicView, starts: LogStart[], nowMs: number): TopicTrim {
     const { metadata, ownership } = this.#options;
     const hasTimeLimit = this.#options.topicRules.get(topic).retentionMs >= 0;
     const trim: TopicTrim = { topic: topic.name, hasTimeLimit, partitions: 0, newestMs: undefined, blockedUntilMs: undefined };
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const view = metadata.image.getPartition(topic.topicId, partition);
       if (view === undefined || ownership.termOf(topic.topicId, partition) === undefined) continue;
-      const start = this.#plan(topic, partition, view, trim);
+      const start = this.#plan(topic, partition, view, trim, nowMs);
       if (start !== undefined) starts.push(start);
     }
     return trim;
   }
 
-  #plan(topic: TopicView, partition: number, view: PartitionView, trim: TopicTrim): LogStart | undefined {
-    const { ranges: port, topicRules, clock, config } = this.#options;
+  #plan(topic: TopicView, partition: number, view: PartitionView, trim: TopicTrim, nowMs: number): LogStart | undefined {
+    const { ranges: port, topicRules, config } = this.#options;
     const { topicId } = topic;
     const ranges = port.getRanges({ topicId, partition });
     const first = ranges[0];
     if (first === undefined) return undefined;
-    const nowMs = clock.earliestWallMs();
     const offset = findRetainedStart(ranges, view.logStartOffset, topicRules.get(topic), nowMs);
     noteTimes(trim, ranges, view.logStartOffset, offset, nowMs);
     const releaseBelow = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);

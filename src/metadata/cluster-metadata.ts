@@ -13,6 +13,42 @@ export interface TopicView {
   /** Explicitly set topic configurations only. */
   readonly configs: ReadonlyMap<string, string>;
   readonly isInternal: boolean;
+  /** See `topic-retention.ts`. */
+  readonly retention?: TopicRetention;
+}
+
+/** The values of `cleanup.policy`, `retention.ms` and `retention.bytes`. */
+export interface TopicRetention {
+  readonly policy: string;
+  readonly ms: string;
+  readonly bytes: string;
+}
+
+/** The retention that an owner applies to a topic. `isShortened`: it is about to delete records that the noted one keeps. */
+export interface RetentionUse {
+  readonly topicId: string;
+  readonly retention: TopicRetention;
+  readonly isShortened: boolean;
+}
+
+/** These values are stored. */
+export const HiddenCause = { DELETION: "deletion", RETENTION: "retention" } as const;
+
+export interface HiddenState {
+  readonly cause: string;
+  readonly hiddenAtMs: number;
+  /** Orders hidden forks without a clock. */
+  readonly slot: number;
+  /** Of its batches. */
+  readonly sizeBytes: number;
+  /** The lowest timestamp by which retention would judge one of its ranges. */
+  readonly oldestMs: number | undefined;
+}
+
+/** A fork that only keeps records for `weir topic undelete`. It has the name of its source, and nobody owns its partitions. */
+export interface HiddenTopic extends TopicView {
+  readonly hidden: HiddenState;
+  readonly partitions: readonly { readonly committedEndOffset: number }[];
 }
 
 export interface PartitionView {
@@ -65,6 +101,7 @@ export interface ImageView {
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
   topics(): Iterable<TopicView>;
+  hiddenTopics(): Iterable<HiddenTopic>;
   brokers(): readonly BrokerView[];
   /** The highest node id whose registration was removed. */
   readonly removedNodeId: number;
@@ -103,6 +140,8 @@ export interface TopicFork {
   readonly endOffsets: readonly number[];
   /** With the records that log compaction has removed, as far as they are kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
+  /** The source is a hidden fork, and this happens to it. */
+  readonly hiddenSource?: "removed" | "kept";
 }
 
 export interface TopicGrowth {
@@ -166,7 +205,12 @@ export interface ClusterMetadata {
 
   /** Resolve when certain; reject with a Trouble (retryable) when the controller cannot be reached within the deadline: the outcome may then be either. */
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
-  deleteTopics(topicIds: readonly string[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
+  /** A topic becomes a hidden fork, unless it is purged or the cluster keeps none. */
+  deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged?: boolean): Promise<readonly TopicOutcome[]>;
+  /** Hidden forks that are gone already are passed over. */
+  removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void>;
+  /** A topic whose retention is shortened gets a hidden fork. Needs the cluster format of hidden forks. */
+  noteRetentions(uses: readonly RetentionUse[], deadlineMs: number): Promise<void>;
   createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
   alterConfigs(changes: readonly ConfigChange[], deadlineMs: number): Promise<readonly ConfigOutcome[]>;
   /** All or none: "conflict", and nothing is changed, when a level is not the expected one any more. */

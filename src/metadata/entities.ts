@@ -9,11 +9,11 @@
  */
 
 import { type ByteReader, ByteWriter } from "./byte-codec.ts";
-import type { TopicView } from "./cluster-metadata.ts";
+import type { HiddenState, TopicView } from "./cluster-metadata.ts";
 import { BYTES, FLAG, I64, type Layout, list, optional, readList, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
 import { PAGE_NOTE } from "./pages/page-members.ts";
 import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
-import { CONFIGS, LISTENER, MEMBER, WAL_POSITION } from "./record-parts.ts";
+import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { CUSTODY, SUSPICION } from "./takeovers/takeover-state.ts";
 
 /** `nodeId` is -1 before the first election, and there is no entity until then. */
@@ -85,9 +85,7 @@ export interface TopicState extends TopicView {
   readonly hidden?: HiddenState;
 }
 
-/** Of a fork that only keeps records for `weir topic undelete`. It has the name of its source, and nobody owns its partitions. */
-const HIDDEN = struct({ hiddenAtMs: I64, cause: STRING });
-export type HiddenState = ValueOf<typeof HIDDEN>;
+export type HiddenFork = TopicState & { readonly hidden: HiddenState };
 
 /** Below it, records are missing that a log which ends there would have. */
 export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
@@ -191,6 +189,7 @@ export const ENTITY = {
   /** `SegmentObject.page` */
   page: entity(20, struct({ objectNumber: VARINT, note: PAGE_NOTE })),
   hidden: entity(21, struct({ topicId: UUID, hidden: HIDDEN })),
+  retention: entity(22, struct({ topicId: UUID, retention: RETENTION })),
 };
 
 const scratch = new ByteWriter(512);

@@ -11,6 +11,7 @@ import { BrokerTable } from "./broker-table.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, type FormatFeature, formatLevelOf } from "./cluster-format.ts";
 import { addCount } from "./counts.ts";
 import { CompactionEdits } from "./edits/compaction-edits.ts";
+import { applyHiddenRecord } from "./edits/hidden-edits.ts";
 import { ObjectEdits } from "./edits/object-edits.ts";
 import { PageEdits } from "./edits/page-edits.ts";
 import { replaceRange } from "./edits/range-replacement.ts";
@@ -22,6 +23,7 @@ import {
   type ControllerState,
   type CounterState,
   ENTITY,
+  type HiddenFork,
   type MemberState,
   type ObjectState,
   type PartitionState,
@@ -150,6 +152,10 @@ export class ImageDraft {
     return this.#topics.getOrHidden(topicId);
   }
 
+  hiddenTopics(): Iterable<HiddenFork> {
+    return this.#topics.hidden();
+  }
+
   topicsAndHidden(): Iterable<TopicState> {
     return this.#topics.allAndHidden();
   }
@@ -276,6 +282,19 @@ export class ImageDraft {
       case "topic-restored":
         this.#forkTopic(record, record.type === "topic-restored");
         return;
+      case "topic-hidden":
+      case "hidden-forked":
+      case "retention-noted": {
+        this.#requireFormat("pages");
+        const parts = {
+          topics: this.#topics,
+          objects: this.#objects,
+          compaction: this.#compaction,
+          partitionCounts: this.#partitionCounts,
+        };
+        applyHiddenRecord(parts, record, this.#counters.nextObjectNumber);
+        return;
+      }
       case "ranges-paged":
         this.#pages.takeRanges(this.#addPage(record), record);
         return;

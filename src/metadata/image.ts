@@ -12,6 +12,7 @@ import {
   type ControllerState,
   type CounterState,
   findForkLimit,
+  type HiddenFork,
   type MemberState,
   type ObjectState,
   type PartitionState,
@@ -151,6 +152,10 @@ export class ClusterImage implements ImageView {
 
   getTopicOrHidden(topicId: string): TopicState | undefined {
     return this.parts.topicsById.get(topicId) ?? this.parts.hiddenById.get(topicId);
+  }
+
+  hiddenTopics(): Iterable<HiddenFork> {
+    return this.parts.hiddenById.values() as Iterable<HiddenFork>;
   }
 
   /** Everything that refers to objects. */

@@ -1,5 +1,9 @@
 /** Parts that several records and entities of the metadata have in common, and their one binary form (`layout.ts`). */
-import { FLAG, I64, type Layout, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
+import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
+
+/** `cluster-metadata.ts` explains these two. */
+export const HIDDEN = struct({ cause: STRING, hiddenAtMs: I64, slot: VARINT, sizeBytes: VARINT, oldestMs: optional(I64) });
+export const RETENTION = struct({ policy: STRING, ms: STRING, bytes: STRING });
 
 export const LISTENER = struct({ name: STRING, host: STRING, port: VARINT, securityProtocol: STRING });
 export type Listener = ValueOf<typeof LISTENER>;

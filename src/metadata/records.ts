@@ -11,7 +11,7 @@
 import { type ByteReader, ByteWriter, DamagedBytes } from "./byte-codec.ts";
 import { BYTES, type Fields, FLAG, I64, type Layout, list, optional, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
 import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
-import { COMMITTED_RANGE, CONFIGS, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, WAL_POSITION } from "./record-parts.ts";
+import { COMMITTED_RANGE, CONFIGS, HIDDEN, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { ACCUSATION, CUSTODIAN, SIDE } from "./takeovers/takeover-state.ts";
 
 /** Of every type so far. Its readers stay for ever. */
@@ -115,6 +115,11 @@ const RECORDS = {
   "uncleaned-released": record(27, { ...PARTITION, lastSlot: VARINT }),
   /** As "topic-forked", from the source as it would be without its steps. */
   "topic-restored": record(28, FORKED_TOPIC),
+  /** The topic is deleted, and becomes a hidden fork under its id. */
+  "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
+  /** A new hidden fork, with what the source has in objects now. */
+  "hidden-forked": record(41, { topicId: UUID, sourceTopicId: UUID, hidden: HIDDEN }),
+  "retention-noted": record(42, { topicId: UUID, retention: RETENTION }),
   ...TAKEOVER_RECORDS,
   ...PAGE_RECORDS,
 };

@@ -29,6 +29,7 @@ export const PEER_CALL_KINDS = [
   "dead-letters",
   "registry",
   "check",
+  "upload",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

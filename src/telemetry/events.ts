@@ -379,6 +379,12 @@ export const EVENTS = {
   "topic.fork-failed":
     "A topic could not be forked, because the log of its source could not be read or uploaded. The client receives an error.",
   "topic.delete-failed": "A topic could not be deleted.",
+  "topic.last-upload-failed":
+    "The newest records of a topic were not uploaded in time before its deletion. It is deleted, and an undeletion may lack them.",
+  "topic.undelete-expired": "Deleted topics were removed after `deleted.topic.retention.ms`, and can no longer be undeleted.",
+  "topic.undelete-limit":
+    "Too many deleted topics or partitions were kept. The smallest were removed early, and can no longer be undeleted.",
+  "retention.shortened": "A shorter retention begins to delete records of a topic. `weir topic undelete` with `--as` returns them.",
   "topic.grow-failed": "Partitions could not be added to a topic.",
 } as const satisfies Readonly<Record<string, string>>;
 

@@ -40,6 +40,7 @@ const REPEATED_EVENTS: readonly EventName[] = [
   "topic.create-failed",
   "topic.fork-failed",
   "topic.delete-failed",
+  "topic.last-upload-failed",
   "topic.grow-failed",
   "config.alter-failed",
   "quota.alter-failed",
@@ -52,6 +53,7 @@ const REPEATED_EVENTS: readonly EventName[] = [
   "registry.topic-not-created",
   "transaction.marker-refused",
   "retention.applied",
+  "retention.shortened",
   "retention.odd-timestamps",
 ];
 

@@ -8,7 +8,8 @@
  *
  * A client above its quota for mutations is refused from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
  *
- * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`.
+ * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`. Those with `weir.undelete.` bring a deleted one back:
+ * `topic-undelete.ts`.
  *
  * Not done: policies.
  */
@@ -31,9 +32,10 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, RIGHTS } from "../rights.ts";
-import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic } from "../topics/topic-creation.ts";
+import { ABOVE_MUTATION_QUOTA, findCountError, MAX_PARTITIONS_PER_REQUEST, outcomeError, planTopic } from "../topics/topic-creation.ts";
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
 import { CLUSTER_METADATA_TOPIC, findRepeated } from "../topics/topic-names.ts";
+import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 6;
@@ -106,13 +108,17 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     };
     const isVisible = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].colliding, name, true);
     const mayAdopt = (): boolean => mayAdoptSchemas(this.services, context, topic.name);
-    if (!isFork(wanted)) return planTopic(this.services, wanted, isVisible, mayAdopt);
+    if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, isVisible, mayAdopt);
     const mayRead = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].forked, name);
     const mayDescribeConfigs = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].configs, name, true);
-    const planned = await planFork(this.services, wanted, { timeoutMs, isDryRun, mayRead, mayDescribeConfigs });
+    const options = { timeoutMs, isDryRun, mayRead, mayDescribeConfigs };
+    const planned = await (isUndelete(wanted) ? planUndelete : planFork)(this.services, wanted, options);
     if ("code" in planned) return planned;
-    const plan = planTopic(this.services, planned.request, isVisible, mayAdopt);
-    if (!("code" in plan)) return { ...plan, fork: planned.fork, isWithheld: planned.settings === "withheld" };
+    // A deleted topic may have grown beyond what one request can create. It is in the image already.
+    const { partitionCount } = planned.request;
+    const checkedCount = isUndelete(wanted) ? Math.min(partitionCount, MAX_PARTITIONS_PER_REQUEST) : partitionCount;
+    const plan = planTopic(this.services, { ...planned.request, partitionCount: checkedCount }, isVisible, mayAdopt);
+    if (!("code" in plan)) return { ...plan, partitionCount, fork: planned.fork, isWithheld: planned.settings === "withheld" };
     // The message of a conflict between settings quotes their values.
     return planned.settings === "hidden" && plan.code === ErrorCodes.INVALID_CONFIG ? INVALID_WITH_SOURCE : plan;
   }

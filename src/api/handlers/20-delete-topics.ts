@@ -2,10 +2,13 @@
  * DeleteTopics (key 20), versions 1-6: by name, and by id from v6. Answered when the metadata log holds it; records go away later.
  * Order of answers is the order asked for. A client above its quota for mutations is refused from version 5 on, and before that only throttled.
  * Permissions come before existence: the name of an id is returned only to those who may describe the topic.
+ *
+ * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same right removes hidden forks.
  */
 
 import { messageOf } from "../../base/trouble.ts";
-import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { TopicOutcome, TopicView } from "../../metadata/cluster-metadata.ts";
+import { PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeletableTopicResult,
@@ -20,9 +23,11 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
+import { uploadBeforeDeletion } from "../topics/last-upload.ts";
 import { findPolicyError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
+import { findUndeleteObstacle } from "../topics/topic-undelete.ts";
 
 interface TopicRef {
   readonly name: string | null;
@@ -46,25 +51,30 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
       return newDeleteTopicsResponse({ responses: refs.map((ref) => describe(ref, error)) });
     }
     const responses: DeletableTopicResult[] = [];
-    await readOnIfUnknown(this.services.metadata, refs);
+    const isPurged = PURGE.read(request) !== undefined;
+    if (isPurged) await this.services.metadata.readOn();
+    else await readOnIfUnknown(this.services.metadata, refs);
     await readOnIfSchemas(this.services.metadata, refs);
     const quota = this.services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
-    const allowed = this.#resolve(refs, responses, context).filter((topic) => {
+    const allowed = this.#resolve(refs, isPurged, responses, context).filter((topic) => {
       const isWithinQuota = quota.tryCount(topic.partitionCount);
       if (!isWithinQuota) responses.push(describe(topic, ABOVE_MUTATION_QUOTA));
       return isWithinQuota;
     });
-    if (allowed.length > 0) await this.#delete(allowed, request.timeoutMs, responses);
+    if (allowed.length > 0) await this.#delete(allowed, isPurged ? listPurged(refs) : undefined, request.timeoutMs, responses);
     return newDeleteTopicsResponse({ responses, throttleTimeMs: quota.throttle() });
   }
 
   /** The topics to delete; what is wrong goes to `responses`. */
-  #resolve(refs: readonly TopicRef[], responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
+  #resolve(refs: readonly TopicRef[], isPurged: boolean, responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
     const { image } = this.services.metadata;
     const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
     const repeatedNames = findRepeated(refs.flatMap((ref) => (ref.name !== null && ref.topicId === ZERO_UUID ? [ref.name] : [])));
     const repeatedIds = findRepeated(refs.flatMap((ref) => (ref.name === null && ref.topicId !== ZERO_UUID ? [ref.topicId] : [])));
     const resolved = new Map<string, TopicView>();
+    const hidden = isPurged ? [...image.hiddenTopics()] : [];
+    const hiddenByName = new Map(hidden.map((topic) => [topic.name, topic]));
+    const hiddenById = new Map(hidden.map((topic) => [topic.topicId, topic]));
     const told = new Set<string>();
     const isEveryAllowed = isAllowedOnCluster(this.services, context, RIGHTS[20].any, true);
     for (const ref of refs) {
@@ -78,9 +88,10 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
         if (!told.has(key)) responses.push(describe(ref, invalid(name !== null ? "Duplicate topic name." : "Duplicate topic id.")));
         told.add(key);
       } else {
-        const topic = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
+        const live = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
+        const topic = live ?? (name !== null ? hiddenByName.get(name) : hiddenById.get(topicId));
         const refused = isEveryAllowed ? undefined : this.#refuse(ref, topic, context);
-        const policyError = topic && findPolicyError(topic, "delete");
+        const policyError = live && findPolicyError(live, "delete");
         if (refused !== undefined) responses.push(refused);
         else if (topic === undefined) responses.push(describe(ref, unknownTopic(name)));
         else if (policyError !== undefined) responses.push(describe(topic, policyError));
@@ -104,11 +115,17 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
     return describe(told, refusalOf(deleteRight));
   }
 
-  async #delete(topics: readonly TopicView[], timeoutMs: number, responses: DeletableTopicResult[]): Promise<void> {
-    const { metadata, logger } = this.services;
+  /** `purged`: the names in the request, if it purges. */
+  async #delete(
+    topics: readonly TopicView[],
+    purged: ReadonlySet<string> | undefined,
+    timeoutMs: number,
+    responses: DeletableTopicResult[],
+  ): Promise<void> {
+    const { logger } = this.services;
     try {
-      const ids = topics.map((topic) => topic.topicId);
-      const outcomes = await metadata.deleteTopics(ids, clampDeadline(timeoutMs));
+      const deadlineMs = clampDeadline(timeoutMs);
+      const outcomes = await (purged === undefined ? this.#hide(topics, deadlineMs) : this.#purge(topics, purged, deadlineMs));
       topics.forEach((topic, index) => {
         const outcome = outcomes[index];
         if (outcome === undefined) responses.push(describe(topic, TIMED_OUT));
@@ -119,6 +136,34 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
       for (const topic of topics) responses.push(describe(topic, TIMED_OUT));
     }
   }
+
+  async #hide(topics: readonly TopicView[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    if (findUndeleteObstacle(this.services) === undefined) await uploadBeforeDeletion(this.services, topics, deadlineMs);
+    return this.services.metadata.deleteTopics(topics.map(idOf), deadlineMs);
+  }
+
+  /** The hidden forks go last, because another request may hide a topic meanwhile. */
+  async #purge(topics: readonly TopicView[], purged: ReadonlySet<string>, deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    const { metadata } = this.services;
+    const outcomes = await metadata.deleteTopics(topics.map(idOf), deadlineMs, true);
+    const results = topics.map(
+      (topic, at): TopicOutcome => (outcomes[at]!.kind === "unknown-topic" ? { kind: "done", topic } : outcomes[at]!),
+    );
+    const done = topics.filter((_, at) => results[at]!.kind === "done");
+    const ids = new Set(done.map(idOf));
+    const names = new Set(done.map(({ name }) => name).filter((name) => purged.has(name)));
+    const hidden = [...metadata.image.hiddenTopics()].filter(({ name, topicId }) => names.has(name) || ids.has(topicId));
+    await metadata.removeHidden(hidden.map(idOf), deadlineMs);
+    return results;
+  }
+}
+
+function idOf({ topicId }: TopicView): string {
+  return topicId;
+}
+
+function listPurged(refs: readonly TopicRef[]): ReadonlySet<string> {
+  return new Set(refs.flatMap(({ name, topicId }) => (name !== null && topicId === ZERO_UUID ? [name] : [])));
 }
 
 function unknownTopic(name: string | null): ApiError {

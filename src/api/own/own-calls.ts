@@ -3,6 +3,7 @@
 import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
+import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { FIGURES_SERVICE } from "./figure-report.ts";
 import type { OwnService } from "./own-service.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
@@ -13,4 +14,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   BROKERS_SERVICE,
   COSTS_SERVICE,
   BALANCE_SERVICE,
+  DELETED_TOPICS_SERVICE,
 ];

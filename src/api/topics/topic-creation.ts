@@ -27,7 +27,7 @@ export interface TopicRequest {
 type PlanSources = Pick<ApiServices, "config" | "metadata">;
 
 /** Partitions that one request may make: bounded so that it cannot fill the image. */
-const MAX_PARTITIONS_PER_REQUEST = 10_000;
+export const MAX_PARTITIONS_PER_REQUEST = 10_000;
 const MAX_REPLICATION_FACTOR = 0x7fff;
 
 /**

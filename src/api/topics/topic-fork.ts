@@ -9,7 +9,7 @@
  */
 
 import { messageOf } from "../../base/trouble.ts";
-import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
+import { FORK_AT, FORK_COMPLETE_FROM, FORK_SOURCE, FORK_UNCLEANED, UNDELETE_PAST_RETENTION } from "../../config/fork-settings.ts";
 import type { ImageView, TopicFork, TopicView } from "../../metadata/cluster-metadata.ts";
 import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -75,34 +75,44 @@ export async function planFork(services: ApiServices, request: TopicRequest, opt
     if (endOffsets === undefined) return TIMED_OUT;
     const refusal = checkFirstBatches(services.metadata.image, source, ends, endOffsets);
     if (refusal !== undefined) return refusal;
-    const isSourceHidden = !options.mayDescribeConfigs(sourceName);
-    const inherits = !isSourceHidden || !options.mayDescribeConfigs(request.name);
-    const inherited = inherits ? source.configs : KEEP_EVERYTHING;
-    const configs = new Map<string, string | null>([...inherited, ...(isUncleaned ? KEEP_EVERYTHING : [])]);
-    // A fork that is named _schemas must not become the registry's topic unless the request says so.
-    configs.delete(REGISTRY_SETTING);
-    for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
-    const { partitionCount } = source;
-    const replicationFactor =
-      request.replicationFactor === -1 ? getReplicationFactor(services.metadata.image, source) : request.replicationFactor;
-    return {
-      request: { ...request, partitionCount, replicationFactor, configs: [...configs].map(([name, value]) => ({ name, value })) },
-      fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned },
-      settings: inherits ? (isSourceHidden ? "hidden" : "shown") : "withheld",
-    };
+    const planned = inheritSettings(services.metadata.image, source, request, options, isUncleaned);
+    return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, isUncleaned } };
   } catch (error) {
     services.logger.warn("topic.fork-failed", messageOf(error), { topic: request.name, source: sourceName });
     return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: `Topic ${sourceName} cannot be forked now: ${messageOf(error)}` };
   }
 }
 
+export function inheritSettings(
+  image: ImageView,
+  source: TopicView,
+  request: TopicRequest,
+  { mayDescribeConfigs }: ForkOptions,
+  keepsEverything = false,
+): Omit<PlannedFork, "fork"> {
+  const isSourceHidden = !mayDescribeConfigs(source.name);
+  const inherits = !isSourceHidden || !mayDescribeConfigs(request.name);
+  const inherited = inherits ? source.configs : KEEP_EVERYTHING;
+  const configs = new Map<string, string | null>([...inherited, ...(keepsEverything ? KEEP_EVERYTHING : [])]);
+  // A fork that is named _schemas must not become the registry's topic unless the request says so.
+  configs.delete(REGISTRY_SETTING);
+  for (const { name, value } of request.configs) if (!FORK_SETTINGS.has(name)) configs.set(name, value);
+  const { partitionCount } = source;
+  const replicationFactor = request.replicationFactor === -1 ? getReplicationFactor(image, source) : request.replicationFactor;
+  return {
+    request: { ...request, partitionCount, replicationFactor, configs: [...configs].map(([name, value]) => ({ name, value })) },
+    settings: inherits ? (isSourceHidden ? "hidden" : "shown") : "withheld",
+  };
+}
+
 /** What the answer says of a fork, as settings. `created` is undefined in a dry run. */
 export function describeFork(
   image: ImageView,
-  { endOffsets, isUncleaned }: TopicFork,
+  { endOffsets, isUncleaned, hiddenSource }: TopicFork,
   created: TopicView | undefined,
 ): ReadonlyMap<string, string> {
   const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
+  if (hiddenSource === "kept") settings.set(UNDELETE_PAST_RETENTION, "true");
   if (isUncleaned !== true || created === undefined) return settings;
   const firstOffsets = endOffsets.map((endOffset, partition) => {
     const view = image.getPartition(created.topicId, partition);
@@ -111,7 +121,7 @@ export function describeFork(
   return settings.set(FORK_COMPLETE_FROM, firstOffsets.join(","));
 }
 
-function findSetting({ configs }: TopicRequest, setting: string): string | undefined {
+export function findSetting({ configs }: TopicRequest, setting: string): string | undefined {
   return configs.find(({ name }) => name === setting)?.value ?? undefined;
 }
 

@@ -1,10 +1,13 @@
 /** The details of steps 1 to 5 of `wire-up.ts`: what a start checks in the WAL and the bucket, and why it refuses. */
+
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
+import { getUndeleteMs } from "../../config/undelete-time.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../../controller/open-cluster-metadata.ts";
 import type { WalState } from "../../metadata/entities.ts";
 import { type FoundClusterId, findClusterId } from "../../metadata/log/cluster-id.ts";
+import { getRetention } from "../../metadata/topic-retention.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { probeAndRace } from "../../objectstore/race-probe.ts";
@@ -74,6 +77,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
     nodeId: isGiven ? config.nodeId : nodeIdWithoutSetting,
     allowSeveralBrokers: isShared,
     replacedRetentionMs: config.getNumber("replaced.object.retention.ms"),
+    undelete: { keptMs: getUndeleteMs(config), getRetention: (configs) => getRetention(config, configs) },
     sweepIntervalMs: config.getNumber("sweep.interval.ms"),
     ...(claimedBy === undefined ? {} : { walClusterId: claimedBy.clusterId }),
   };

@@ -17,6 +17,7 @@ import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { BrokerChannel } from "../broker-channel.ts";
+import { HiddenExpiry } from "./hidden-expiry.ts";
 import { OrphanSweep } from "./orphan-sweep.ts";
 import { deletePaced, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 import { UncleanedExpiry } from "./uncleaned-expiry.ts";
@@ -38,6 +39,8 @@ export interface GarbageCollectorDependencies {
   readonly graceMs: number;
   /** How long objects stay whose data was copied into others. */
   readonly replacedRetentionMs: number;
+  /** How long hidden forks stay. Undefined: this process lets none expire. */
+  readonly undeleteMs: number | undefined;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -47,6 +50,7 @@ export class GarbageCollector {
   readonly #orphans: OrphanSweep;
   readonly #wals: WalSweep | undefined;
   readonly #uncleaned: UncleanedExpiry;
+  readonly #hidden: HiddenExpiry;
   /** What was garbage when the pause before the next pass began. */
   #seen: CowMap<ObjectState>;
 
@@ -74,12 +78,14 @@ export class GarbageCollector {
     this.#orphans = new OrphanSweep({ ...dependencies, isInCharge: () => isReigning() || isStandingIn() });
     this.#wals = openSideStore && new WalSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
     this.#uncleaned = new UncleanedExpiry(dependencies);
+    this.#hidden = new HiddenExpiry(dependencies);
   }
 
   close(): void {
     this.#orphans.close();
     this.#wals?.close();
     this.#uncleaned.close();
+    this.#hidden.close();
     this.#tasks.close();
   }
 

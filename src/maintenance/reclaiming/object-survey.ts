@@ -42,7 +42,7 @@ export interface SurveyedObject {
   readonly deletion: DeletionTime | undefined;
   /** Wall time at which retention has deleted all records in the object. */
   readonly expiryMs: number;
-  /** The object stays for `weir topic restore-uncleaned`, even if everything else is moved. */
+  /** The object stays for `weir topic restore-uncleaned` or `undelete`, even if everything else is moved. */
   readonly isPinned: boolean;
   /** This broker has something in the object that it can move. */
   readonly isMovable: boolean;
@@ -62,6 +62,14 @@ interface Tally {
   isMovable: boolean;
   /** Names the ranges in which a log start lies. Log compaction and merging keep such a name when they copy the range. */
   cutRanges: string[] | undefined;
+  /** When the oldest hidden fork that uses the object was made, in wall time. */
+  hiddenAtMs: number | undefined;
+}
+
+interface Hold {
+  readonly hiddenAtMs: number;
+  /** Of what only that fork uses, once it has ended. */
+  readonly deletion: DeletionTime;
 }
 
 interface Measured extends Liveness {
@@ -80,6 +88,8 @@ export class ObjectSurvey {
   readonly #measured = new Map<string, Measured>();
   /** By object key, and by the names in `Tally.cutRanges`. */
   #deletions = new Map<string, DeletionTime>();
+  /** By object key: the oldest hidden fork that held the object at the last survey. */
+  #holds = new Map<string, Hold>();
   #last: { readonly atMs: number; readonly nextObjectNumber: number; readonly keys: ReadonlySet<string> } | undefined;
 
   constructor(options: ObjectSurveyOptions) {
@@ -95,17 +105,22 @@ export class ObjectSurvey {
     await this.#measureChanged(image, tallies, signal);
 
     const deletions = new Map<string, DeletionTime>();
+    const holds = new Map<string, Hold>();
     const objects: SurveyedObject[] = [];
-    for (const [object, { expiryMs, isPinned, isMovable, isCounted, cutRanges = [] }] of tallies) {
+    for (const [object, { expiryMs, isPinned, isMovable, isCounted, hiddenAtMs, cutRanges = [] }] of tallies) {
       const { key, sizeBytes } = object;
       const measured = this.#measured.get(key)!;
       const names = [key, ...cutRanges];
-      const deletion = holdsDeleted(measured, image) ? this.#findDeletionTime(object, names, atMs) : undefined;
+      const hold = this.#holds.get(key);
+      const ended = hold?.hiddenAtMs === hiddenAtMs ? undefined : hold?.deletion;
+      if (hiddenAtMs !== undefined) holds.set(key, hold?.hiddenAtMs === hiddenAtMs ? hold : this.#makeHold(hiddenAtMs));
+      const deletion = holdsDeleted(measured, image) ? takeEarlier(this.#findDeletionTime(object, names, atMs), ended) : undefined;
       if (deletion !== undefined) for (const name of names) deletions.set(name, deletion);
       const { liveBytes, copyBytes } = measured;
       objects.push({ key, sizeBytes, liveBytes, copyBytes, deletion, expiryMs, isPinned, isMovable, isCounted });
     }
     this.#deletions = deletions;
+    this.#holds = holds;
     this.#last = { atMs, nextObjectNumber: image.nextObjectNumber, keys };
     return objects;
   }
@@ -127,24 +142,33 @@ export class ObjectSurvey {
     return { sinceMs: isKnown ? last.atMs : nowMs, isKnown };
   }
 
+  /** A hold that is older than this process does not wait again, because the next restart would forget it. */
+  #makeHold(hiddenAtMs: number): Hold {
+    const { clock } = this.#options;
+    const sinceMs = clock.monotonicMs() - Math.max(0, clock.latestWallMs() - hiddenAtMs);
+    return { hiddenAtMs, deletion: { sinceMs, isKnown: this.#last !== undefined } };
+  }
+
   async #tally(image: ClusterImage): Promise<ReadonlyMap<SegmentObject, Tally>> {
     const { ownership, topicRules, merger } = this.#options;
     const tallies = new Map<SegmentObject, Tally>();
     await this.#forEachPartition(image, (topic, partition) => {
-      const isOwn = ownership.termOf(topic.topicId, partition) !== undefined;
+      const { hidden } = topic;
+      const isOwn = hidden === undefined && ownership.termOf(topic.topicId, partition) !== undefined;
       const { isDeleted, retentionMs } = topicRules.get(topic);
       const keptMs = isDeleted && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY;
       forEachUse(topic, partition, (use) => {
         let tally = tallies.get(use.object);
         if (tally === undefined) {
           const flags = { isCounted: isOwn, isOwn, isPinned: false, isMovable: false };
-          tally = { ...flags, signature: 0, count: 0, expiryMs: 0, cutRanges: undefined };
+          tally = { ...flags, signature: 0, count: 0, expiryMs: 0, cutRanges: undefined, hiddenAtMs: undefined };
           tallies.set(use.object, tally);
         }
         tally.signature = (tally.signature + hashUse(use)) | 0;
         tally.count += 1;
         tally.isOwn ||= isOwn;
-        tally.isPinned ||= use.isUncleaned;
+        tally.isPinned ||= use.isUncleaned || hidden !== undefined;
+        if (hidden !== undefined) tally.hiddenAtMs = Math.min(tally.hiddenAtMs ?? hidden.hiddenAtMs, hidden.hiddenAtMs);
         tally.isMovable ||= isOwn && !use.isUncleaned && merger.canCopy(use.stream, use.object.key);
         // A checkpoint never expires.
         tally.expiryMs = Math.max(tally.expiryMs, use.isCheckpoint ? Number.POSITIVE_INFINITY : use.maxTimestampMs + keptMs);
@@ -179,13 +203,17 @@ export class ObjectSurvey {
 
   async #forEachPartition(image: ClusterImage, visit: (topic: TopicState, partition: number) => void): Promise<void> {
     const turns = new Turns(this.#options.clock);
-    for (const topic of image.topics()) {
+    for (const topic of image.topicsAndHidden()) {
       for (let partition = 0; partition < topic.partitionCount; partition += 1) {
         visit(topic, partition);
         if (turns.isOver) await turns.next();
       }
     }
   }
+}
+
+function takeEarlier(time: DeletionTime, other: DeletionTime | undefined): DeletionTime {
+  return other === undefined ? time : { sinceMs: Math.min(time.sinceMs, other.sinceMs), isKnown: time.isKnown && other.isKnown };
 }
 
 /** An object without a readable index counts as alive. Nothing can be copied from it. */

@@ -8,6 +8,7 @@
  * Neighbours: `object-survey.ts` measures, `reclaim-plan.ts` chooses, `restating.ts` frees what producer state holds, `../merging.ts` calls.
  */
 import type { Config } from "../../config/config.ts";
+import { getRemovalWaitMs } from "../../config/undelete-time.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { Merger, MergeStream } from "../../storage/merge/merger.ts";
@@ -25,8 +26,6 @@ export interface ReclaimerOptions extends Omit<ObjectSurveyOptions & RestatingOp
   readonly metrics: Metrics;
 }
 
-/** A deletion is found at the next survey, is due at a later one, and then the rewrite takes its time. */
-const INTERVALS_TO_REWRITE = 2;
 const STARTS_PER_CHANGE = 1_000;
 const CHANGE_DEADLINE_MS = 60_000;
 
@@ -65,8 +64,7 @@ export class Reclaimer {
   async run(listStreams: () => readonly MergeStream[], maxBytes: number, signal: AbortSignal): Promise<boolean> {
     const { metadata, merger, config, clock, logger } = this.#options;
     const intervalMs = config.getNumber("merge.interval.ms");
-    const reservedMs = config.getNumber("replaced.object.retention.ms") + INTERVALS_TO_REWRITE * intervalMs;
-    const waitMs = Math.max(0, config.getNumber("deleted.records.removal.ms") - reservedMs);
+    const waitMs = getRemovalWaitMs(config);
     const objects = await this.#measure(signal);
     const { overdue, wasteful } = planReclaim(objects, {
       waitMs,

@@ -1,7 +1,8 @@
 /** The topics and hidden forks of the next image while it is made. Keeps the hash of topics, partitions and ranges. */
 import { assert } from "../../base/assert.ts";
+import type { HiddenState } from "../cluster-metadata.ts";
 import type { CowMapEdit } from "../cow-map.ts";
-import { ENTITY, type PartitionState, type TopicState } from "../entities.ts";
+import { ENTITY, type HiddenFork, type PartitionState, type TopicState } from "../entities.ts";
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RangeEntry } from "../range-run.ts";
@@ -46,6 +47,10 @@ export class TopicTable {
     return this.#topics.values();
   }
 
+  hidden(): Iterable<HiddenFork> {
+    return this.#hidden.values() as Iterable<HiddenFork>;
+  }
+
   *allAndHidden(): Generator<TopicState> {
     yield* this.#topics.values();
     yield* this.#hidden.values();
@@ -80,6 +85,15 @@ export class TopicTable {
   set(topic: TopicState): void {
     this.#rehash(this.require(topic.topicId), topic);
     this.#put(topic);
+  }
+
+  /** The topic is deleted, and its name is free. */
+  hide(topicId: string, hidden: HiddenState): void {
+    const topic = this.require(topicId);
+    this.set({ ...topic, hidden });
+    this.#topics.delete(topicId);
+    this.#idsByName.delete(topic.name);
+    this.changedIds.add(topicId);
   }
 
   /** The caller releases what its partitions refer to. */
@@ -145,7 +159,9 @@ export class TopicTable {
   #rehash(before: TopicState | undefined, after: TopicState | undefined): void {
     const forkOf = (topic: TopicState | undefined) => topic?.fork && { topicId: topic.topicId, fork: topic.fork };
     const hiddenOf = (topic: TopicState | undefined) => topic?.hidden && { topicId: topic.topicId, hidden: topic.hidden };
+    const retentionOf = (topic: TopicState | undefined) => topic?.retention && { topicId: topic.topicId, retention: topic.retention };
     this.#hash.replace(ENTITY.topic, before, after);
+    this.#hash.replace(ENTITY.retention, retentionOf(before), retentionOf(after));
     this.#hash.replace(ENTITY.fork, forkOf(before), forkOf(after));
     this.#hash.replace(ENTITY.hidden, hiddenOf(before), hiddenOf(after));
   }

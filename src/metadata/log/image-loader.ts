@@ -4,7 +4,7 @@
  */
 import { type ByteReader, DamagedBytes } from "../byte-codec.ts";
 import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";
-import type { TopicView } from "../cluster-metadata.ts";
+import type { HiddenState, TopicRetention, TopicView } from "../cluster-metadata.ts";
 import { addCount } from "../counts.ts";
 import { CowMap } from "../cow-map.ts";
 import {
@@ -14,7 +14,6 @@ import {
   ENTITY,
   type Entity,
   type ForkState,
-  type HiddenState,
   hashEntity,
   type MemberState,
   type ObjectState,
@@ -37,6 +36,7 @@ interface LoadedTopic {
   readonly partitions: PartitionState[];
   readonly fork?: ForkState;
   readonly hidden?: HiddenState;
+  readonly retention?: TopicRetention;
 }
 
 export class ImageLoader {
@@ -142,6 +142,11 @@ export class ImageLoader {
       case ENTITY.hidden.kind: {
         const { topicId, hidden } = this.#read(ENTITY.hidden, reader);
         this.#topics.set(topicId, { ...this.#topic(topicId), hidden });
+        return;
+      }
+      case ENTITY.retention.kind: {
+        const { topicId, retention } = this.#read(ENTITY.retention, reader);
+        this.#topics.set(topicId, { ...this.#topic(topicId), retention });
         return;
       }
       case ENTITY.partition.kind:

@@ -165,6 +165,7 @@ function writeTopic(writer: ByteWriter, topic: TopicState): void {
   writeEntity(writer, ENTITY.topic, topic);
   if (topic.fork !== undefined) writeEntity(writer, ENTITY.fork, { topicId, fork: topic.fork });
   if (topic.hidden !== undefined) writeEntity(writer, ENTITY.hidden, { topicId, hidden: topic.hidden });
+  if (topic.retention !== undefined) writeEntity(writer, ENTITY.retention, { topicId, retention: topic.retention });
   topic.partitions.forEach((partition, index) => {
     writeEntity(writer, ENTITY.partition, { topicId, index, value: partition });
     const { compactedEndOffset, forkLimitOffset } = partition;

@@ -252,6 +252,7 @@ export function makeSimConfig(
     // With a look sixty times in each interval, and two small objects are enough at one of them.
     `merge.interval.ms=${2 * sizes.uploadIntervalMs}`,
     `replaced.object.retention.ms=${2 * sizes.garbageGraceMs}`,
+    "deleted.topic.retention.ms=0",
     "group.initial.rebalance.delay.ms=200",
     "offsets.topic.num.partitions=2",
     ...(sizes.settings ?? []),

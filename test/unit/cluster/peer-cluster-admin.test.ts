@@ -62,6 +62,7 @@ class Stage {
       peers: peers as PeerNetwork,
       moves: queue as MoveQueue,
       describeBalance: async () => undefined,
+      uploadTopics: () => Promise.resolve(),
       nodeId,
       clock: this.clock,
       config: { objectStore: parseObjectStore("memory:", "the test"), walRemote: nodeId === 2 ? { kind: "peer" } : undefined },

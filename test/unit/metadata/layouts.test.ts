@@ -27,6 +27,8 @@ const member = {
 const span = { baseOffset: 3, endOffset: 4, maxTimestampMs: -5, sizeBytes: 6 };
 const written = { objectKey: "k", sizeBytes: 8, nodeId: 9, walId: "w" };
 const accusation = { nodeId: 1, brokerEpoch: 2, senderNodeId: 3, reachedCount: 4 };
+const hidden = { cause: "c", hiddenAtMs: 2, slot: 3, sizeBytes: 4, oldestMs: 5 };
+const retention = { policy: "p", ms: "1", bytes: "2" };
 const custodian = { nodeId: 7, brokerEpoch: 8 };
 const object = { number: 7, key: "k", sizeBytes: 8, nodeId: 9, walId: "w" };
 const partition = {
@@ -76,6 +78,9 @@ const RECORDS: RecordBodies = {
   "takeover-begun": { walId: "w", custodian },
   "wal-retired": { walId: "w" },
   "wal-removed": { walId: "w" },
+  "topic-hidden": { topicId, hidden },
+  "hidden-forked": { topicId, sourceTopicId: incarnation, hidden },
+  "retention-noted": { topicId, retention },
   "ranges-paged": { ...written, note, topicIds: [topicId], partition: 5, baseOffset: 6, endOffset: 7 },
   "replaced-paged": { ...written, note, memberKeys: ["a", "b"] },
   "paged-in": {
@@ -121,7 +126,8 @@ const ENTITIES: Record<keyof typeof ENTITY, unknown> = {
   suspicion: { ...accusation, slot: 5 },
   removedNodeId: 1,
   page: { objectNumber: 1, note },
-  hidden: { topicId, hidden: { hiddenAtMs: 2, cause: "c" } },
+  hidden: { topicId, hidden },
+  retention: { topicId, retention },
 };
 
 function toHex(write: (writer: ByteWriter) => void): string {

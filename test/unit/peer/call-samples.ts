@@ -11,6 +11,7 @@ import { AVERAGES, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts
 import { NUDGE } from "../../../src/cluster/membership.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
 import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
+import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
@@ -57,6 +58,7 @@ const producer = { producerId: 1000, producerEpoch: 2 };
 const copy = { slot: 9, bytes: new Uint8Array([0, 1, 255]) };
 const object = { objectKey: "object-2", sizeBytes: 4096, walId: "wal-1" };
 const range = { stream, baseOffset: 10, endOffset: 20, maxTimestampMs: 1_700_000_000_000, sizeBytes: 512 };
+const retention = { policy: "delete", ms: "1000", bytes: "-1" };
 const placement = { owners: [2], assignments: [[2, 1]] };
 const averages = { short: 2_000_000, long: 1_500_000 };
 const scaling = { use: 0.25, brokersWanted: 2, wantedAgoMs: 4_000 };
@@ -77,10 +79,13 @@ const CHANGES: EachKind<Change> = {
       replicationFactor: 2,
       configs: new Map([["cleanup.policy", "compact"]]),
       ...placement,
-      fork: { sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw", endOffsets: [20], isUncleaned: true },
+      fork: { sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw", endOffsets: [20], isUncleaned: true, hiddenSource: "removed" },
     },
+    retention,
   },
-  "delete-topic": { kind: "delete-topic", topicId },
+  "delete-topic": { kind: "delete-topic", topicId, hiddenAtMs: 5 },
+  "remove-hidden": { kind: "remove-hidden", topicIds: [topicId] },
+  "note-retentions": { kind: "note-retentions", notes: [{ topicId, retention, fork: { topicId, hiddenAtMs: 5 } }] },
   "create-partitions": { kind: "create-partitions", growth: { topicId, totalCount: 2, ...placement } },
   "commit-object": {
     kind: "commit-object",
@@ -254,4 +259,5 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     { status: 200, body: Uint8Array.of(123, 125), lasting: { subject: "orders-value", purges: 2 } },
   ),
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),
+  asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),
 ];

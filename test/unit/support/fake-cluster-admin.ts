@@ -45,6 +45,10 @@ export class FakeClusterAdmin implements ClusterAdmin {
     );
   }
 
+  uploadTopics(): Promise<void> {
+    return Promise.resolve();
+  }
+
   listMoves(): Promise<readonly OngoingMove[]> {
     return Promise.resolve(this.moves);
   }

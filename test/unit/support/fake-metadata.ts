@@ -62,6 +62,7 @@ export class FakeMetadata implements ClusterMetadata {
       getTopicById: (id) => [...topics.values()].find((topic) => topic.topicId === id),
       getPartition: (topicId, partition) => partitions.get(topicId)?.[partition],
       topics: () => topics.values(),
+      hiddenTopics: () => [],
       brokers: () => this.brokers,
       removedNodeId: this.removedNodeId,
       getFinalizedFeatures: () => this.features,
@@ -206,6 +207,14 @@ export class FakeMetadata implements ClusterMetadata {
   raiseFormat(level: number): Promise<boolean> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
     return Promise.resolve(level <= this.readableFormat);
+  }
+
+  removeHidden(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  noteRetentions(): Promise<void> {
+    return Promise.resolve();
   }
 
   advanceLogStarts(starts: readonly LogStart[]): Promise<readonly boolean[]> {

@@ -148,7 +148,7 @@ testWeir(
     expect(whole).toMatchObject({ liveBytes: whole.all.bytes, deadBytes: 0 });
     expect(await readSummary("--skip-live-bytes")).toEqual({ ...whole, liveBytes: null, deadBytes: null });
 
-    const second = await stage.start({ "merge.interval.ms": "-1" });
+    const second = await stage.start({ "merge.interval.ms": "-1", "deleted.topic.retention.ms": "0" });
     {
       using connection = await KafkaConnection.open(second.kafkaPort);
       await deleteTopicRaw(connection, "busy");

@@ -16,7 +16,7 @@ const UPLOAD_MS = 11_000;
 /** Most tests wait hours instead of days. */
 const REMOVAL_MS = 6 * HOUR_MS;
 const SHORT = [`deleted.records.removal.ms=${REMOVAL_MS}`, `replaced.object.retention.ms=${HOUR_MS}`];
-const NO_WAY_BACK = ["replaced.object.retention.ms=0"];
+const NO_WAY_BACK = ["replaced.object.retention.ms=0", "deleted.topic.retention.ms=0"];
 
 const labelsOf = (topic: string, from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, at) => `${topic}-${from + at}`);
@@ -72,7 +72,7 @@ test("neither do those of records past retention, also where only a checkpoint i
   }));
 
 test("a single upload is rewritten too, for a partition that nobody opens after a restart", () =>
-  AgingBroker.run(["merge.interval.ms=-1"], async (broker) => {
+  AgingBroker.run(["merge.interval.ms=-1", "deleted.topic.retention.ms=0"], async (broker) => {
     for (const topic of ["busy", "quiet"]) await broker.createTopic(topic);
     await broker.produce("busy", { values: [broker.makeValue("busy-0", 100_000)] });
     await broker.produce("quiet", { values: ["quiet-0;"] });

@@ -1,0 +1,67 @@
+/**
+ * Undeletion, asked for with CreateTopics so that every client can do it (`config/fork-settings.ts`). The new topic is a fork of a hidden fork, at its
+ * end. Rights and settings follow the rules of `topic-fork.ts`, with the old name as the source.
+ *
+ * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can try again with
+ * other settings.
+ */
+import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
+import { getUndeleteMs } from "../../config/undelete-time.ts";
+import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { HiddenTopic, ImageView } from "../../metadata/cluster-metadata.ts";
+import { getRetention, toLimits } from "../../metadata/topic-retention.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { ApiError } from "../answers.ts";
+import type { ApiServices } from "../services.ts";
+import type { TopicRequest } from "./topic-creation.ts";
+import { type ForkOptions, findSetting, inheritSettings, isFork, type PlannedFork } from "./topic-fork.ts";
+
+const UNDELETE_SETTINGS: ReadonlySet<string> = new Set([UNDELETE_SOURCE, UNDELETE_ID]);
+
+export function isUndelete({ configs }: Pick<TopicRequest, "configs">): boolean {
+  return configs.some(({ name }) => UNDELETE_SETTINGS.has(name));
+}
+
+export function listNewestFirst(image: ImageView, matches: (topic: HiddenTopic) => boolean): readonly HiddenTopic[] {
+  return [...image.hiddenTopics()].filter(matches).sort(({ hidden: a }, { hidden: b }) => b.slot - a.slot || b.hiddenAtMs - a.hiddenAtMs);
+}
+
+/** Why a topic that is deleted now is not kept. */
+export function findUndeleteObstacle({ metadata, config }: Pick<ApiServices, "metadata" | "config">): string | undefined {
+  if (!allows(metadata.image, "pages")) return describeFormatNeed("pages", "Keeping deleted topics");
+  if (config.getNumber("deleted.topic.retention.ms") === 0) return "Deleted topics are not kept, because deleted.topic.retention.ms is 0.";
+  if (getUndeleteMs(config) === 0) return "Deleted topics are not kept, because deleted.records.removal.ms leaves no time for it.";
+  return undefined;
+}
+
+export async function planUndelete(services: ApiServices, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
+  const { metadata, config, clock } = services;
+  const sourceName = findSetting(request, UNDELETE_SOURCE);
+  const sourceId = findSetting(request, UNDELETE_ID);
+  if (sourceName === undefined) return refuse(`${UNDELETE_SOURCE} must name the deleted topic.`);
+  if (!options.mayRead(sourceName)) {
+    const message = `Not authorized to read topic ${sourceName}, which is to be undeleted.`;
+    return { code: ErrorCodes.TOPIC_AUTHORIZATION_FAILED, message };
+  }
+  if (isFork(request)) return refuse(`${UNDELETE_SOURCE} cannot be combined with the settings of a fork, such as ${FORK_AT}.`);
+  if (request.partitionCount !== -1 || request.assignments.length > 0) return refuse("An undeleted topic has the partitions that it had.");
+  await metadata.readOn();
+  const [source] = listNewestFirst(metadata.image, ({ name, topicId }) => name === sourceName && (sourceId ?? topicId) === topicId);
+  if (source === undefined) {
+    const missing = `There is no deleted topic ${sourceName}${sourceId === undefined ? "" : ` with id ${sourceId}`}.`;
+    const why = findUndeleteObstacle(services) ?? "`weir topic list --deleted` shows what is kept.";
+    return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `${missing} ${why}` };
+  }
+  const wanted = { ...request, configs: request.configs.filter(({ name }) => !UNDELETE_SETTINGS.has(name)) };
+  const planned = inheritSettings(metadata.image, source, wanted, options);
+  const configs = new Map(planned.request.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const])));
+  const { retentionMs } = toLimits(getRetention(config, configs));
+  const nowMs = clock.latestWallMs();
+  const isPastRetention = retentionMs >= 0 && nowMs - (source.hidden.oldestMs ?? nowMs) > retentionMs;
+  const endOffsets = source.partitions.map(({ committedEndOffset }) => committedEndOffset);
+  return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, hiddenSource: isPastRetention ? "kept" : "removed" } };
+}
+
+function refuse(message: string): ApiError {
+  return { code: ErrorCodes.INVALID_REQUEST, message };
+}

@@ -1,0 +1,74 @@
+/** Has all owners of some topics upload their newest records now. An owner that has uploaded everything of them sends no request to the bucket. */
+import type { Clock } from "../base/clock.ts";
+import { Trouble } from "../base/trouble.ts";
+import { CallTimeout } from "../base/waits/call-timeout.ts";
+import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import type { PartitionRegistry } from "../partition/partition-registry.ts";
+import { peerCall } from "../peer/peer-call.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { Storage } from "../storage/storage.ts";
+
+export interface TopicUploadsOptions {
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly partitions: Pick<PartitionRegistry, "find">;
+  readonly storage: Pick<Storage, "flushToObjects">;
+  readonly peers: Pick<PeerNetwork, "handle" | "request">;
+  readonly clock: Clock;
+  readonly nodeId: number;
+}
+
+interface UploadRequest {
+  readonly topicIds: readonly string[];
+  readonly withinMs: number;
+}
+
+/** Answered when the receiver's partitions of these topics are committed as far as they were at the call. */
+export const UPLOAD = peerCall<UploadRequest, null>("upload");
+
+export class TopicUploads {
+  readonly #options: TopicUploadsOptions;
+
+  constructor(options: TopicUploadsOptions) {
+    this.#options = options;
+    options.peers.handle(UPLOAD, (_from, request) => this.#uploadOwn(request));
+  }
+
+  /** Waits for all owners, and then rejects with the Trouble of one that has failed. Offline partitions are passed over. */
+  async upload(topicIds: readonly string[], withinMs: number): Promise<void> {
+    const { peers, nodeId } = this.#options;
+    const owners = new Set([...this.#listPartitions(topicIds)].map(({ ownerNodeId }) => ownerNodeId));
+    owners.delete(-1);
+    const request = { topicIds, withinMs };
+    const work = [...owners].map((owner) =>
+      owner === nodeId ? this.#uploadOwn(request) : peers.request(owner, UPLOAD, request, withinMs),
+    );
+    for (const result of await Promise.allSettled(work)) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
+    const { partitions, storage, clock } = this.#options;
+    const hasTail = this.#listPartitions(topicIds).some(({ topicId, partition, committedEndOffset }) => {
+      const log = partitions.find(topicId, partition);
+      // A partition that is not open yet may have records that were recovered from the WAL.
+      return log === undefined || (typeof log !== "string" && log.logEndOffset > committedEndOffset);
+    });
+    if (!hasTail) return null;
+    const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });
+    const timeout = new CallTimeout(clock, withinMs, undefined, late);
+    try {
+      await storage.flushToObjects(timeout.signal);
+      return null;
+    } finally {
+      timeout.dispose();
+    }
+  }
+
+  *#listPartitions(topicIds: readonly string[]) {
+    const { image } = this.#options.metadata;
+    for (const topicId of topicIds) {
+      for (let partition = 0; partition < (image.getTopicById(topicId)?.partitionCount ?? 0); partition++) {
+        yield { topicId, partition, ...image.getPartition(topicId, partition)! };
+      }
+    }
+  }
+}

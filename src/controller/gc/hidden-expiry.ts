@@ -1,0 +1,113 @@
+/**
+ * Removes the hidden forks whose time has passed, and those above the limits. Their objects become garbage then, unless topics share them.
+ * The clock decides only how long a deletion can be undone.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { HiddenTopic } from "../../metadata/cluster-metadata.ts";
+import type { MetadataLog } from "../../metadata/log/metadata-log.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { BrokerChannel } from "../broker-channel.ts";
+
+export interface HiddenExpiryDependencies {
+  readonly log: MetadataLog;
+  readonly channel: BrokerChannel;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly isReigning: () => boolean;
+  /** Between two passes. */
+  readonly graceMs: number;
+  /** Undefined: this process does not know the cluster's setting, and removes nothing. */
+  readonly undeleteMs: number | undefined;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** Every broker has hidden forks in its memory, and test suites delete thousands of topics. */
+export const MAX_HIDDEN_TOPICS = 10_000;
+export const MAX_HIDDEN_PARTITIONS = 200_000;
+const REMOVALS_PER_CHANGE = 100;
+
+/** The smallest go first, so that many short-lived topics do not displace a large one. Of equal ones the oldest goes. The newest stays. */
+export function listSurplus(topics: readonly HiddenTopic[]): readonly HiddenTopic[] {
+  let partitionCount = topics.reduce((sum, topic) => sum + topic.partitionCount, 0);
+  const surplus: HiddenTopic[] = [];
+  const fits = (): boolean => topics.length - surplus.length <= MAX_HIDDEN_TOPICS && partitionCount <= MAX_HIDDEN_PARTITIONS;
+  if (fits()) return surplus;
+  const older = topics.toSorted((left, right) => left.hidden.slot - right.hidden.slot).slice(0, -1);
+  for (const topic of older.sort((left, right) => left.hidden.sizeBytes - right.hidden.sizeBytes)) {
+    if (fits()) break;
+    surplus.push(topic);
+    partitionCount -= topic.partitionCount;
+  }
+  return surplus;
+}
+
+export class HiddenExpiry {
+  readonly #deps: HiddenExpiryDependencies;
+  readonly #tasks: PeriodicTasks;
+
+  constructor(dependencies: HiddenExpiryDependencies) {
+    this.#deps = dependencies;
+    this.#tasks = new PeriodicTasks(dependencies);
+    const { log, metrics, graceMs, undeleteMs } = dependencies;
+    metrics.observedGauge(
+      "weir_deleted_topics",
+      "Deleted topics and copies from before a shorter retention that the whole cluster keeps for weir topic undelete.",
+      () => log.image.parts.hiddenById.size,
+    );
+    metrics.observedGauge(
+      "weir_deleted_topic_bytes",
+      "Batches of the whole cluster that are kept for weir topic undelete, before Weir's compression. Live topics may share them.",
+      () => [...log.image.hiddenTopics()].reduce((sum, { hidden }) => sum + hidden.sizeBytes, 0),
+    );
+    if (undeleteMs === undefined) return;
+    const passes = this.#tasks.every(
+      () => (log.image.parts.hiddenById.size > 0 ? graceMs : undefined),
+      () => this.#pass(undeleteMs),
+    );
+    log.onImage(() => passes.wake());
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+
+  async #pass(undeleteMs: number): Promise<void> {
+    const { log, clock, logger, isReigning } = this.#deps;
+    if (!isReigning()) return;
+    const sinceMs = undeleteMs === 0 ? Number.POSITIVE_INFINITY : clock.earliestWallMs() - undeleteMs;
+    const { expired = [], kept = [] } = Object.groupBy(log.image.hiddenTopics(), ({ hidden }) =>
+      hidden.hiddenAtMs > sinceMs ? "kept" : "expired",
+    );
+    const surplus = listSurplus(kept);
+    if (await this.#remove(expired)) {
+      logger.info("topic.undelete-expired", "deleted topics can no longer be undeleted, because their time has passed", describe(expired));
+    }
+    if (await this.#remove(surplus)) {
+      const limits = `${MAX_HIDDEN_TOPICS} deleted topics with ${MAX_HIDDEN_PARTITIONS} partitions`;
+      logger.warn("topic.undelete-limit", `at most ${limits} are kept; the smallest can no longer be undeleted`, describe(surplus));
+    }
+  }
+
+  /** True: there were some, and all are removed. */
+  async #remove(topics: readonly HiddenTopic[]): Promise<boolean> {
+    const { channel, isReigning } = this.#deps;
+    const topicIds = topics.map(({ topicId }) => topicId);
+    try {
+      while (topicIds.length > 0 && isReigning() && !this.#tasks.isClosed) {
+        await channel.submit({ kind: "remove-hidden", topicIds: topicIds.splice(0, REMOVALS_PER_CHANGE) });
+      }
+      return topics.length > 0 && topicIds.length === 0;
+    } catch (error) {
+      // The channel is full or has ended. The next pass finds the same forks, here or on another broker.
+      if (!(error instanceof Trouble)) throw error;
+      return false;
+    }
+  }
+}
+
+function describe(topics: readonly HiddenTopic[]): { readonly count: number; readonly firstTopic: string } {
+  return { count: topics.length, firstTopic: topics[0]!.name };
+}

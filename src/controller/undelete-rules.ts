@@ -1,0 +1,64 @@
+/** When the controller makes and removes hidden forks, which keep records for `weir topic undelete`. Pure. `gc/hidden-expiry.ts` ends them. */
+import { allows } from "../metadata/cluster-format.ts";
+import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
+import type { TopicState } from "../metadata/entities.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
+import { isSameRetention, isShorter, widen } from "../metadata/topic-retention.ts";
+import type { ChangeOutcome, RetentionNote } from "./changes.ts";
+import type { DraftEditor } from "./registration.ts";
+
+/** Of one topic's shortened retentions. The oldest fork stays, because it has the records that the first mistake has deleted. */
+export const MAX_FORKS_PER_TOPIC = 4;
+
+/** `hiddenAtMs` undefined: nothing is kept. */
+export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hiddenAtMs: number | undefined): MetadataRecord {
+  const { topicId } = topic;
+  if (hiddenAtMs === undefined || topic.isInternal || !allows(draft, "pages")) return { type: "topic-deleted", topicId };
+  return { type: "topic-hidden", topicId, hidden: describeHidden(topic, HiddenCause.DELETION, hiddenAtMs, draft.slot) };
+}
+
+/** Those that are gone already are passed over, and so are topics. */
+export function removeHidden(editor: DraftEditor, topicIds: readonly string[]): ChangeOutcome {
+  for (const topicId of topicIds) {
+    if (editor.draft.getTopicOrHidden(topicId)?.hidden !== undefined) editor.add({ type: "topic-deleted", topicId });
+  }
+  return { kind: "done" };
+}
+
+export function noteFirstRetention(editor: DraftEditor, topicId: string, retention: TopicRetention | undefined): void {
+  if (retention !== undefined) noteRetention(editor, { topicId, retention, fork: undefined });
+}
+
+/** Several owners may ask for the same fork. The first one gets it. */
+export function noteRetention(editor: DraftEditor, { topicId, retention, fork }: RetentionNote): void {
+  const { draft } = editor;
+  const topic = draft.getTopic(topicId);
+  if (topic === undefined || topic.isInternal || !allows(draft, "pages")) return;
+  const noted = topic.retention;
+  const isForked = fork !== undefined && noted !== undefined && isShorter(retention, noted);
+  if (isForked && draft.getTopicOrHidden(fork.topicId) === undefined) {
+    const earlier = [...draft.hiddenTopics()].filter((each) => isForkOf(each, topicId)).sort((a, b) => a.hidden.slot - b.hidden.slot);
+    if (earlier.length >= MAX_FORKS_PER_TOPIC) editor.add({ type: "topic-deleted", topicId: earlier[1]!.topicId });
+    const hidden = describeHidden(topic, HiddenCause.RETENTION, fork.hiddenAtMs, draft.slot);
+    editor.add({ type: "hidden-forked", topicId: fork.topicId, sourceTopicId: topicId, hidden });
+  }
+  const next = isForked || noted === undefined ? retention : widen(noted, retention);
+  if (!isSameRetention(next, noted)) editor.add({ type: "retention-noted", topicId, retention: next });
+}
+
+function isForkOf({ hidden, fork }: TopicState, topicId: string): boolean {
+  return hidden?.cause === HiddenCause.RETENTION && fork?.sources.at(-1)?.topicId === topicId;
+}
+
+function describeHidden({ partitions }: TopicState, cause: string, hiddenAtMs: number, slot: number): HiddenState {
+  let sizeBytes = 0;
+  let oldestMs: number | undefined;
+  for (const { ranges, logStartOffset } of partitions) {
+    ranges.forEach((range) => {
+      if (range.endOffset <= logStartOffset) return;
+      sizeBytes += range.sizeBytes;
+      if (range.maxTimestampMs >= 0) oldestMs = Math.min(oldestMs ?? range.maxTimestampMs, range.maxTimestampMs);
+    });
+  }
+  return { cause, hiddenAtMs, slot, sizeBytes, oldestMs };
+}

@@ -1,0 +1,78 @@
+/** Makes hidden forks in the next image. "topic-deleted" removes them, and "topic-forked" makes a topic of one. */
+import { assert } from "../../base/assert.ts";
+import { addCount } from "../counts.ts";
+import type { PartitionState } from "../entities.ts";
+import { RangeRun } from "../range-run.ts";
+import type { MetadataRecord, RecordBodies } from "../records.ts";
+import { toSettings } from "../topic-retention.ts";
+import { withSteps } from "../uncleaned.ts";
+import type { CompactionEdits } from "./compaction-edits.ts";
+import type { ObjectEdits } from "./object-edits.ts";
+import { forkFrom } from "./topic-fork.ts";
+import type { TopicTable } from "./topic-table.ts";
+
+export interface HiddenEditParts {
+  readonly topics: TopicTable;
+  readonly objects: ObjectEdits;
+  readonly compaction: CompactionEdits;
+  /** By WAL. */
+  readonly partitionCounts: Map<string, number>;
+}
+
+type HiddenRecord = Extract<MetadataRecord, { readonly type: "topic-hidden" | "hidden-forked" | "retention-noted" }>;
+
+export function applyHiddenRecord(parts: HiddenEditParts, record: HiddenRecord, nextObjectNumber: number): void {
+  if (record.type === "topic-hidden") hideTopic(parts, record);
+  else if (record.type === "hidden-forked") forkHidden(parts, record, nextObjectNumber);
+  else parts.topics.set({ ...parts.topics.require(record.topicId), retention: record.retention });
+}
+
+/** The topic keeps its id and its ranges, so their references and their part of the hash stay. */
+function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { topicId, hidden }: RecordBodies["topic-hidden"]): void {
+  const topic = topics.get(topicId);
+  assert(topic !== undefined, "no topic to hide", topicId);
+  for (const [index, partition] of topic.partitions.entries()) {
+    const kept = toCommitted(partition);
+    addCount(partitionCounts, partition.ownerWalId, -1);
+    compaction.remove(topicId, index, partition);
+    compaction.addForked(topicId, index, kept);
+    topics.setPartition(topicId, index, kept);
+  }
+  topics.hide(topicId, hidden);
+}
+
+/** The fork has the retention that is noted for its source, as settings of its own. */
+function forkHidden(
+  { topics, objects, compaction }: HiddenEditParts,
+  { topicId, sourceTopicId, hidden }: RecordBodies["hidden-forked"],
+  nextObjectNumber: number,
+): void {
+  const source = topics.get(sourceTopicId);
+  assert(source?.retention !== undefined, "no topic with a noted retention", sourceTopicId);
+  const { name, replicationFactor, isInternal } = source;
+  const kept = source.partitions.map(toCommitted);
+  const configs = new Map([...source.configs, ...toSettings(source.retention)]);
+  const endOffsets = kept.map(({ committedEndOffset }) => committedEndOffset);
+  const fork = forkFrom(source, endOffsets, nextObjectNumber);
+  topics.add({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [], fork, hidden });
+  topics.addPartitions(
+    topicId,
+    kept.map((partition) => ({ ...partition, ranges: RangeRun.EMPTY })),
+  );
+  for (const [index, partition] of kept.entries()) {
+    topics.setPartition(topicId, index, partition);
+    topics.rehashRanges(topicId, index, [], partition.ranges);
+    compaction.addForked(topicId, index, partition);
+  }
+  objects.referAll(kept, 1);
+}
+
+/** The log start and the fork limit may lie among records that are not uploaded. A hidden fork can always be forked at its committed end. */
+function toCommitted(partition: PartitionState): PartitionState {
+  const { committedEndOffset, logStartOffset, forkLimitOffset } = partition;
+  return {
+    ...withSteps(partition, []),
+    logStartOffset: Math.min(logStartOffset, committedEndOffset),
+    ...(forkLimitOffset === undefined ? {} : { forkLimitOffset: Math.min(forkLimitOffset, committedEndOffset) }),
+  };
+}

@@ -1,0 +1,32 @@
+/** What Weir adds to Kafka's protocol for `weir topic undelete`. The undeletion itself is a CreateTopics (`config/fork-settings.ts`). */
+import { EMPTY, json, ownCall, ownField } from "./own-tags.ts";
+
+export interface DeletedTopic {
+  readonly name: string;
+  /** Of a deleted topic, the id that it had. */
+  readonly topicId: string;
+  /** "deletion", or "retention" for a copy from before a shorter retention. */
+  readonly cause: string;
+  readonly partitions: number;
+  /** Before Weir's compression. */
+  readonly sizeBytes: number;
+  readonly deletedAtMs: number;
+  readonly expiresAtMs: number;
+}
+
+export interface DeletedTopics {
+  /** How long a topic that is deleted now can be undeleted. 0: not at all. */
+  readonly undeleteMs: number;
+  /** Why that time is 0, as a sentence with its remedy. */
+  readonly obstacle: string | null;
+  /** Those that the client may describe, the newest first. */
+  readonly topics: readonly DeletedTopic[];
+}
+
+export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
+
+/**
+ * Of DeleteTopics: nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and an id may be that of a deleted
+ * topic. A server that passes over the tag keeps nothing anyway.
+ */
+export const PURGE = ownField(10_121, EMPTY);
