@@ -8,6 +8,9 @@ import { findClusterId, remainsTrouble } from "../metadata/log/cluster-id.ts";
 import { listClusterRemains } from "../metadata/log/cluster-remains.ts";
 import { refuseGap } from "../metadata/log/gaps.ts";
 import { MetadataLog } from "../metadata/log/metadata-log.ts";
+import type { PageMember } from "../metadata/pages/page-members.ts";
+import { readPage } from "../metadata/pages/page-reader.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
 import type { ListPage, ObjectInfo, ObjectStore } from "../objectstore/object-store.ts";
 import { ScopedStore } from "../objectstore/scoped-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
@@ -25,6 +28,8 @@ export interface AuditedCluster {
   /** Scoped to the cluster's folder. */
   readonly store: ObjectStore;
   readonly log: MetadataLog;
+  /** As `PageReader.read`, without a cache. */
+  readPage(page: SegmentObject): Promise<readonly PageMember[] | undefined>;
 }
 
 /** Rejects with a Trouble, also when the metadata cannot be followed: then nothing can be said of the objects. */
@@ -45,7 +50,7 @@ export async function openAuditedCluster(bucket: ObjectStore, world: AuditWorld)
   const store = new ScopedStore(bucket, clusterId);
   const log = await MetadataLog.open(clusterId, false, { ...world, store });
   await refuseGap(store, log);
-  return { clusterId, store, log };
+  return { clusterId, store, log, readPage: ({ key, page }) => readPage(store, world.crc32c, key, page!.hash) };
 }
 
 /** Objects whose keys begin with `prefix`, a page at a time. */

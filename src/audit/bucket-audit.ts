@@ -6,16 +6,19 @@
  *   orphaned   in neither image, and its writer's epoch has ended in both, or its writer does not commit it within UPLOAD_WAIT_MS
  *   corrupt    its size differs from the one that was committed. Checksums are the part of `scrub.ts`.
  *
- * References never come back once they are gone, so an object that has some in both images had them all the time.
+ * References never come back once they are gone, so an object that has some in both images had them all the time. Pages and their members are the part of
+ * `member-audit.ts`.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ObjectState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { DATA_PREFIX, isProbeKey, writerEpochOf } from "../metadata/log/keys.ts";
 import { hasEnded, isAwaitingSweep } from "../metadata/tables/ended-epochs.ts";
+import { isBelowSettled, isSettled } from "../metadata/tables/settled-counts.ts";
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import { type AuditedCluster, listPages } from "./audited-cluster.ts";
-import { countObject, type Finding, type ObjectCount, type ReportFinding } from "./findings.ts";
+import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";
+import { MemberAudit } from "./member-audit.ts";
 import { countUncleanedReferences, findReferences } from "./references.ts";
 
 export interface AuditSummary {
@@ -42,10 +45,12 @@ const PARALLEL_REQUESTS = 16;
 /** Rejects with a Trouble. */
 export async function auditBucket({ cluster, clock, report, onProgress }: AuditOptions): Promise<AuditSummary> {
   const { store, log } = cluster;
+  const members = new MemberAudit({ cluster, report, onProgress });
+  await members.begin();
   const before = log.image;
   const summary = { all: newCount(), referenced: newCount(), keptAfterMerge: newCount(), garbage: newCount() };
   const uncleaned = countUncleanedReferences(before);
-  const isFound = new Uint8Array(before.nextObjectNumber);
+  const found = new Set<ObjectState>();
   const uncommitted: ObjectInfo[] = [];
   const changed: ObjectInfo[] = [];
   for await (const objects of listPages(store, DATA_PREFIX)) {
@@ -53,57 +58,68 @@ export async function auditBucket({ cluster, clock, report, onProgress }: AuditO
       if (isProbeKey(object.key)) continue;
       countObject(summary.all, object.sizeBytes);
       const state = before.getObject(object.key);
-      if (state === undefined) uncommitted.push(object);
-      else {
-        isFound[state.object.number] = 1;
-        countObject(summary[classify(state, uncleaned)], object.sizeBytes);
-        if (state.references > 0 && state.object.sizeBytes !== object.sizeBytes) changed.push(object);
-      }
+      const walkedUse = members.markListed(object);
+      const use = state === undefined ? walkedUse : classify(state, uncleaned);
+      if (use === undefined) uncommitted.push(object);
+      else countObject(summary[use], object.sizeBytes);
+      if (state === undefined) continue;
+      found.add(state);
+      if (state.references > 0 && state.object.sizeBytes !== object.sizeBytes) changed.push(object);
     }
     onProgress(`${summary.all.objects} objects listed`);
   }
   await log.readToEnd();
 
-  const isReferenced = (key: string): boolean => log.image.isReferenced(key);
-  const absent: ObjectState[] = [];
-  for (const state of before.objects())
-    if (state.references > 0 && isFound[state.object.number] === 0 && isReferenced(state.object.key)) absent.push(state);
-  const missing = await select(absent, async ({ object }) => (await store.head(object.key)) === undefined);
-  const corrupt = changed.filter(({ key }) => isReferenced(key));
-  const references = findReferences(log.image, new Set([...missing.map(({ object }) => object.key), ...corrupt.map(({ key }) => key)]));
-  for (const { object } of missing) {
-    const detail = `it had ${object.sizeBytes} bytes`;
-    report({
-      finding: "missing",
-      key: object.key,
-      sizeBytes: object.sizeBytes,
-      detail,
-      unreadable: references.get(object.key) ?? [],
-    });
+  const absent = [...before.objects()].filter((state) => state.references > 0 && !found.has(state));
+  const reported = await reportDamage(absent, changed, cluster, report);
+  const unnamed = await awaitCommits(uncommitted, before, { cluster, clock, onProgress });
+  const { uses, hasLostPages } = await members.finish(unnamed, reported);
+  const isOrphan = async ({ key }: ObjectInfo): Promise<boolean> =>
+    !uses.has(key) && log.image.getObject(key) === undefined && (await store.head(key)) !== undefined;
+  for (const { key, sizeBytes } of await select(unnamed, isOrphan)) {
+    report({ finding: "orphaned", key, sizeBytes, detail: explainOrphan(key, log.image, hasLostPages), unreadable: [] });
+  }
+  for (const { key, sizeBytes } of uncommitted) {
+    const state = log.image.getObject(key);
+    const use = state === undefined ? uses.get(key) : classify(state, uncleaned);
+    if (use !== undefined) countObject(summary[use], sizeBytes);
+  }
+  return summary;
+}
+
+/** Of the segment objects that the image still refers to. Answers their keys. */
+async function reportDamage(
+  absent: readonly ObjectState[],
+  changed: readonly ObjectInfo[],
+  { store, log }: AuditedCluster,
+  report: ReportFinding,
+): Promise<ReadonlySet<string>> {
+  const isUsed = ({ key }: { readonly key: string }): boolean => log.image.isReferenced(key) && !log.image.getObject(key)?.object.page;
+  const suspects = absent.map(({ object }) => object).filter(isUsed);
+  const missing = await select(suspects, async ({ key }) => (await store.head(key)) === undefined);
+  const corrupt = changed.filter(isUsed);
+  const keys = new Set([...missing, ...corrupt].map(({ key }) => key));
+  const references = findReferences(log.image, keys);
+  for (const { key, sizeBytes } of missing) {
+    report({ finding: "missing", key, sizeBytes, detail: `it had ${sizeBytes} bytes`, unreadable: references.get(key) ?? [] });
   }
   for (const { key, sizeBytes } of corrupt) {
     const detail = `it has ${sizeBytes} bytes instead of ${log.image.getObject(key)?.object.sizeBytes}`;
     report({ finding: "corrupt", key, sizeBytes, detail, unreadable: references.get(key) ?? [] });
   }
-
-  for (const object of await awaitCommits(uncommitted, before, { cluster, clock, onProgress })) report(describeOrphan(object, log.image));
-  for (const { key, sizeBytes } of uncommitted) {
-    const state = log.image.getObject(key);
-    if (state !== undefined) countObject(summary[classify(state, uncleaned)], sizeBytes);
-  }
-  return summary;
+  return keys;
 }
 
-/** Answers those that are orphans. */
+/** Answers those that are orphans, members of pages, or deleted by now. */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],
   before: ClusterImage,
-  { cluster: { store, log }, clock, onProgress }: Pick<AuditOptions, "cluster" | "clock" | "onProgress">,
+  { cluster: { log }, clock, onProgress }: Pick<AuditOptions, "cluster" | "clock" | "onProgress">,
 ): Promise<readonly ObjectInfo[]> {
   const isCommitted = ({ key }: ObjectInfo): boolean => log.image.getObject(key) !== undefined;
   const isBeingWritten = ({ key }: ObjectInfo): boolean => {
     const epoch = writerEpochOf(key);
-    return epoch !== undefined && epoch <= log.image.slot && !hasEnded(epoch, before);
+    return epoch !== undefined && epoch <= log.image.slot && !hasEnded(epoch, before) && !isBelowSettled(log.image, key);
   };
   let waiting = uncommitted.filter((object) => !isCommitted(object) && isBeingWritten(object));
   const endMs = clock.monotonicMs() + UPLOAD_WAIT_MS;
@@ -111,24 +127,21 @@ async function awaitCommits(
     onProgress(`waiting for brokers to commit ${waiting.length} uploaded objects`);
     await clock.sleep(UPLOAD_POLL_MS);
     await log.readToEnd();
-    waiting = waiting.filter((object) => !isCommitted(object));
+    waiting = waiting.filter((object) => !isCommitted(object) && isBeingWritten(object));
   }
-  // The epoch of a writer may have ended meanwhile, or a sweep may have deleted the object.
+  // The epoch of a writer may have ended meanwhile.
   const hasJustEnded = ({ key }: ObjectInfo): boolean => {
     const epoch = writerEpochOf(key);
     return epoch !== undefined && !hasEnded(epoch, before) && hasEnded(epoch, log.image);
   };
-  const candidates = uncommitted.filter((object) => !isCommitted(object) && !hasJustEnded(object));
-  return select(candidates, async ({ key }) => (await store.head(key)) !== undefined);
+  return uncommitted.filter((object) => !isCommitted(object) && !hasJustEnded(object));
 }
 
-function describeOrphan({ key, sizeBytes }: ObjectInfo, image: ClusterImage): Finding {
-  return { finding: "orphaned", key, sizeBytes, detail: explainOrphan(key, image), unreadable: [] };
-}
-
-function explainOrphan(key: string, image: ClusterImage): string {
+function explainOrphan(key: string, image: ClusterImage, hasLostPages: boolean): string {
   const epoch = writerEpochOf(key);
   if (epoch === undefined || epoch > image.slot) return "no broker of this cluster wrote it; it can be deleted";
+  if (hasLostPages && isSettled(image, key)) return "it may be listed in a page that cannot be read; do not delete it";
+  if (isBelowSettled(image, key)) return "nothing names it; it can be deleted";
   if (!hasEnded(epoch, image)) return "its writer has not committed it; it is deleted after the next restart of that broker";
   const isSwept = isAwaitingSweep(epoch, image);
   return `its writer stopped before it was committed; ${isSwept ? "a running broker deletes it within about an hour" : "it can be deleted"}`;

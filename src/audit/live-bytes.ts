@@ -1,4 +1,4 @@
-/** Counts the stored bytes that topics use. Reads the index of each referenced object, with one request for most. */
+/** Counts the stored bytes that topics use. Reads the index of each referenced object of the image. Members of pages have no dead parts. */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { forEachUse } from "../metadata/object-uses.ts";
@@ -25,7 +25,7 @@ const PARALLEL_REQUESTS = 32;
 /** Rejects with a Trouble of the store. */
 export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgress }: LiveBytesOptions): Promise<LiveBytes> {
   const uses = new Map<SegmentObject, UsedPart[]>();
-  for (const topic of log.image.topics()) {
+  for (const topic of log.image.topicsAndHidden()) {
     for (let partition = 0; partition < topic.partitionCount; partition += 1) {
       forEachUse(topic, partition, ({ object, isUncleaned, storedAs, isCheckpoint, fromOffset, endOffset }) => {
         if (isUncleaned) return;
@@ -36,7 +36,12 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
   }
   const total = { liveBytes: 0, deadBytes: 0 };
   let count = 0;
-  await forEachAtOnce(uses, PARALLEL_REQUESTS, async ([{ key, sizeBytes }, parts]) => {
+  await forEachAtOnce(uses, PARALLEL_REQUESTS, async ([{ key, sizeBytes, page }, parts]) => {
+    count += 1;
+    if (page !== undefined) {
+      total.liveBytes += sizeBytes + page.storedBytes;
+      return;
+    }
     // An object without a readable index counts as alive. The listing and the scrub report it.
     const index = await readIndex({ store, crc32c, ranges: { getObjectBytes: () => sizeBytes } }, key, SHORT_TAIL_BYTES).catch(
       (error: unknown) => {
@@ -47,7 +52,6 @@ export async function countLiveBytes({ cluster: { store, log }, crc32c, onProgre
     const liveBytes = index === undefined ? sizeBytes : measureObject(index, parts).liveBytes;
     total.liveBytes += liveBytes;
     total.deadBytes += sizeBytes - liveBytes;
-    count += 1;
     onProgress(`live bytes of ${count} of ${uses.size} objects counted`);
   });
   return total;

@@ -1,12 +1,20 @@
-/** Explains one segment object: who wrote it, what lies in it, which of that is in use, and whether its checksums hold. */
+/** Explains one segment object or page: who wrote it, what lies in it, which of that is in use, and whether its checksums hold. */
 
 import { Trouble, usage } from "../base/trouble.ts";
+import { DamagedBytes } from "../metadata/byte-codec.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { DATA_PREFIX, writerEpochOf } from "../metadata/log/keys.ts";
+import { decodePage } from "../metadata/pages/page-format.ts";
+import { hashMembers } from "../metadata/pages/page-members.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import { UnknownRecord } from "../metadata/records.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/check-segment.ts";
-import { isMergedKey, walPartOf } from "../storage/upload/object-keys.ts";
+import type { SegmentIndex } from "../storage/segment/segment-index.ts";
+import { isMergedKey, isPageKey, walPartOf } from "../storage/upload/object-keys.ts";
 import type { AuditedCluster, AuditWorld } from "./audited-cluster.ts";
-import { countUncleanedReferences, describeReference, findReferences } from "./references.ts";
+import { findPlaces, hasPages, type PlacedRange, type WalkedLog } from "./page-walk.ts";
+import { countUncleanedReferences, describeReference, findReferences, type Reference, toReferences } from "./references.ts";
+import { useOf } from "./walked-objects.ts";
 
 export interface ObjectPart {
   /** The topic's id when it has been deleted. */
@@ -26,20 +34,48 @@ export interface ObjectPart {
   readonly isWhole: boolean;
 }
 
-export type ObjectUse = "referenced" | "kept after compaction" | "replaced by a merge" | "unreferenced" | "not committed";
+/** An object that a page lists. The offsets are null in a page of replaced objects. */
+export interface ListedMember {
+  readonly key: string;
+  readonly baseOffset: number | null;
+  readonly endOffset: number | null;
+  readonly storedBytes: number;
+}
+
+export type ObjectUse =
+  | "referenced"
+  | "kept after compaction"
+  | "replaced by a merge"
+  | "unreferenced"
+  | "not committed"
+  | "unknown, because a page cannot be read";
+
+/** What the image or a page says of an object. */
+interface Standing {
+  readonly object: SegmentObject | undefined;
+  readonly use: ObjectUse;
+  readonly references: readonly Reference[];
+  readonly page?: string;
+}
+
+const USE_IN_PAGE = { referenced: "referenced", keptAfterMerge: "replaced by a merge", garbage: "unreferenced" } as const;
 
 export interface ObjectReport {
   readonly key: string;
   readonly sizeBytes: number;
   /** By the store's clock. */
   readonly writtenMs: number;
-  readonly kind: "upload" | "merge";
+  readonly kind: "upload" | "merge" | "page";
   /** undefined: not known any more. */
   readonly nodeId: number | undefined;
   readonly walId: string | undefined;
   readonly brokerEpoch: number | undefined;
   readonly use: ObjectUse;
+  /** The key of the page that lists it. */
+  readonly page?: string;
   readonly parts: readonly ObjectPart[];
+  /** Only of a page. */
+  readonly members?: readonly ListedMember[];
   readonly damage: readonly string[];
 }
 
@@ -63,26 +99,78 @@ export function refuseOtherCluster(folder: string, clusterId: string): void {
 }
 
 /** Rejects with a Trouble, "object-missing" when it is not there. */
-export async function reportObject(key: string, { store, log }: AuditedCluster, world: AuditWorld): Promise<ObjectReport> {
+export async function reportObject(
+  key: string,
+  cluster: AuditedCluster,
+  world: AuditWorld,
+  onProgress?: (text: string) => void,
+): Promise<ObjectReport> {
+  const { store, log } = cluster;
   const [info, bytes] = [await store.head(key), await store.get(key)];
-  const { image } = log;
-  if (info === undefined || bytes === undefined) throw missing(key, image);
-  const state = image.getObject(key);
-  const segment = await checkSegment(key, bytes, world.crc32c, world.jobs);
+  const segment = bytes === undefined || isPageKey(key) ? undefined : await checkSegment(key, bytes, world.crc32c, world.jobs);
+  const { object, use, references, page } = await findStanding(key, segment?.index, cluster, onProgress);
+  if (info === undefined || bytes === undefined) throw missing(key, references);
   const walPart = walPartOf(key);
-  const wal = [...image.wals()].find(({ walId }) => walPart !== undefined && walId.startsWith(walPart));
+  const wal = [...log.image.wals()].find(({ walId }) => walPart !== undefined && walId.startsWith(walPart));
+  const written = { key, sizeBytes: bytes.length, writtenMs: info.lastModifiedMs };
+  const writer = { nodeId: object?.nodeId ?? wal?.nodeId, walId: object?.walId ?? wal?.walId, brokerEpoch: writerEpochOf(key) };
+  const standing = { use, ...(page && { page }) };
+  if (segment === undefined) return { ...written, kind: "page", ...writer, ...standing, parts: [], ...explainPage(bytes, object, world) };
+  const parts = listParts(references, segment, log.image);
+  const damage = segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, ""));
+  return { ...written, kind: isMergedKey(key) ? "merge" : "upload", ...writer, ...standing, parts, damage };
+}
+
+/** With an index, only the logs that can have the object are walked. */
+async function findStanding(
+  key: string,
+  index: SegmentIndex | undefined,
+  cluster: AuditedCluster,
+  onProgress: ((text: string) => void) | undefined,
+): Promise<Standing> {
+  const { log } = cluster;
+  if (log.image.getObject(key) === undefined && hasPages(log.image)) {
+    const isWanted = (walked: WalkedLog): boolean => index === undefined || mayHold(index, walked);
+    const { places, lost } = await findPlaces(cluster, (object) => object.key === key, { isWanted, onProgress });
+    const placed = places.get(key);
+    if (placed !== undefined) return toStanding(placed);
+    if (lost.length > 0) return { object: undefined, use: "unknown, because a page cannot be read", references: [] };
+  }
+  const { image } = log;
   return {
-    key,
-    sizeBytes: bytes.length,
-    writtenMs: info.lastModifiedMs,
-    kind: isMergedKey(key) ? "merge" : "upload",
-    nodeId: state?.object.nodeId ?? wal?.nodeId,
-    walId: state?.object.walId ?? wal?.walId,
-    brokerEpoch: writerEpochOf(key),
+    object: image.getObject(key)?.object,
     use: describeUse(key, image),
-    parts: listParts(key, segment, image),
-    damage: segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, "")),
+    references: findReferences(image, new Set([key])).get(key) ?? [],
   };
+}
+
+function mayHold(index: SegmentIndex, { topic, partition }: WalkedLog): boolean {
+  return [topic, ...(topic.fork?.sources ?? [])].some(({ topicId }) => index.findStream({ topicId, partition }) !== undefined);
+}
+
+function toStanding(places: readonly PlacedRange[]): Standing {
+  const placed = places.find(({ log }) => log !== undefined) ?? places[0]!;
+  const page = placed.pages.at(-1)?.key;
+  return { object: placed.range.object, use: USE_IN_PAGE[useOf(placed)], references: toReferences(places), ...(page && { page }) };
+}
+
+function explainPage(
+  bytes: Uint8Array,
+  known: SegmentObject | undefined,
+  { crc32c }: AuditWorld,
+): Pick<ObjectReport, "members" | "damage"> {
+  try {
+    const listed = decodePage(bytes, crc32c);
+    const members = listed.map(({ object, baseOffset, endOffset }) => {
+      const offsets = endOffset === baseOffset ? { baseOffset: null, endOffset: null } : { baseOffset, endOffset };
+      return { key: object.key, ...offsets, storedBytes: object.sizeBytes };
+    });
+    const isOther = known?.page !== undefined && known.page.hash !== hashMembers(listed);
+    return { members, damage: isOther ? ["its list is not the one that the metadata log knows"] : [] };
+  } catch (error) {
+    if (!(error instanceof DamagedBytes || error instanceof UnknownRecord)) throw error;
+    return { members: [], damage: [error.message] };
+  }
 }
 
 function describeUse(key: string, image: ClusterImage): ObjectUse {
@@ -93,10 +181,13 @@ function describeUse(key: string, image: ClusterImage): ObjectUse {
   return state.replacedAtMs === undefined ? "unreferenced" : "replaced by a merge";
 }
 
-function listParts(key: string, { index, damagedBlocks, damagedCheckpoints }: CheckedSegment, image: ClusterImage): readonly ObjectPart[] {
+function listParts(
+  references: readonly Reference[],
+  { index, damagedBlocks, damagedCheckpoints }: CheckedSegment,
+  image: ClusterImage,
+): readonly ObjectPart[] {
   if (index === undefined) return [];
   const parts: ObjectPart[] = [];
-  const references = findReferences(image, new Set([key])).get(key) ?? [];
   for (let i = 0; i < index.streamCount; i += 1) {
     const { stream, firstBlock, blockCount, checkpoint } = index.getStream(i);
     const { topicId, partition } = stream;
@@ -134,8 +225,7 @@ function listParts(key: string, { index, damagedBlocks, damagedCheckpoints }: Ch
   return parts;
 }
 
-function missing(key: string, image: ClusterImage): Trouble {
-  const lost = findReferences(image, new Set([key])).get(key) ?? [];
+function missing(key: string, lost: readonly Reference[]): Trouble {
   return new Trouble({
     code: "object-missing",
     message: `the object ${key} is not in the bucket${lost.length === 0 ? "" : `, and these cannot be read without it: ${lost.map(describeReference).join(", ")}`}`,

@@ -6,11 +6,14 @@ import type { RangeEntry, SegmentObject } from "../metadata/range-run.ts";
 import { listUncleanedRanges } from "../metadata/uncleaned.ts";
 import type { CheckedSegment } from "../storage/segment/check-segment.ts";
 import type { StreamId } from "../storage/types.ts";
+import type { PlacedRange, WalkedLog } from "./page-walk.ts";
 
 export interface Reference {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
+  /** Only `weir topic undelete` reads it. */
+  readonly isDeleted?: boolean;
   /** Under which topic the object holds it: a fork shares the objects of the topic that it was made from. */
   readonly storedTopicId: string;
   /** "producer-state": the newest checkpoint of the partition, without which it cannot be opened. "uncleaned-records": only a restore reads them. */
@@ -20,7 +23,7 @@ export interface Reference {
   readonly endOffset: number;
 }
 
-/** Of all objects of `keys`, with one pass over all ranges of the cluster. Without records that are below the log start. */
+/** Of all objects of `keys`, with one pass over the ranges of the image. Without records that are below the log start. */
 export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
   const add = (key: string, reference: Reference): void => {
@@ -28,32 +31,47 @@ export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): 
     if (known === undefined) found.set(key, [reference]);
     else known.push(reference);
   };
-  for (const state of image.topics()) {
-    const { topicId, name: topic, partitions } = state;
-    const storedIn = (object: SegmentObject): string => findSourceId(state, object) ?? topicId;
-    for (const [partition, partitionState] of partitions.entries()) {
-      const { ranges, checkpoint, logStartOffset } = partitionState;
-      const place = { topic, topicId, partition };
+  for (const topic of image.topicsAndHidden()) {
+    for (const [partition, state] of topic.partitions.entries()) {
+      const { ranges, checkpoint } = state;
+      const log = { topic, partition };
       const addRanges = (what: Reference["what"], all: Iterable<RangeEntry>): void => {
-        for (const { object, baseOffset, endOffset } of all) {
-          if (!keys.has(object.key) || endOffset <= logStartOffset) continue;
-          add(object.key, { ...place, storedTopicId: storedIn(object), what, baseOffset: Math.max(baseOffset, logStartOffset), endOffset });
+        for (const range of all) {
+          const reference = keys.has(range.object.key) ? toReference(log, range, what) : undefined;
+          if (reference !== undefined) add(range.object.key, reference);
         }
       };
       addRanges("records", ranges);
-      addRanges("uncleaned-records", listUncleanedRanges(partitionState));
+      addRanges("uncleaned-records", listUncleanedRanges(state));
       if (checkpoint === undefined || !keys.has(checkpoint.object.key)) continue;
-      const storedTopicId = storedIn(checkpoint.object);
-      add(checkpoint.object.key, { ...place, storedTopicId, what: "producer-state", baseOffset: 0, endOffset: checkpoint.endOffset });
+      const { object, endOffset } = checkpoint;
+      add(object.key, { ...toPlace(log, object), what: "producer-state", baseOffset: 0, endOffset });
     }
   }
   return found;
 }
 
+/** Of ranges that a walk over the pages has found. */
+export function toReferences(places: readonly PlacedRange[]): readonly Reference[] {
+  return places.flatMap(({ log, range }) => (log && toReference(log, range, "records")) ?? []);
+}
+
+function toReference(log: WalkedLog, { object, baseOffset, endOffset }: RangeEntry, what: Reference["what"]): Reference | undefined {
+  const { logStartOffset } = log.topic.partitions[log.partition]!;
+  if (endOffset <= logStartOffset) return undefined;
+  return { ...toPlace(log, object), what, baseOffset: Math.max(baseOffset, logStartOffset), endOffset };
+}
+
+function toPlace({ topic, partition }: WalkedLog, object: SegmentObject) {
+  const { name, topicId, hidden } = topic;
+  const place = { topic: name, topicId, partition, storedTopicId: findSourceId(topic, object) ?? topicId };
+  return hidden === undefined ? place : { ...place, isDeleted: true };
+}
+
 /** By object number: how many of its references are kept only to undo log compaction. */
 export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<number, number> {
   const counts = new Map<number, number>();
-  for (const { partitions } of image.topics()) {
+  for (const { partitions } of image.topicsAndHidden()) {
     for (const { object } of partitions.flatMap(listUncleanedRanges)) counts.set(object.number, (counts.get(object.number) ?? 0) + 1);
   }
   return counts;
@@ -81,9 +99,10 @@ export function selectDamaged(references: readonly Reference[], segment: Checked
   return damaged;
 }
 
-export function describeReference({ topic, partition, what, baseOffset, endOffset }: Reference): string {
-  if (what === "producer-state") return `producer state of ${topic}-${partition}`;
-  const offsets = `${topic}-${partition} offsets ${baseOffset} to ${endOffset - 1}`;
+export function describeReference({ topic, partition, isDeleted, what, baseOffset, endOffset }: Reference): string {
+  const log = `${isDeleted === true ? "the deleted " : ""}${topic}-${partition}`;
+  if (what === "producer-state") return `producer state of ${log}`;
+  const offsets = `${log} offsets ${baseOffset} to ${endOffset - 1}`;
   return what === "records" ? offsets : `${offsets} as they were before log compaction`;
 }
 

@@ -1,14 +1,19 @@
 /**
  * Reads every referenced segment object and verifies its checksums, in the order of the keys and at a limited rate. Large buckets take days, so the place is saved
  * all the time, and the next run continues there. Objects that are created behind the place are left to the next round.
+ *
+ * Members of pages are known from one walk at the beginning. The audit before it has verified the pages themselves.
  */
 
 import { Pacer } from "../base/rates/pacer.ts";
 import { DATA_PREFIX } from "../metadata/log/keys.ts";
 import { type CheckedSegment, checkSegment } from "../storage/segment/check-segment.ts";
+import { isPageKey } from "../storage/upload/object-keys.ts";
 import { type AuditedCluster, type AuditWorld, listPages } from "./audited-cluster.ts";
-import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";
-import { findReferences, selectDamaged } from "./references.ts";
+import { countObject, type Finding, type ObjectCount, type ReportFinding } from "./findings.ts";
+import { findPlaces, hasPages, selectInUse, walkPages } from "./page-walk.ts";
+import { findReferences, type Reference, selectDamaged, toReferences } from "./references.ts";
+import { WalkedObjects } from "./walked-objects.ts";
 
 export interface ScrubState {
   /** The last key that was verified; undefined before the first. */
@@ -34,6 +39,14 @@ export interface ScrubOptions {
 
 const SAVE_EVERY_MS = 1_000;
 
+/** An object that was not whole when it was read. */
+interface Suspect {
+  readonly key: string;
+  readonly sizeBytes: number;
+  /** Undefined: it is missing. */
+  readonly segment: CheckedSegment | undefined;
+}
+
 /** Answers what the whole round has verified. Rejects with a Trouble of the store; the place is kept then. */
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
@@ -41,26 +54,40 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const pacer = new Pacer(world.clock, bytesPerSecond);
   const damagedKeys = new Set<string>();
   const verified = { objects: 0, bytes: 0, ...state?.verified };
-  const isWanted = (key: string): boolean => log.image.isReferenced(key) && !known.has(key);
+  const walked = new WalkedObjects();
+  if (hasPages(log.image)) await walkPages(cluster, { visit: (placed) => walked.add(placed) });
+  /** Outside the image. Finding them takes a walk, which they share. */
+  const members: Suspect[] = [];
   const verify = async (key: string): Promise<number> => {
-    const { isDamaged, sizeBytes } = await verifyObject(key, options);
-    if (isDamaged) damagedKeys.add(key);
+    const { sizeBytes, suspect } = await verifyObject(key, options);
+    if (suspect !== undefined) {
+      await log.readToEnd();
+      if (log.image.getObject(key) === undefined) members.push(suspect);
+      if (log.image.getObject(key) === undefined || reportInImage(suspect, options)) damagedKeys.add(key);
+    }
     await pacer.spend(sizeBytes);
     return sizeBytes;
   };
+  const reportMembers = async (): Promise<void> => {
+    for (const key of await reportInPages(members.splice(0), options)) damagedKeys.delete(key);
+  };
 
-  for (const key of state?.damagedKeys ?? []) if (isWanted(key)) await verify(key);
+  for (const key of state?.damagedKeys ?? []) if (!known.has(key)) await verify(key);
+  await reportMembers();
   let savedMs = world.clock.monotonicMs();
   for await (const objects of listPages(store, DATA_PREFIX, state?.after)) {
     await log.readToEnd();
-    for (const { key } of objects) {
-      if (!isWanted(key) || damagedKeys.has(key)) continue;
-      countObject(verified, await verify(key));
+    for (const object of objects) {
+      const { key } = object;
+      const isUsed = log.image.getObject(key) === undefined ? walked.getUse(object) === "referenced" : log.image.isReferenced(key);
+      if (!isUsed || known.has(key) || damagedKeys.has(key)) continue;
+      countObject(verified, isPageKey(key) ? object.sizeBytes : await verify(key));
       onProgress?.(verified);
       if (world.clock.monotonicMs() - savedMs < SAVE_EVERY_MS) continue;
       savedMs = world.clock.monotonicMs();
       save({ after: key, damagedKeys: [...damagedKeys], verified });
     }
+    await reportMembers();
   }
   save(undefined);
   return verified;
@@ -68,28 +95,44 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
 
 async function verifyObject(
   key: string,
-  { cluster: { store, log }, world, report }: ScrubOptions,
-): Promise<{ readonly isDamaged: boolean; readonly sizeBytes: number }> {
-  let sizeBytes = 0;
-  let segment: CheckedSegment | undefined;
+  { cluster: { store }, world }: ScrubOptions,
+): Promise<{ readonly sizeBytes: number; readonly suspect?: Suspect }> {
   // What was damaged on its way here is whole when it is read again.
-  for (let reads = 0; reads < 2; reads++) {
+  for (let reads = 1; ; reads++) {
     const bytes = await store.get(key);
-    sizeBytes = bytes?.length ?? 0;
-    segment = bytes === undefined ? undefined : await checkSegment(key, bytes, world.crc32c, world.jobs);
-    if (segment?.damage.length === 0) return { isDamaged: false, sizeBytes };
+    const sizeBytes = bytes?.length ?? 0;
+    const segment = bytes === undefined ? undefined : await checkSegment(key, bytes, world.crc32c, world.jobs);
+    if (segment?.damage.length === 0) return { sizeBytes };
+    if (reads === 2) return { sizeBytes, suspect: { key, sizeBytes, segment } };
   }
-  // It may have been merged, expired and deleted meanwhile.
-  await log.readToEnd();
-  const stated = log.image.getObject(key);
-  if (stated === undefined || stated.references === 0) return { isDamaged: false, sizeBytes };
-  const references = findReferences(log.image, new Set([key])).get(key) ?? [];
+}
+
+/** False: it was merged or has expired meanwhile. */
+function reportInImage(suspect: Suspect, { cluster: { log }, report }: ScrubOptions): boolean {
+  const { key } = suspect;
+  if (!log.image.isReferenced(key)) return false;
+  report(toFinding(suspect, log.image.getObject(key)!.object.sizeBytes, findReferences(log.image, new Set([key])).get(key) ?? []));
+  return true;
+}
+
+/** Answers the keys of those that are no longer in use. */
+async function reportInPages(suspects: readonly Suspect[], { cluster, report }: ScrubOptions): Promise<ReadonlySet<string>> {
+  const keys = new Set(suspects.map(({ key }) => key));
+  if (keys.size === 0) return keys;
+  const { places } = await findPlaces(cluster, ({ key }) => keys.has(key));
+  for (const suspect of suspects) {
+    const used = await selectInUse(cluster, places.get(suspect.key) ?? []);
+    if (used.length === 0) continue;
+    keys.delete(suspect.key);
+    report(toFinding(suspect, used[0]!.range.object.sizeBytes, toReferences(used)));
+  }
+  return keys;
+}
+
+function toFinding({ key, sizeBytes, segment }: Suspect, committedBytes: number, references: readonly Reference[]): Finding {
   if (segment === undefined) {
-    const detail = `it had ${stated.object.sizeBytes} bytes`;
-    report({ finding: "missing", key, sizeBytes: stated.object.sizeBytes, detail, unreadable: references });
-  } else {
-    const detail = segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, "")).join(", ");
-    report({ finding: "corrupt", key, sizeBytes, detail, unreadable: selectDamaged(references, segment) });
+    return { finding: "missing", key, sizeBytes: committedBytes, detail: `it had ${committedBytes} bytes`, unreadable: references };
   }
-  return { isDamaged: true, sizeBytes };
+  const detail = segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, "")).join(", ");
+  return { finding: "corrupt", key, sizeBytes, detail, unreadable: selectDamaged(references, segment) };
 }

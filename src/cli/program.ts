@@ -74,7 +74,8 @@ One line for each finding, and a summary as the last line. The exit code is 1 if
 const OBJECT_EXAMPLES = `
 Examples:
   weir object inspect data/1-gTpyNUKM-7-d9d8a28c7b3cbcf4
-  weir object inspect s3://bucket/prefix/qR8nUu0zT_Op3kCmdHmSuA/data/1-gTpyNUKM-7-d9d8a28c7b3cbcf4`;
+  weir object inspect s3://bucket/prefix/qR8nUu0zT_Op3kCmdHmSuA/data/1-gTpyNUKM-7-d9d8a28c7b3cbcf4
+  weir object repair --config /etc/weir/weir.properties --dry-run`;
 
 const COMPLETION_EXAMPLES = `
 Examples:
@@ -319,10 +320,11 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       const countsLiveBytes = !flags.skipLiveBytes;
       finish(await runAudit({ ...start, isScrubbed, countsLiveBytes, rate, stateFile, output: parseOutput(flags.output) }));
     });
-  program
+  const object = program
     .command("object")
-    .description("explain the objects in the bucket")
-    .addHelpText("after", OBJECT_EXAMPLES)
+    .description("explain and repair the objects in the bucket")
+    .addHelpText("after", OBJECT_EXAMPLES);
+  object
     .command("inspect <key>")
     .description(
       "show who wrote a segment object, what is in it, what of that is in use, and whether its checksums are valid; also for keys below wal/ and parcels/",
@@ -334,6 +336,20 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       const { inspectObject } = await import("./offline/object-command.ts");
       const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
       finish(await inspectObject(key, start, parseOutput(flags.output)));
+    });
+  object
+    .command("repair")
+    .description("rebuild the pages that weir audit finds missing or corrupt, from the objects that they listed; brokers may run meanwhile")
+    .option("--dry-run", "only show what would be done", false)
+    .option("--accept-data-loss", "cut out the offsets whose objects are not found; consumers then skip them", false)
+    .option("--config <file>", "the properties file of a broker of the cluster")
+    .option("--override <key=value>", "set one key; can be repeated", collect, [])
+    .option("--output <form>", "table or json", "table")
+    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; dryRun: boolean }) => {
+      const { runRepair } = await import("./offline/repair-command.ts");
+      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
+      await runRepair({ ...start, isLossAccepted: flags.acceptDataLoss, isDryRun: flags.dryRun, output: parseOutput(flags.output) });
+      finish(0);
     });
   program
     .command("completion <shell>")

@@ -126,6 +126,17 @@ export interface RetentionNote {
   readonly fork: { readonly topicId: string; readonly hiddenAtMs: number } | undefined;
 }
 
+/** What a page that cannot be read is taken to list. */
+export interface PageRepair {
+  readonly objectKey: string;
+  /** As in "page-in". */
+  readonly stream: StreamId | undefined;
+  readonly baseOffset: number;
+  /** The pages that lead to it, from the image on. They are paged in first. */
+  readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
+  readonly members: readonly PageMember[];
+}
+
 export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic; readonly retention?: TopicRetention | undefined }
   /** With `hiddenAtMs` it becomes a hidden fork. */
@@ -242,6 +253,8 @@ export type Request =
   | { readonly kind: "sign-off"; readonly nodeId: number; readonly brokerEpoch: number; readonly isWalEmpty: boolean }
   /** Of a process that has no registration, and writes the slot itself. Its outcome is that of the change "suspect". */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
+  /** As "suspect", it is written by a process without a registration. Each repair has the outcome done. */
+  | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   | {
       readonly kind: "changes";
       readonly nodeId: number;

@@ -129,7 +129,7 @@ export function linkThroughCustodian(relay: Relay, log: MetadataLog, own: Contro
 
 /** Whether the request begins or continues a takeover of which `from` is the custodian. */
 function isOfCustodian(request: Request, from: number, image: ClusterImage): boolean {
-  if (request.kind === "suspect") return false;
+  if (request.kind === "suspect" || request.kind === "repair-pages") return false;
   if (request.kind === "register") return request.registration.takeover?.custodian?.nodeId === from;
   const walId = image.getBroker(request.nodeId)?.walId;
   return walId !== undefined && image.getCustody(walId)?.attempt?.custodian?.nodeId === from;

@@ -24,6 +24,7 @@ import { type CheckPresence, findPresent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
+import { repairPage } from "./page-rules.ts";
 import type { IsAbsent, Loads } from "./placement.ts";
 import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
@@ -223,6 +224,8 @@ export class Controller {
         return signOff(evaluation, request);
       case "suspect":
         return { kind: "outcomes", outcomes: [suspect(evaluation, request.accusation)] };
+      case "repair-pages":
+        return { kind: "outcomes", outcomes: request.repairs.map((repair) => repairPage(evaluation, repair)) };
       case "changes":
         return applyChanges(evaluation, request);
     }
@@ -277,7 +280,7 @@ function beginCluster(evaluation: Evaluation, format: number): void {
 }
 
 function isAhead(request: Request, image: ClusterImage): boolean {
-  if (request.kind === "register" || request.kind === "suspect") return false;
+  if (request.kind !== "changes" && request.kind !== "sign-off") return false;
   if (request.brokerEpoch > image.slot) return true;
   const asker = image.getBroker(request.nodeId);
   return request.kind === "changes" && asker?.brokerEpoch === request.brokerEpoch && request.sequence > asker.lastSequence + 1;

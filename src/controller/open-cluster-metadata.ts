@@ -8,6 +8,7 @@
  *
  * Requests on an empty bucket: 10 in all, 6 of them one after another in step 1 and 2 in step 2. README.md has the sequence.
  */
+import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { type Random, randomUuid } from "../base/random.ts";
@@ -30,7 +31,7 @@ import { type CheckPresence, checkByPing } from "./absence.ts";
 import { BrokerChannel } from "./broker-channel.ts";
 import { BrokerMetadata, type UndeleteOptions } from "./broker-metadata.ts";
 import { catchUp } from "./catch-up.ts";
-import type { BrokerRegistration, Request } from "./changes.ts";
+import type { Answer, BrokerRegistration, PageRepair, Request } from "./changes.ts";
 import { Controller } from "./controller.ts";
 import { linkThroughCustodian, linkToController, type Relay } from "./controller-link.ts";
 import { GarbageCollector } from "./gc/garbage-collector.ts";
@@ -172,11 +173,18 @@ export class OpenedCluster {
     return this.image.getSuspicion(accusation.nodeId)?.slot;
   }
 
+  /** Without a registration. Answers why some were refused. */
+  async repairPages(repairs: readonly PageRepair[]): Promise<readonly string[]> {
+    const answer = await this.submit({ kind: "repair-pages", repairs });
+    assert(answer.kind === "outcomes", `a repair was answered with ${answer.kind}`);
+    return answer.outcomes.flatMap((outcome) => (outcome.kind === "refused" ? outcome.message : []));
+  }
+
   /** Without a registration. This process writes the slot itself. */
-  async submit(request: Request): Promise<void> {
+  async submit(request: Request): Promise<Answer> {
     const controller = new Controller({ ...this.#options, log: this.#log, nodeId: this.nodeId, firstFormat: NEWEST_FORMAT });
     try {
-      await controller.submit(request);
+      return await controller.submit(request);
     } finally {
       await controller.close();
     }

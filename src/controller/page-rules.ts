@@ -5,7 +5,7 @@ import { describePage, hashMembers, toReplacedMember } from "../metadata/pages/p
 import { findPageUsers, findUnsettled, judgeRun } from "../metadata/pages/page-users.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import { isBelowSettled } from "../metadata/tables/settled-counts.ts";
-import { type Change, type ChangeOutcome, refused, refusedByFormat } from "./changes.ts";
+import { type Change, type ChangeOutcome, type PageRepair, refused, refusedByFormat } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
 type PageOut = Extract<Change, { kind: "page-out" }>;
@@ -69,5 +69,20 @@ export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extr
   const users = stream === undefined ? [] : findPageUsers(draft, stream, state, members[0]!.baseOffset);
   if (users.length !== state.references) return refused("page-refused", `${objectKey} has other references`);
   editor.add({ type: "paged-in", objectKey, topicIds: users.map(({ topicId }) => topicId), partition: stream?.partition ?? 0, members });
+  return { kind: "done" };
+}
+
+/** As `pageIn`, with a list that no hash can prove. An earlier repair of the same request may have paged in a part of the path. */
+export function repairPage(editor: DraftEditor, { objectKey, stream, baseOffset, path, members }: PageRepair): ChangeOutcome {
+  const { draft } = editor;
+  for (const step of path) pageIn(editor, { kind: "page-in", stream, ...step });
+  const state = draft.getObject(objectKey);
+  if (state?.object.page === undefined) return refused("page-unknown", `${objectKey} is no page of the image`);
+  const known = members.find(({ object }) => draft.getObject(object.key) !== undefined);
+  if (known !== undefined) return refused("object-known", `${known.object.key} is in the log`);
+  const users = stream === undefined ? [] : findPageUsers(draft, stream, state, baseOffset);
+  if (users.length !== state.references) return refused("page-refused", `${objectKey} has other references`);
+  const topicIds = users.map(({ topicId }) => topicId);
+  editor.add({ type: "page-repaired", objectKey, topicIds, partition: stream?.partition ?? 0, baseOffset, members });
   return { kind: "done" };
 }

@@ -304,6 +304,9 @@ export class ImageDraft {
       case "paged-in":
         this.#pages.pageIn(record);
         return;
+      case "page-repaired":
+        this.#pages.restoreMembers(record);
+        return;
       default:
         this.#applyTakeoverRecord(record);
     }

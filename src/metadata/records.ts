@@ -48,6 +48,8 @@ const PAGE_RECORDS = {
   "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
   /** The members return, and their ranges take the place of the page's in each of the topics. The page becomes an ordinary object without references. */
   "paged-in": record(37, { objectKey: STRING, ...SHARED_PARTITION, members: PAGE_LIST }),
+  /** As "paged-in", for a page that cannot be read. The list was rebuilt, and may leave offsets out. */
+  "page-repaired": record(43, { objectKey: STRING, ...SHARED_PARTITION, baseOffset: VARINT, members: PAGE_LIST }),
 };
 
 const RECORDS = {

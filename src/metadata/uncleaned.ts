@@ -6,7 +6,6 @@
  * - A replacement joins ranges and never divides one. A merge that touches the offsets of a step is a step too. So the oldest ranges fit together without a gap or an
  *   overlap: they are the log before its oldest step, with everything that was appended since.
  */
-import { assert } from "../base/assert.ts";
 import type { PartitionState, UncleanedStep } from "./entities.ts";
 import { type RangeEntry, RangeRun } from "./range-run.ts";
 
@@ -34,8 +33,9 @@ export function undoSteps(partition: PartitionState): PartitionState {
   const { committedEndOffset } = partition;
   let ranges = RangeRun.EMPTY;
   for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset; ) {
-    const range = byBase.get(offset);
-    assert(range !== undefined, `no uncleaned range begins at offset ${offset}`);
+    // The repair of a lost page may have cut offsets out.
+    const range = byBase.get(offset) ?? byBase.get(Math.min(...byBase.keys().filter((base) => base > offset)));
+    if (range === undefined) break;
     ranges = ranges.append(range);
     offset = range.endOffset;
   }

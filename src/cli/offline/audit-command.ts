@@ -12,7 +12,7 @@ import { type OutputForm, renderBytes, renderJson } from "../output.ts";
 import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import { withBucket } from "./bucket-session.ts";
+import { makeProgress, withBucket } from "./bucket-session.ts";
 
 export interface AuditCommandOptions extends StartOptions {
   readonly isScrubbed: boolean;
@@ -23,8 +23,6 @@ export interface AuditCommandOptions extends StartOptions {
   readonly stateFile: string | undefined;
   readonly output: OutputForm;
 }
-
-const PROGRESS_EVERY_MS = 5_000;
 
 /** Gives the exit code. Rejects with a Trouble. */
 export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
@@ -45,14 +43,7 @@ export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output,
       known.add(found.key);
       print(output === "json" ? renderJson(finding) : `${describeFinding(finding)}\n`);
     };
-    let shownMs = clock.monotonicMs();
-    const showProgress = (text: () => string): void => {
-      if (clock.monotonicMs() - shownMs < PROGRESS_EVERY_MS) return;
-      shownMs = clock.monotonicMs();
-      writeLine(2, text());
-    };
-
-    const showText = (text: string): void => showProgress(() => text);
+    const showText = makeProgress(clock);
     const summary = await auditBucket({ cluster, clock, report, onProgress: showText });
     const wal = await auditWals({ cluster, openSideStore, report });
     if (wal !== undefined && output !== "json") print(renderWals(wal));
@@ -67,7 +58,7 @@ export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output,
       if (state !== undefined) writeLine(2, `continuing after ${showCount(state.verified, " objects")}, as ${file.path} says`);
       const { referenced } = summary;
       const onProgress = (count: Readonly<ObjectCount>): void =>
-        showProgress(() => `${showCount(count, " objects")} of ${showCount(referenced)} verified`);
+        showText(`${showCount(count, " objects")} of ${showCount(referenced)} verified`);
       const save = (now: ScrubState | undefined): void => file.write(now);
       verified = await scrubBucket({ cluster, world, bytesPerSecond, state, save, report, known, onProgress });
     }

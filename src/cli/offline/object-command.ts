@@ -1,11 +1,11 @@
-/** `weir object inspect KEY`: explains a segment object, an object of a WAL, or a parcel. Exit code 1 when it is damaged. */
-import { type ObjectReport, parseObjectKey, reportObject } from "../../audit/object-report.ts";
+/** `weir object inspect KEY`: explains a segment object, a page, an object of a WAL, or a parcel. Exit code 1 when it is damaged. */
+import { type ListedMember, type ObjectReport, parseObjectKey, reportObject } from "../../audit/object-report.ts";
 import { type ParcelReport, reportParcel, tryParseParcelPath } from "../../audit/parcel-audit.ts";
 import { reportWalObject, tryParseWalKey, type WalObjectReport } from "../../audit/wal-object-report.ts";
 import { type OutputForm, renderFields, renderJson, renderTable } from "../output.ts";
 import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
-import { withBucket } from "./bucket-session.ts";
+import { makeProgress, withBucket } from "./bucket-session.ts";
 
 const WAL_PURPOSES = {
   "wal-header": "begins a side of a WAL; a takeover needs it",
@@ -13,6 +13,8 @@ const WAL_PURPOSES = {
   "wal-copy": "is a part of a WAL's copy that its holder has uploaded for a takeover, which checks its commits",
   "wal-fence": "ends a WAL that was taken over; do not delete it, because its former broker could then acknowledge records that are lost",
 } as const;
+
+const WORK = { upload: "uploading new records", merge: "merging others", page: "listing other objects in this page" } as const;
 
 /** Gives the exit code. Rejects with a Trouble. */
 export function inspectObject(keyText: string, options: StartOptions, output: OutputForm): Promise<number> {
@@ -27,7 +29,7 @@ export function inspectObject(keyText: string, options: StartOptions, output: Ou
       const report = await reportParcel(parcelKey, cluster);
       return show({ ...report, key: `${cluster.clusterId}/${report.key}` }, output, renderParcel);
     }
-    const report = await reportObject(parseObjectKey(keyText, cluster.clusterId), cluster, world);
+    const report = await reportObject(parseObjectKey(keyText, cluster.clusterId), cluster, world, makeProgress(world.clock));
     return show({ ...report, key: `${cluster.clusterId}/${report.key}` }, output, render);
   });
 }
@@ -70,20 +72,32 @@ function renderParcel({ key, sizeBytes, writtenMs, nodeId, brokerEpoch, use }: P
   ]);
 }
 
-function render({ key, sizeBytes, writtenMs, kind, nodeId, walId, brokerEpoch, use, parts, damage }: ObjectReport): string {
+function render({
+  key,
+  sizeBytes,
+  writtenMs,
+  kind,
+  nodeId,
+  walId,
+  brokerEpoch,
+  use,
+  page,
+  parts,
+  members = [],
+  damage,
+}: ObjectReport): string {
   const fields = renderFields([
     ["key", key],
     ["bytes", sizeBytes],
     ["written", toText(writtenMs)],
-    [
-      "written by",
-      `${nodeId === undefined ? "an unknown broker" : `broker ${nodeId}`}, ${kind === "merge" ? "merging others" : "uploading new records"}`,
-    ],
+    ["written by", `${nodeId === undefined ? "an unknown broker" : `broker ${nodeId}`}, ${WORK[kind]}`],
     ["broker epoch", brokerEpoch],
     ["wal", walId],
     ["state", use],
+    ...(page === undefined ? [] : [["listed in page", page] as const]),
     ["checksums", damage.length === 0 ? "valid" : damage.join("; ")],
   ]);
+  if (members.length > 0) return `${fields}\n${renderMembers(members)}`;
   if (parts.length === 0) return fields;
   const header = [
     "topic",
@@ -110,6 +124,15 @@ function render({ key, sizeBytes, writtenMs, kind, nodeId, walId, brokerEpoch, u
     part.isWhole ? "valid" : "wrong",
   ]);
   return `${fields}\n${renderTable(header, rows)}`;
+}
+
+function renderMembers(members: readonly ListedMember[]): string {
+  const rows = members.map(({ key, baseOffset, endOffset, storedBytes }) => [
+    key,
+    endOffset === null ? null : `${baseOffset} to ${endOffset - 1}`,
+    storedBytes,
+  ]);
+  return renderTable(["member", "offsets", "stored bytes"], rows);
 }
 
 function toText(wallMs: number): string {

@@ -39,16 +39,21 @@ export class PageEdits {
     this.#objects.release(page, 0, Math.min(...members.map(({ replacedAtMs = 0 }) => replacedAtMs)));
   }
 
-  pageIn({ objectKey, topicIds, partition: index, members }: RecordBodies["paged-in"]): void {
-    const { page, ...plain } = this.#objects.require(objectKey).object;
-    assert(page?.hash === hashMembers(members), `${objectKey} is no page with this list`);
+  pageIn(record: RecordBodies["paged-in"]): void {
+    const { objectKey, members } = record;
+    assert(this.#objects.require(objectKey).object.page?.hash === hashMembers(members), `${objectKey} is no page with this list`);
+    this.restoreMembers({ ...record, baseOffset: members[0]!.baseOffset });
+  }
+
+  restoreMembers({ objectKey, topicIds, partition: index, baseOffset, members }: RecordBodies["page-repaired"]): void {
+    const { page: _, ...plain } = this.#objects.require(objectKey).object;
     for (const { object, replacedAtMs } of members) {
       this.#objects.add(object);
       if (replacedAtMs !== undefined) this.#objects.release(object, 0, replacedAtMs);
     }
     for (const topicId of topicIds) {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
-      const range = ranges.find(members[0]!.baseOffset);
+      const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
       const keepFrom = Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index));
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -82,6 +82,7 @@ const RECORDS: RecordBodies = {
   "hidden-forked": { topicId, sourceTopicId: incarnation, hidden },
   "retention-noted": { topicId, retention },
   "ranges-paged": { ...written, note, topicIds: [topicId], partition: 5, baseOffset: 6, endOffset: 7 },
+  "page-repaired": { objectKey: "p", topicIds: [topicId], partition: 2, baseOffset: 3, members: [] },
   "replaced-paged": { ...written, note, memberKeys: ["a", "b"] },
   "paged-in": {
     objectKey: "p",

@@ -1,0 +1,186 @@
+/**
+ * Visits every range of every log through all pages, and then the members of pages without references. It holds only the pages on its way.
+ *
+ * Brokers page in and delete meanwhile. If a page is gone for that reason, its log is walked again by a newer image. So an object may be
+ * visited twice. One that stays in use during the whole walk is never left out, unless its page is lost.
+ */
+import { forEachAtOnce } from "../base/collections/lists.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { TopicState } from "../metadata/entities.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { cutMembers, depthOf, type PageMember, toReplacedMember } from "../metadata/pages/page-members.ts";
+import { PAGE_DAMAGED } from "../metadata/pages/page-reader.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import type { AuditedCluster } from "./audited-cluster.ts";
+
+export interface WalkedLog {
+  /** Or a hidden fork. */
+  readonly topic: TopicState;
+  readonly partition: number;
+}
+
+export interface PlacedRange {
+  /** As its log has it: a fork's range may be cut. */
+  readonly range: PageMember;
+  /** Undefined: nothing refers to it. */
+  readonly log: WalkedLog | undefined;
+  /** The pages that lead to it, beginning with the one in the image. Empty: it is in the image itself. */
+  readonly pages: readonly SegmentObject[];
+}
+
+/** A page that several forks share is lost once for each of them. */
+export interface LostPage extends PlacedRange {
+  /** Undefined: it is missing. */
+  readonly damage: string | undefined;
+}
+
+export interface WalkOptions {
+  /** Pages are visited too, before their members. */
+  readonly visit: (placed: PlacedRange) => void;
+  readonly isWanted?: (log: WalkedLog) => boolean;
+  readonly onProgress?: ((text: string) => void) | undefined;
+}
+
+const LOGS_AT_ONCE = 8;
+const PAGES_AT_ONCE = 8;
+const MAX_ROUNDS = 20;
+
+export function hasPages(image: ClusterImage): boolean {
+  return Iterator.from(image.objects()).some(({ object }) => object.page !== undefined);
+}
+
+/** Answers the pages that cannot be read. When it resolves, the cluster's image has no log and no page that it has not seen. Rejects with a Trouble. */
+export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promise<readonly LostPage[]> {
+  return new PageWalk(cluster, options).run();
+}
+
+/** Where these objects are, in the image or in pages. Objects of the image without references are left out. */
+export async function findPlaces(
+  cluster: AuditedCluster,
+  isSought: (object: SegmentObject) => boolean,
+  options: Omit<WalkOptions, "visit"> = {},
+): Promise<{ readonly places: ReadonlyMap<string, readonly PlacedRange[]>; readonly lost: readonly LostPage[] }> {
+  const found: PlacedRange[] = [];
+  const visit = (placed: PlacedRange): void => void (isSought(placed.range.object) && found.push(placed));
+  const lost = await walkPages(cluster, { ...options, visit });
+  const newest = new Map(found.map((placed) => [`${placed.range.object.key} ${placed.log?.topic.topicId}`, placed]));
+  return { places: Map.groupBy(newest.values(), ({ range }) => range.object.key), lost };
+}
+
+/** Those of the places that their logs still have, by the cluster's newest image. A lost page counts as leading there. */
+export async function selectInUse(cluster: AuditedCluster, places: readonly PlacedRange[]): Promise<readonly PlacedRange[]> {
+  await cluster.log.readToEnd();
+  const verdicts = await Promise.all(places.map((placed) => isInUse(cluster, placed)));
+  return places.filter((_, at) => verdicts[at]);
+}
+
+async function isInUse(cluster: AuditedCluster, { range: { object, baseOffset }, log }: PlacedRange): Promise<boolean> {
+  let range = log && cluster.log.image.getTopicOrHidden(log.topic.topicId)?.partitions[log.partition]?.ranges.find(baseOffset);
+  while (range?.object.page !== undefined && range.object.key !== object.key) {
+    const members = await tryReadPage(cluster, range.object);
+    if (members === undefined || typeof members === "string") return true;
+    range = members.find(({ endOffset }) => endOffset > baseOffset);
+  }
+  return range?.object.key === object.key;
+}
+
+/** Answers the damage as a text, and undefined for a missing page. */
+async function tryReadPage(cluster: AuditedCluster, page: SegmentObject): Promise<readonly PageMember[] | string | undefined> {
+  try {
+    return await cluster.readPage(page);
+  } catch (error) {
+    if (!(error instanceof Trouble && error.code === PAGE_DAMAGED)) throw error;
+    return error.message.replace(`page ${page.key} is damaged: `, "");
+  }
+}
+
+class PageWalk {
+  readonly #cluster: AuditedCluster;
+  readonly #options: WalkOptions;
+  /** Topic ids with partition counts, and the keys of pages without references. */
+  readonly #seen = new Set<string>();
+  readonly #lost: LostPage[] = [];
+  #readCount = 0;
+
+  constructor(cluster: AuditedCluster, options: WalkOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  /** A round takes what is new since the last one: forks, and pages that have lost their references. */
+  async run(): Promise<readonly LostPage[]> {
+    const { log } = this.#cluster;
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      const readBefore = this.#readCount;
+      await forEachAtOnce(this.#listNewLogs(log.image), LOGS_AT_ONCE, (walked) => this.#walkLog(walked));
+      const unused = [...log.image.garbage.values()].filter(({ object }) => object.page !== undefined && this.#isNew(object.key));
+      await forEachAtOnce(unused, LOGS_AT_ONCE, async (state) => {
+        this.#lost.push(...(await this.#confirm(await this.#descend([toReplacedMember(state)], undefined, []))));
+      });
+      if (this.#readCount === readBefore) return this.#lost;
+      await log.readToEnd();
+    }
+    throw tooBusy();
+  }
+
+  *#listNewLogs(image: ClusterImage): Generator<WalkedLog> {
+    const { isWanted = () => true } = this.#options;
+    for (const topic of image.topicsAndHidden()) {
+      if (!this.#isNew(`${topic.topicId} ${topic.partitionCount}`)) continue;
+      for (let partition = 0; partition < topic.partitionCount; partition++) if (isWanted({ topic, partition })) yield { topic, partition };
+    }
+  }
+
+  #isNew(name: string): boolean {
+    return this.#seen.size < this.#seen.add(name).size;
+  }
+
+  async #walkLog({ topic: { topicId }, partition }: WalkedLog): Promise<void> {
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      const topic = this.#cluster.log.image.getTopicOrHidden(topicId);
+      if (topic === undefined) return;
+      const unread = await this.#descend([...topic.partitions[partition]!.ranges], { topic, partition }, []);
+      const lost = await this.#confirm(unread);
+      if (lost.length < unread.length) continue;
+      this.#lost.push(...lost);
+      return;
+    }
+    throw tooBusy();
+  }
+
+  /** Those that the newest image still leads to. */
+  async #confirm(unread: readonly LostPage[]): Promise<readonly LostPage[]> {
+    const { log } = this.#cluster;
+    if (unread.length > 0) await log.readToEnd();
+    return unread.filter(({ range, pages }) => log.image.getObject((pages[0] ?? range.object).key)?.object.page !== undefined);
+  }
+
+  /** Only the lowest pages are read side by side, which bounds the requests. */
+  async #descend(ranges: readonly PageMember[], log: WalkedLog | undefined, pages: readonly SegmentObject[]): Promise<readonly LostPage[]> {
+    const unread: LostPage[] = [];
+    const open = async (range: PageMember): Promise<void> => {
+      const members = await tryReadPage(this.#cluster, range.object);
+      this.#options.onProgress?.(`${this.#readCount} pages read`);
+      this.#readCount += 1;
+      if (members === undefined || typeof members === "string") {
+        unread.push({ range, log, pages, damage: members });
+        return;
+      }
+      const own = log === undefined ? members : cutMembers(members, range.endOffset);
+      // What lies behind a fork's end stays in the bucket as long as the page does.
+      const rest = members.slice(own.length);
+      const path = [...pages, range.object];
+      unread.push(...(await this.#descend(own, log, path)), ...(await this.#descend(rest, undefined, path)));
+    };
+    for (const range of ranges) this.#options.visit({ range, log, pages });
+    const lowest = ranges.filter(({ object }) => depthOf(object) === 1);
+    if (lowest.length > 0) await forEachAtOnce(lowest, PAGES_AT_ONCE, open);
+    for (const range of ranges) if (depthOf(range.object) > 1) await open(range);
+    return unread;
+  }
+}
+
+function tooBusy(): Trouble {
+  const message = "the pages of the cluster change faster than they can be read";
+  return new Trouble({ code: "pages-changing", message, remedy: "repeat the command", retryable: true });
+}

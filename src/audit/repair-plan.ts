@@ -1,0 +1,156 @@
+/**
+ * Plans the repair of all lost pages of a cluster, from the indexes of the objects that nothing names. `recovery/page-repair.ts` carries it out.
+ *
+ * The number of an object tells a fork under which topic it holds its blocks, and the numbers are lost with the page. So each object gets
+ * a number that nothing has, from the span that says the same. That is why all pages are repaired together: no number may hide in a lost one.
+ */
+import type { Crc32c } from "../base/crc32c.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { TopicState } from "../metadata/entities.ts";
+import type { PageMember } from "../metadata/pages/page-members.ts";
+import { pageMissing } from "../metadata/pages/page-reader.ts";
+import type { StreamId } from "../storage/types.ts";
+import type { AuditedCluster } from "./audited-cluster.ts";
+import { type LostPage, walkPages } from "./page-walk.ts";
+import { type Reference, toReferences } from "./references.ts";
+import { findUnnamedRanges, type UnnamedRange } from "./unnamed-objects.ts";
+import { WalkedObjects } from "./walked-objects.ts";
+
+export interface PlannedRepair {
+  readonly objectKey: string;
+  /** Undefined: nothing refers to the page. */
+  readonly stream: StreamId | undefined;
+  readonly baseOffset: number;
+  /** The readable pages that lead to it, from the image on. They are paged in first. */
+  readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
+  readonly members: readonly PageMember[];
+  readonly listedCount: number;
+  readonly foundCount: number;
+  /** Offsets that no object was found for. */
+  readonly lost: readonly Reference[];
+}
+
+/** Rejects with a Trouble. */
+export async function planRepairs(
+  cluster: AuditedCluster,
+  crc32c: Crc32c,
+  onProgress: (text: string) => void,
+): Promise<readonly PlannedRepair[]> {
+  const numbers = new FreeNumbers(cluster.log.image.nextObjectNumber);
+  const named = new WalkedObjects();
+  const lost = await walkPages(cluster, {
+    visit(placed) {
+      named.add(placed);
+      numbers.take(placed.range.object.number);
+    },
+    onProgress,
+  });
+  if (lost.length === 0) return [];
+  for (const { object } of cluster.log.image.objects()) numbers.take(object.number);
+  const onMember = ({ object }: PageMember): void => numbers.take(object.number);
+  const unnamed = new Set(await findUnnamedRanges({ cluster, crc32c, named, onMember, onProgress }));
+  const repairs: PlannedRepair[] = [];
+  for (const places of Map.groupBy(lost, ({ range }) => range.object.key).values()) {
+    const users = places.filter(({ log }) => log !== undefined).sort((left, right) => right.range.endOffset - left.range.endOffset);
+    const { range, log, pages } = users[0] ?? places[0]!;
+    const path = [];
+    for (const page of pages) {
+      const members = await cluster.readPage(page);
+      if (members === undefined) throw pageMissing(page.key);
+      path.push({ objectKey: page.key, members });
+    }
+    const found = log === undefined ? [] : takeMembers(users[0]!, unnamed);
+    const listedCount = range.object.page!.objectCount;
+    const foundCount = found.reduce((sum, { object }) => sum + 1 + (object.page?.objectCount ?? 0), 0);
+    repairs.push({
+      objectKey: range.object.key,
+      stream: log && { topicId: log.topic.topicId, partition: log.partition },
+      baseOffset: range.baseOffset,
+      path,
+      members: toMembers(found, users, numbers),
+      listedCount,
+      foundCount,
+      lost: foundCount >= listedCount ? [] : users.flatMap((user) => findHoles(user, found)),
+    });
+  }
+  return repairs;
+}
+
+/** Takes the ranges that lie in the page out of `unnamed`, which is in the order of offsets. */
+function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): readonly UnnamedRange[] {
+  const { topic, partition } = log!;
+  const found = [...unnamed].filter(({ storedAs, baseOffset }) => {
+    const isWithin = storedAs.partition === partition && baseOffset >= range.baseOffset && baseOffset < range.endOffset;
+    return isWithin && baseOffset < findSharedEnd(topic, storedAs);
+  });
+  for (const [at, member] of found.entries()) {
+    unnamed.delete(member);
+    const before = found[at - 1];
+    if (before === undefined || before.endOffset <= member.baseOffset) continue;
+    throw new Trouble({
+      code: "page-ambiguous",
+      message: `page ${range.object.key} cannot be rebuilt, because ${before.object.key} and ${member.object.key} both hold offset ${member.baseOffset} of ${topic.name}-${partition}`,
+      remedy: "compare them with `weir object inspect`, and move the older one out of the bucket",
+      retryable: false,
+    });
+  }
+  return found;
+}
+
+/** Up to where the topic has the records that are stored under that stream. */
+function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): number {
+  if (storedAs.topicId === topicId) return Number.POSITIVE_INFINITY;
+  const at = fork?.sources.findIndex((source) => source.topicId === storedAs.topicId) ?? -1;
+  return at < 0 ? 0 : Math.min(...fork!.sources.slice(at).map(({ endOffsets }) => endOffsets[storedAs.partition] ?? 0));
+}
+
+/** A range begins where the one before it ends, as it does after log compaction. A page keeps the offsets of its own list. */
+function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], numbers: FreeNumbers): readonly PageMember[] {
+  return found.map(({ storedAs, object, ...range }, at) => {
+    let [from, to] = [0, users[0]!.range.object.number];
+    for (const { log } of users.filter((user) => object.page === undefined && user.range.endOffset > range.baseOffset)) {
+      const sources = log!.topic.fork?.sources ?? [];
+      const place = sources.findIndex(({ topicId }) => topicId === storedAs.topicId);
+      from = Math.max(from, (place < 0 ? sources.at(-1) : sources[place - 1])?.objectNumber ?? 0);
+      to = Math.min(to, sources[place]?.objectNumber ?? to);
+    }
+    const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
+    const { nodeId, walId } = users[0]!.range.object;
+    return { ...range, baseOffset, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
+  });
+}
+
+/** In a compacted log, these include what log compaction has removed from the beginning of a range. */
+function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Reference[] {
+  const { baseOffset, endOffset } = user.range;
+  const bases = [...found.map((range) => range.baseOffset), endOffset];
+  const holes = bases.map((end, at) => ({ baseOffset: found[at - 1]?.endOffset ?? baseOffset, endOffset: Math.min(end, endOffset) }));
+  return toReferences(
+    holes.filter((hole) => hole.baseOffset < hole.endOffset).map((hole) => ({ ...user, range: { ...user.range, ...hole } })),
+  );
+}
+
+/** Those below a limit that no object has. The log never gives them again. */
+class FreeNumbers {
+  readonly #limit: number;
+  readonly #taken: Uint8Array;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+    this.#taken = new Uint8Array(Math.ceil(limit / 8));
+  }
+
+  take(number: number): void {
+    if (number < this.#limit) this.#taken[Math.floor(number / 8)]! |= 1 << (number % 8);
+  }
+
+  takeFree(from: number, to: number, key: string): number {
+    for (let number = Math.min(to, this.#limit) - 1; number >= from; number--) {
+      if ((this.#taken[Math.floor(number / 8)]! & (1 << (number % 8))) !== 0) continue;
+      this.take(number);
+      return number;
+    }
+    const message = `${key} has the offsets of a lost page, but cannot have been one of its members`;
+    throw new Trouble({ code: "page-ambiguous", message, remedy: "move it out of the bucket", retryable: false });
+  }
+}

@@ -1,0 +1,104 @@
+/** Finds the objects that may have been members of a lost page: they are settled, and neither the image nor a readable page names them. */
+import { forEachAtOnce } from "../base/collections/lists.ts";
+import type { Crc32c } from "../base/crc32c.ts";
+import { DamagedBytes } from "../metadata/byte-codec.ts";
+import { DATA_PREFIX, isProbeKey } from "../metadata/log/keys.ts";
+import { decodePage } from "../metadata/pages/page-format.ts";
+import { describePage, type PageMember, spanMembers } from "../metadata/pages/page-members.ts";
+import type { RangeEntry } from "../metadata/range-run.ts";
+import { isSettled } from "../metadata/tables/settled-counts.ts";
+import type { ObjectInfo } from "../objectstore/object-store.ts";
+import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../storage/segment/read-index.ts";
+import type { StreamId } from "../storage/types.ts";
+import { isPageKey } from "../storage/upload/object-keys.ts";
+import { type AuditedCluster, listPages } from "./audited-cluster.ts";
+import { WalkedObjects } from "./walked-objects.ts";
+
+/** Its object has no number, and no known writer. */
+export interface UnnamedRange extends RangeEntry {
+  /** Of a page: that of its first records. */
+  readonly storedAs: StreamId;
+}
+
+export interface UnnamedSearch {
+  readonly cluster: AuditedCluster;
+  readonly crc32c: Crc32c;
+  /** The image and all readable pages. */
+  readonly named: WalkedObjects;
+  /** Called for the members of unnamed pages. */
+  readonly onMember: (member: PageMember) => void;
+  readonly onProgress: (text: string) => void;
+}
+
+const PARALLEL_REQUESTS = 32;
+const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
+
+/** A lost page may have listed pages. Those are answered, and their members are not. Rejects with a Trouble of the store. */
+export async function findUnnamedRanges(search: UnnamedSearch): Promise<readonly UnnamedRange[]> {
+  const listed = new WalkedObjects();
+  await forEachUnnamed(search, async ({ key }) => {
+    for (const range of (isPageKey(key) && (await readUnnamedPage(key, search))) || []) {
+      listed.add({ range, log: undefined, pages: [] });
+      search.onMember(range);
+    }
+  });
+  const found: UnnamedRange[] = [];
+  await forEachUnnamed(search, async (object) => {
+    const range = listed.getUse(object) === undefined ? await describeObject(object, search) : undefined;
+    if (range !== undefined) found.push(range);
+  });
+  return found.sort((left, right) => left.baseOffset - right.baseOffset);
+}
+
+async function forEachUnnamed({ cluster, named, onProgress }: UnnamedSearch, visit: (object: ObjectInfo) => Promise<void>): Promise<void> {
+  const { image } = cluster.log;
+  const isUnnamed = (object: ObjectInfo): boolean =>
+    image.getObject(object.key) === undefined &&
+    named.getUse(object) === undefined &&
+    isSettled(image, object.key) &&
+    !isProbeKey(object.key);
+  let count = 0;
+  for await (const objects of listPages(cluster.store, DATA_PREFIX)) {
+    await forEachAtOnce(objects.filter(isUnnamed), PARALLEL_REQUESTS, visit);
+    count += objects.length;
+    onProgress(`${count} objects listed`);
+  }
+}
+
+/** Undefined also for a page whose members are named elsewhere: it was paged in, and has come back from a backup. */
+async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedSearch): Promise<readonly PageMember[] | undefined> {
+  const bytes = await cluster.store.get(key);
+  try {
+    const members = bytes && decodePage(bytes, crc32c);
+    const isNamed = ({ object }: PageMember): boolean => (named.getUse(object) ?? cluster.log.image.getObject(object.key)) !== undefined;
+    return members?.some(isNamed) ? undefined : members;
+  } catch (error) {
+    if (error instanceof DamagedBytes) return undefined;
+    throw error;
+  }
+}
+
+/** Undefined: it is unreadable, or is not the one range that a member is. */
+async function describeObject(
+  { key, sizeBytes }: Pick<ObjectInfo, "key" | "sizeBytes">,
+  search: UnnamedSearch,
+): Promise<UnnamedRange | undefined> {
+  const object = { ...UNKNOWN, key, sizeBytes };
+  if (isPageKey(key)) {
+    const members = await readUnnamedPage(key, search);
+    if (members === undefined || members[0]!.endOffset === 0) return undefined;
+    const first = await describeObject(members[0]!.object, search);
+    return first && { ...spanMembers(members, { ...object, page: describePage(members) }), storedAs: first.storedAs };
+  }
+  const source = { store: search.cluster.store, crc32c: search.crc32c, ranges: { getObjectBytes: () => sizeBytes } };
+  const index = await readIndex(source, key, SHORT_TAIL_BYTES).catch((error: unknown) => {
+    if (!isUnreadable(error)) throw error;
+    return undefined;
+  });
+  if (index === undefined) return undefined;
+  const streams = Array.from({ length: index.streamCount }, (_, at) => index.getStream(at)).filter(({ blockCount }) => blockCount > 0);
+  if (streams.length !== 1) return undefined;
+  const blocks = Array.from({ length: index.blockCount }, (_, at) => index.getBlock(at));
+  const ranges = blocks.map((block) => ({ ...block, sizeBytes: block.rawBytes, object }));
+  return { ...spanMembers(ranges, object), storedAs: streams[0]!.stream };
+}

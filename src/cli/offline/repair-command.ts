@@ -1,0 +1,40 @@
+/** `weir object repair`: puts the members of missing or damaged pages back into the image. Brokers may run meanwhile. */
+import { describeReference } from "../../audit/references.ts";
+import { type PlannedRepair, planRepairs } from "../../audit/repair-plan.ts";
+import { getAskedId } from "../../broker/start/asked-id-check.ts";
+import { repairPages } from "../../recovery/page-repair.ts";
+import { lossNotAccepted, type OutputForm, renderJson } from "../output.ts";
+import type { StartOptions } from "../read-config.ts";
+import { printAll } from "../remote/broker-session.ts";
+import { makeProgress, withBucket } from "./bucket-session.ts";
+import { withRecoveryWorld } from "./recovery-session.ts";
+
+export interface RepairOptions extends StartOptions {
+  /** Offsets whose objects were not found are given up. */
+  readonly isLossAccepted: boolean;
+  readonly isDryRun: boolean;
+  readonly output: OutputForm;
+}
+
+/** Rejects with a Trouble. */
+export async function runRepair({ isLossAccepted, isDryRun, output, ...options }: RepairOptions): Promise<void> {
+  const repairs = await withBucket(options, ({ cluster, world }) => planRepairs(cluster, world.crc32c, makeProgress(world.clock)));
+  const isRefused = !isLossAccepted && repairs.some(({ lost }) => lost.length > 0);
+  const isApplied = repairs.length > 0 && !isDryRun && !isRefused;
+  if (isApplied) await withRecoveryWorld(options, (config, world) => repairPages(world, repairs, getAskedId(config)));
+  const pages = repairs.map(({ objectKey: key, listedCount, foundCount, lost }) => ({ key, listedCount, foundCount, lost }));
+  await printAll(output === "json" ? renderJson({ pages, isApplied }) : render(repairs, isApplied));
+  if (!isRefused || isDryRun) return;
+  throw lossNotAccepted("the objects that were not found cannot be restored");
+}
+
+function render(repairs: readonly PlannedRepair[], isApplied: boolean): string {
+  if (repairs.length === 0) return "All pages can be read.\n";
+  const lines = repairs.map(({ objectKey, stream, listedCount, foundCount, lost }) => {
+    if (stream === undefined)
+      return `${objectKey}: nothing uses its ${listedCount} objects; after the repair \`weir audit\` lists them as orphans`;
+    const rest = lost.length === 0 ? "" : `; not found: ${lost.map(describeReference).join(", ")}`;
+    return `${objectKey}: ${foundCount} of ${listedCount} objects found${rest}`;
+  });
+  return `${[...lines, ...(isApplied ? [`Pages repaired: ${repairs.length}.`] : [])].join("\n")}\n`;
+}

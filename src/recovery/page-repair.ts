@@ -1,0 +1,23 @@
+/** Writes the repair of lost pages (`audit/repair-plan.ts`) to the metadata log. Brokers may run meanwhile. */
+import { Trouble } from "../base/trouble.ts";
+import { Undo } from "../broker/undo.ts";
+import type { World } from "../broker/world.ts";
+import type { PageRepair } from "../controller/changes.ts";
+import { findCluster } from "./existing-cluster.ts";
+
+/** The slot names its writer as the controller. No broker answers under this id, so the next one with a change takes over. */
+const OUTSIDER_NODE_ID = 2 ** 31 - 1;
+
+/** Rejects with a Trouble. `askedId`: as in `findCluster`. */
+export async function repairPages(world: World, repairs: readonly PageRepair[], askedId: string | undefined): Promise<void> {
+  const undo = new Undo();
+  try {
+    const open = await findCluster(world, undo, askedId);
+    const refusals = await (await open(OUTSIDER_NODE_ID)).repairPages(repairs);
+    if (refusals.length === 0) return;
+    const message = `${refusals.length} of ${repairs.length} pages were not repaired, because the cluster has changed: ${refusals[0]}`;
+    throw new Trouble({ code: "pages-changing", message, remedy: "repeat the command", retryable: true });
+  } finally {
+    await undo.run();
+  }
+}
