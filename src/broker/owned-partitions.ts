@@ -18,6 +18,7 @@ import { TopicRulesCache } from "../partition/topic-rules.ts";
 import { ATTRIBUTES_AT, COMPRESSION_MASK } from "../protocol/record-batch.ts";
 import { LocalStorage } from "../storage/local-storage.ts";
 import { toWalPosition, type WalPosition } from "../storage/types.ts";
+import type { CutRoom } from "../storage/upload/cut-delay.ts";
 import { openWal } from "../storage/wal/open-wal.ts";
 import type { WalSide } from "../storage/wal/sides/wal-side.ts";
 import type { OpenedWal, Wal } from "../storage/wal/wal.ts";
@@ -131,6 +132,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     catchUpMemoryBytes: config.catchUpMemoryBytes,
     uploadSizeBytes: config.uploadSizeBytes,
     keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
+    cutRoom: hasClients ? findCutRoom(config, wal) : undefined,
+    isUrgent: !hasClients,
     uploadIntervalMs: config.uploadIntervalMs,
     segmentZstdLevel: config.segmentZstdLevel,
     yieldsTo: isYielding(config) ? world.processor : undefined,
@@ -139,6 +142,18 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
   const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, hasClients });
   const handOver = new HandOver({ ...world, partitions, storage, metadata });
   return { wal, storage, ownership, topicRules, partitions, handOver };
+}
+
+/** A takeover reads and uploads the tail. Among several brokers a cut therefore has at most so many times `upload.size.bytes`. */
+const TAKEOVER_CUT_SHARE = 3;
+
+/** Undefined: who sets the size of a cut gets it. */
+function findCutRoom(config: Config, wal: Wal): CutRoom | undefined {
+  if (config.isSet("upload.size.bytes")) return undefined;
+  const ringBytes = config.ringCapacityBytes;
+  const takeoverBytes = config.get("cluster.brokers") === "many" ? TAKEOVER_CUT_SHARE * config.uploadSizeBytes : ringBytes;
+  // The rest of the WAL is for what arrives during uploads and outages. With `wal=s3:` this is a third of the ring.
+  return { ringBytes, maxBytes: Math.min(ringBytes, takeoverBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4) };
 }
 
 /** Who sets a level expects it, unless they say otherwise. */

@@ -26,7 +26,7 @@ export function wireMaintenance(parts: ServingParts): Service {
   const compaction = new Compaction({
     ...common,
     rewriter: storage.createRewriter(metadata, pacer),
-    isMergedSoon: (objectKey) => merging.isMergedSoon(objectKey),
+    isMergedSoon: (range) => merging.isMergedSoon(range),
     noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
     upload: (signal) => storage.flushToObjects(signal),
     compress,

@@ -1,10 +1,11 @@
 /**
- * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does four things:
+ * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does five things:
  *
  * 1. It merges the small objects of its uploads. That happens earlier when many have gathered.
  * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
  * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
  * 4. While processors are spare, it compresses what uploads left uncompressed for lack of them.
+ * 5. It gives large ranges, and the small ones between them, objects of their own where they share one. Only such ranges are paged out.
  *
  * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds its
  * ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
@@ -12,12 +13,12 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
-import { formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
+import { allows, formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRules } from "../partition/topic-rules.ts";
-import type { RangeLimits } from "../storage/merge/merge-plan.ts";
+import { findRuns, type RangeLimits, sizeOf } from "../storage/merge/merge-plan.ts";
 import type { MergeStream } from "../storage/merge/merger.ts";
-import { planTiers, SPARE_RANGES, sizeOf } from "../storage/merge/tier-plan.ts";
+import { planTiers, SPARE_RANGES } from "../storage/merge/tier-plan.ts";
 import type { CommittedRange, ObjectReplacementPort } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { MergeLimit } from "./merge-limit.ts";
@@ -29,6 +30,8 @@ export interface MergingOptions extends ReclaimerOptions {
   readonly limit: MergeLimit;
   readonly onBug: (error: unknown) => void;
 }
+
+type Run = readonly CommittedRange[];
 
 /** So many uploads come in an hour. */
 const MANY_INPUTS = 360;
@@ -87,10 +90,10 @@ export class Merging {
     this.#tasks.close();
   }
 
-  /** The next passes take the object. */
-  isMergedSoon(objectKey: string): boolean {
+  /** The next passes take the range. */
+  isMergedSoon(range: CommittedRange): boolean {
     const { config, merger } = this.#options;
-    return config.getNumber("merge.interval.ms") >= 0 && merger.isSmall(objectKey);
+    return config.getNumber("merge.interval.ms") >= 0 && merger.isPending(range);
   }
 
   /** Undefined: merging is turned off. */
@@ -129,7 +132,9 @@ export class Merging {
     const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
     const hasMoreDead = isThorough && (await this.#attempt(() => this.#reclaimer.run(listStreams, stepBytes, signal)));
     const hasMoreYielded = isThorough && (await this.#attempt(() => this.#compressYielded(stepBytes)));
-    this.#isBehind = hasMoreTiers === true || hasMoreDead === true || hasMoreYielded === true;
+    const hasMoreShared = isThorough && (await this.#attempt(() => this.#separate(stepBytes)));
+    this.#isBehind = [hasMoreTiers, hasMoreDead, hasMoreYielded, hasMoreShared].includes(true);
+    if (isDue) this.#options.merger.forgetUnused();
   }
 
   async #attempt<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
@@ -163,7 +168,7 @@ export class Merging {
 
   /** Copies about `maxBytes` at most. Answers true when it has left work undone. */
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
-    const { merger, metadata, clock, logger } = this.#options;
+    const { metadata, logger } = this.#options;
     const { image } = metadata;
     // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
     const isWorthALook = ({ topicId, partition }: StreamId): boolean => {
@@ -172,15 +177,33 @@ export class Merging {
       this.#tiered.add(ranges);
       return true;
     };
+    const streams = this.#listStreams(findTierLimits, isWorthALook);
+    const { result, hasMore } = await this.#mergeRuns(streams, (each) => this.#planTiers(each), maxBytes);
+    if (result !== undefined) logger.info("merge.tiered", "ranges of segment objects were merged again", result);
+    return hasMore;
+  }
+
+  /** As `#mergeTiers`. Reclaiming has just read the indexes, which show the shared objects. */
+  async #separate(maxBytes: number): Promise<boolean> {
+    const { metadata, logger } = this.#options;
+    if (!allows(metadata.image, "pages")) return false;
+    const { result, hasMore } = await this.#mergeRuns(this.#listStreams(findTierLimits), (each) => this.#planSeparation(each), maxBytes);
+    if (result !== undefined) logger.info("merge.separated", "ranges that shared segment objects were given their own", result);
+    return hasMore;
+  }
+
+  /** Merges the runs that `plan` finds, up to about `maxBytes`. There is no result if nothing was written. */
+  async #mergeRuns(streams: readonly MergeStream[], plan: (stream: MergeStream) => readonly Run[], maxBytes: number) {
+    const { merger, clock } = this.#options;
     const turns = new Turns(clock);
     const chosen: MergeStream[] = [];
     const inputs = new Set<string>();
     let bytes = 0;
-    for (const each of this.#listStreams(findTierLimits, isWorthALook)) {
+    for (const each of streams) {
       if (bytes >= maxBytes) break;
       if (turns.isOver) await turns.next();
-      const runs: (readonly CommittedRange[])[] = [];
-      for (const run of this.#planTiers(each)) {
+      const runs: Run[] = [];
+      for (const run of plan(each)) {
         if (bytes >= maxBytes) break;
         runs.push(run);
         bytes += sizeOf(run);
@@ -188,11 +211,9 @@ export class Merging {
       }
       if (runs.length > 0) chosen.push({ ...each, runs });
     }
-    if (chosen.length === 0) return false;
-    const result = await merger.merge(chosen, inputs, this.#tasks.signal);
-    if (result.outputCount === 0) return false;
-    logger.info("merge.tiered", "ranges of segment objects were merged again", { ...result, partitions: chosen.length });
-    return bytes >= maxBytes || result.inputCount < inputs.size;
+    const result = chosen.length === 0 ? undefined : await merger.merge(chosen, inputs, this.#tasks.signal);
+    if (result === undefined || result.outputCount === 0) return { result: undefined, hasMore: false };
+    return { result: { ...result, partitions: chosen.length }, hasMore: bytes >= maxBytes || result.inputCount < inputs.size };
   }
 
   /** Writes about `maxBytes` at most. Answers true when it has left work undone. */
@@ -217,12 +238,27 @@ export class Merging {
     return false;
   }
 
-  #planTiers({ stream, keepFrom = 0, ...limits }: MergeStream): readonly (readonly CommittedRange[])[] {
+  #planSeparation({ stream, keepFrom = 0, ...limits }: MergeStream): readonly Run[] {
+    const { merger, ranges, metadata, topicRules, config, clock } = this.#options;
+    const topic = metadata.image.getTopicById(stream.topicId);
+    if (topic === undefined) return [];
+    const { isDeleted, retentionMs } = topicRules.get(topic);
+    // A replaced object stays for a while. If retention deletes the records about as soon, a copy only adds bytes.
+    const soonMs = clock.earliestWallMs() + 2 * config.getNumber("replaced.object.retention.ms");
+    const isKeptLong = ({ maxTimestampMs }: CommittedRange): boolean =>
+      !isDeleted || retentionMs < 0 || maxTimestampMs + retentionMs > soonMs;
+    const isInput = (range: CommittedRange): boolean =>
+      merger.isMisplaced(stream, range) && range.endOffset > keepFrom && isKeptLong(range) && merger.canCopy(stream, range.objectKey);
+    return findRuns(ranges.getRanges(stream), isInput, limits);
+  }
+
+  #planTiers({ stream, keepFrom = 0, ...limits }: MergeStream): readonly Run[] {
     const { merger, ranges } = this.#options;
     return planTiers(ranges.getRanges(stream), {
       limits,
       objectBytes: merger.objectBytes,
-      isPending: ({ objectKey }) => merger.isSmall(objectKey),
+      isLarge: (range) => merger.isLarge(range),
+      isPending: (range) => merger.isPending(range),
       canCopy: ({ objectKey, endOffset }) => endOffset > keepFrom && merger.canCopy(stream, objectKey),
     });
   }

@@ -34,6 +34,7 @@ import { ReleaseTracker } from "./stream/release-tracker.ts";
 import { RetainedTails } from "./stream/retained-tails.ts";
 import type { StreamLog } from "./stream/stream-log.ts";
 import { type Lsn, type Reservation, type Stream, type StreamId, type StreamKey, streamKey, type WalPosition } from "./types.ts";
+import type { CutRoom } from "./upload/cut-delay.ts";
 import type { MakeObjectKey } from "./upload/object-keys.ts";
 import { ObjectWriter } from "./upload/object-writer.ts";
 import { PartBuilder } from "./upload/part-builder.ts";
@@ -67,6 +68,10 @@ export interface LocalStorageOptions {
   readonly uploadSizeBytes: number;
   /** Objects are cut before they have that size, where that costs little: a takeover waits for what is not uploaded. Default false. */
   readonly keepsTailShort?: boolean;
+  /** Within it a cut waits beyond that size, until its ranges are large. Default: it never waits. */
+  readonly cutRoom?: CutRoom | undefined;
+  /** Somebody waits for every upload, so none is divided for its large ranges. Default false. */
+  readonly isUrgent?: boolean;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;
   /** Compression yields when these processors are scarce. Default: it never does. */
@@ -159,7 +164,9 @@ export class LocalStorage implements Storage, MovableStorage {
     });
     this.#walRetry = new EndlessRetry(clock, random, logger, { failing: "wal.unreadable", working: "wal.readable" });
     this.#writer = new ObjectWriter({ ...lasting, retry: this.#retry });
-    this.#compression = new CompressionBudget(lasting);
+    // A cut that has waited is compressed in one burst.
+    const burstBytes = Math.max(options.uploadSizeBytes, (options.cutRoom?.maxBytes ?? 0) / 2);
+    this.#compression = new CompressionBudget({ ...lasting, uploadSizeBytes: burstBytes });
     this.#uploader = new Uploader({
       ...lasting,
       writer: this.#writer,

@@ -119,8 +119,8 @@ export type RangeOutcome = "accepted" | "gone";
 
 export interface ObjectCommitPort {
   /**
-   * Answers per range, after the metadata log holds the commit for certain. Calls are made one at a time, in LSN order. Waits out transient
-   * store faults.
+   * Answers per range, after the metadata log holds the commit for certain. Calls are made in LSN order. Those of one turn
+   * are decided in that order, and the next ones wait for their answers. Waits out transient store faults.
    */
   commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]>;
   /** The writer will never commit this object: it may be deleted. Best effort. */

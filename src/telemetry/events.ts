@@ -354,6 +354,7 @@ export const EVENTS = {
   "merge.tiered": "Ranges that were merged before were merged again, so that their partitions have fewer.",
   "merge.reclaimed": "Segment objects that are mostly dead or hold deleted records were rewritten. The line says how many.",
   "merge.compressed": "Blocks that uploads had left uncompressed for lack of processor time were compressed.",
+  "merge.separated": "Large ranges, and small ones between them, were copied from shared segment objects into objects of their own.",
   "merge.failed": "Segment objects could not be merged. The line gives the reason. It is tried again.",
   "merge.damaged":
     "A part of a segment object is damaged or missing. Merging leaves it where it is. Restore the object from the bucket's versions or a backup.",

@@ -32,7 +32,7 @@ export interface CompactionOptions extends PartitionCompactionOptions {
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
   /** The object is small, and merging is about to join it with others. */
-  readonly isMergedSoon: (objectKey: string) => boolean;
+  readonly isMergedSoon: (range: CommittedRange) => boolean;
   /** Readers no longer get what lies below in memory or in the WAL. */
   readonly noteCompacted: (stream: StreamId, endOffset: number) => void;
   /** Resolves when all records of the WAL are in objects. Rejects with a Trouble, or with `signal.reason`. */
@@ -82,12 +82,12 @@ export function findCompactable(
 export function leaveToMerging(
   ranges: readonly CommittedRange[],
   compactedEnd: number,
-  isMergedSoon: (objectKey: string) => boolean,
+  isMergedSoon: (range: CommittedRange) => boolean,
 ): readonly CommittedRange[] {
   let first = 0;
   let count = 0;
-  for (const [at, { endOffset, sizeBytes, objectKey }] of ranges.entries()) {
-    if (endOffset <= compactedEnd || sizeBytes >= SMALL_RANGE_BYTES || !isMergedSoon(objectKey)) continue;
+  for (const [at, range] of ranges.entries()) {
+    if (range.endOffset <= compactedEnd || range.sizeBytes >= SMALL_RANGE_BYTES || !isMergedSoon(range)) continue;
     if (count === 0) first = at;
     count += 1;
     if (count > FEW_RANGES) return ranges.slice(0, first);

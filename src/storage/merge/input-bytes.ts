@@ -19,11 +19,16 @@ const GAP_BYTES = 64 * 1024;
 const WASTE_SHARE = 1 / 4;
 /**
  * An output needs a piece of each of hundreds of uploads, so the store's latency bounds a pass. More reads at once take no more memory. They
- * grow with the rate that merging is allowed, and leave most of the store's connections to uploads and consumers.
+ * grow with the rate that merging is allowed, and leave half of the store's connections to uploads and consumers.
  */
-const BYTES_PER_SECOND_PER_READ = 25 * 1024 * 1024;
+const BYTES_PER_SECOND_PER_READ = 16 * 1024 * 1024;
 const MIN_PARALLEL_READS = 4;
-const MAX_PARALLEL_READS = 32;
+const MAX_PARALLEL_READS = 96;
+
+/** `bytesPerSecond`: the limit of merging. */
+export function countParallelReads(bytesPerSecond: number): number {
+  return Math.min(Math.max(Math.floor(bytesPerSecond / BYTES_PER_SECOND_PER_READ), MIN_PARALLEL_READS), MAX_PARALLEL_READS);
+}
 
 export class InputBytes {
   readonly #pieces: ReadonlyMap<string, readonly Piece[]>;
@@ -51,8 +56,7 @@ export class InputBytes {
     }
     const waiting = [...pieces].flatMap(([key, ofObject]) => ofObject.map((piece) => ({ key, piece })));
     const missing = new Set<string>();
-    const atOnce = Math.min(Math.max(Math.floor(bytesPerSecond / BYTES_PER_SECOND_PER_READ), MIN_PARALLEL_READS), MAX_PARALLEL_READS);
-    await forEachAtOnce(waiting.reverse(), atOnce, async ({ key, piece }) => {
+    await forEachAtOnce(waiting.reverse(), countParallelReads(bytesPerSecond), async ({ key, piece }) => {
       piece.bytes = await store.get(key, { start: piece.start, end: piece.end }, { signal });
       if (piece.bytes === undefined) missing.add(key);
     });

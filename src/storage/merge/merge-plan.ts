@@ -48,6 +48,15 @@ export interface PlannedRun extends MergeRun {
   readonly storedBytes: number;
   /** Retention deletes it within a few merge intervals. It shares objects only with other such runs, so that these objects die whole. */
   readonly isShortLived?: boolean;
+  /** It gets an object of its own. */
+  readonly isAlone?: boolean;
+}
+
+export interface RunSizes {
+  readonly objectBytes: number;
+  /** A run is divided each time that it has reached so many stored bytes. At most `objectBytes`. */
+  readonly pieceBytes: number;
+  readonly largeBytes: number;
 }
 
 /**
@@ -117,12 +126,13 @@ const MAX_BLOCKS = Math.floor((INDEX_MAX_BYTES - indexBytes(1, 0)) / BLOCK_ENTRY
 
 /**
  * The blocks of a run from `keepFrom` on, small ones joined: less to ask for and to decompress, and a smaller index. A large run is divided
- * between ranges, each time that it has reached `objectBytes`.
+ * between ranges. Its rest is not left small if memory allows, because that would be copied again.
  */
-export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, objectBytes: number, keepFrom: number): PlannedRun[] {
+export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentIndex, sizes: RunSizes, keepFrom: number): PlannedRun[] {
   const planned: PlannedRun[] = [];
   let ranges: CommittedRange[] = [];
   let joins = new Joins();
+  let restBytes = sizeOf(run.ranges);
   const close = (checkpoint: MergeRun["checkpoint"]): void => {
     if (ranges.length > 0 || checkpoint !== undefined)
       planned.push({ stream: run.stream, ranges, checkpoint, joins: joins.all, storedBytes: joins.storedBytes });
@@ -131,7 +141,9 @@ export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentI
   };
   for (const range of run.ranges) {
     const blocks = blocksOf(getIndex(range.objectKey), run.stream, range, keepFrom);
-    if (blocks.length === 0 || !joins.hasRoom(blocks, objectBytes)) close(undefined);
+    const isFull = joins.storedBytes >= sizes.pieceBytes && restBytes >= sizes.largeBytes;
+    if (blocks.length === 0 || isFull || !joins.hasRoom(blocks, sizes.objectBytes)) close(undefined);
+    restBytes -= range.sizeBytes;
     // A range without blocks lies below the log start. It is released, not copied.
     if (blocks.length === 0) continue;
     ranges.push(range);
@@ -139,6 +151,10 @@ export function planRun(run: MergeRun, getIndex: (objectKey: string) => SegmentI
   }
   close(run.checkpoint);
   return planned;
+}
+
+export function sizeOf(ranges: readonly CommittedRange[]): number {
+  return ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
 class Joins {
@@ -150,7 +166,7 @@ class Joins {
   hasRoom(blocks: readonly SourceBlock[], objectBytes: number): boolean {
     const memoryBytes = blocks.reduce((sum, block) => sum + memoryOf(block), this.#memoryBytes);
     const hasMemory = memoryBytes <= OUTPUT_MEMORY_SHARE * objectBytes;
-    return this.storedBytes < objectBytes && hasMemory && this.all.length + blocks.length <= MAX_BLOCKS;
+    return hasMemory && this.all.length + blocks.length <= MAX_BLOCKS;
   }
 
   add(block: SourceBlock): void {
@@ -173,12 +189,12 @@ function memoryOf({ entry }: SourceBlock): number {
   return entry.storedBytes * (entry.rawBytes <= BLOCK_TARGET_BYTES / 2 ? 3 : 2);
 }
 
-/** Objects that are planned at once: one for the first runs of several streams, one for their second runs, and so on. */
+/** Packs that are planned at once: one for the first runs of several streams, one for their second runs, and so on. */
 const PACK_COUNT = 4;
 
 /**
- * Runs in the order in which an object holds them -> objects of up to about `objectBytes`. One larger run is an object by itself. An object
- * has one section for each stream, so that a stream's runs go to different objects.
+ * Runs in the order in which an object holds them -> packs of up to about `objectBytes`, each of which is read at once. One larger run is a
+ * pack by itself. An object has one section for each stream, so a pack has only one run of a stream that is not alone.
  */
 export async function* packRuns(
   runs: Iterable<PlannedRun> | AsyncIterable<PlannedRun>,
@@ -189,9 +205,12 @@ export async function* packRuns(
   let at = 0;
   let stream: StreamId | undefined;
   for await (const run of runs) {
-    at = stream !== undefined && compareStreams(stream, run.stream) === 0 ? (at + 1) % PACK_COUNT : 0;
-    stream = run.stream;
-    const place = run.isShortLived === true ? PACK_COUNT + at : at;
+    let place = 0;
+    if (run.isAlone !== true) {
+      at = stream !== undefined && compareStreams(stream, run.stream) === 0 ? (at + 1) % PACK_COUNT : 0;
+      stream = run.stream;
+      place = run.isShortLived === true ? PACK_COUNT + at : at;
+    }
     const pack = packs[place]!;
     if (!pack.hasRoom(run, objectBytes, indexLimitBytes)) {
       yield pack.runs;
@@ -202,20 +221,42 @@ export async function* packRuns(
   for (const pack of packs) if (pack.runs.length > 0) yield pack.runs;
 }
 
+/** The runs of each object that a pack becomes. Those that share objects are divided at `pieceBytes`. */
+export function dividePack<Section extends { readonly run: PlannedRun }>(sections: readonly Section[], pieceBytes: number): Section[][] {
+  const objects: Section[][] = [];
+  let shared: Section[] | undefined;
+  let sharedBytes = 0;
+  for (const section of sections) {
+    if (section.run.isAlone === true) {
+      objects.push([section]);
+      continue;
+    }
+    if (shared === undefined || sharedBytes >= pieceBytes) {
+      [shared, sharedBytes] = [[], 0];
+      objects.push(shared);
+    }
+    shared.push(section);
+    sharedBytes += section.run.storedBytes;
+  }
+  return objects;
+}
+
 class Pack {
   readonly runs: PlannedRun[] = [];
   #storedBytes = 0;
   #blockCount = 0;
+  #lastSharing: StreamId | undefined;
 
-  hasRoom({ stream, storedBytes, joins }: PlannedRun, objectBytes: number, indexLimitBytes: number): boolean {
-    const last = this.runs.at(-1);
-    if (last === undefined) return true;
-    if (compareStreams(last.stream, stream) === 0 || this.#storedBytes + storedBytes > objectBytes) return false;
+  hasRoom({ stream, storedBytes, joins, isAlone }: PlannedRun, objectBytes: number, indexLimitBytes: number): boolean {
+    if (this.runs.length === 0) return true;
+    if (this.#storedBytes + storedBytes > objectBytes) return false;
+    if (isAlone !== true && this.#lastSharing !== undefined && compareStreams(this.#lastSharing, stream) === 0) return false;
     return indexBytes(this.runs.length + 1, this.#blockCount + joins.length) <= indexLimitBytes;
   }
 
   add(run: PlannedRun): void {
     this.runs.push(run);
+    if (run.isAlone !== true) this.#lastSharing = run.stream;
     this.#storedBytes += run.storedBytes;
     this.#blockCount += run.joins.length;
   }

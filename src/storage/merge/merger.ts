@@ -5,11 +5,11 @@
  * that a pass may run beside uploads, retention, deleted topics and other brokers' passes. What a crash leaves behind is an object that
  * nobody names.
  *
+ * A large range, and a small one between large ones, gets an object of its own. A page counts as a large range, and is never an input.
+ *
  * A damaged block stays where it is, and so does the rest of its range; the pass goes on without it.
  */
 
-import { assert } from "../../base/assert.ts";
-import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
@@ -19,20 +19,32 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
-import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacementPort, Replacement } from "../ports.ts";
+import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacement, ObjectReplacementPort } from "../ports.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
-import { type IsBatchCompressed, rawBlockBytes } from "../segment/data-block.ts";
+import type { IsBatchCompressed } from "../segment/data-block.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
-import { compareStreams, type FinishedBlock, SegmentWriter, segmentBytes, writeSegment } from "../segment/segment-writer.ts";
+import { compareStreams, type FinishedBlock, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { DamagedSource, hasYielded, joinBlocks, type TrimBatch } from "./block-joiner.ts";
-import { InputBytes } from "./input-bytes.ts";
-import { findRuns, type MergeLimits, type MergeRun, OUTPUT_MEMORY_SHARE, type PlannedRun, packRuns, planRun } from "./merge-plan.ts";
+import { countParallelReads, InputBytes } from "./input-bytes.ts";
+import { makeOutput, type Output, type Section, toReplacement } from "./merge-output.ts";
+import {
+  dividePack,
+  findRuns,
+  type MergeLimits,
+  type MergeRun,
+  OUTPUT_MEMORY_SHARE,
+  type PlannedRun,
+  packRuns,
+  planRun,
+  type RunSizes,
+  sizeOf,
+} from "./merge-plan.ts";
 
 export interface MergerOptions {
   readonly store: ObjectStore;
@@ -61,7 +73,7 @@ export interface MergeStream extends MergeLimits {
   readonly stream: StreamId;
   /** Records below it are not copied. Nobody reads them any more. Default: all are copied. */
   readonly keepFrom?: number;
-  /** Only these runs are merged, and only where that saves ranges. Default: everything that lies in the inputs. */
+  /** Only these runs are merged, and only where that saves ranges or gives one its own object. Default: everything that lies in the inputs. */
   readonly runs?: readonly (readonly CommittedRange[])[];
 }
 
@@ -78,13 +90,6 @@ export interface MergeResult {
   readonly outputBytes: number;
 }
 
-interface Output {
-  readonly bytes: Uint8Array;
-  readonly replacements: readonly Replacement[];
-  /** Some blocks still wait for their compression. */
-  readonly hasYielded: boolean;
-}
-
 interface OffsetSpan {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -95,6 +100,11 @@ interface Pass {
   readonly signal: AbortSignal;
   /** Blocks that uploads left uncompressed are compressed, even if processors become scarce. */
   readonly mustCompress: boolean;
+  readonly sizes: RunSizes;
+  /** The objects of the newest pack. */
+  written: Promise<readonly PromiseSettledResult<ObjectReplacement>[]>;
+  /** Of the newest packs. */
+  readonly commits: Promise<void>[];
   outputCount: number;
   outputBytes: number;
 }
@@ -103,7 +113,13 @@ interface Pass {
 const SMALL_SHARE = 1 / 4;
 /** Indexes also list what nobody refers to any more. A pass takes no more inputs when that has used this share of `objectBytes`. */
 const DEAD_INDEX_SHARE = 1 / 4;
-const INDEXES_AT_ONCE = 4;
+const MAX_INDEXES_AT_ONCE = 16;
+/**
+ * S3 takes about 90 MB/s in one request. Above this limit of merging, a pack is therefore written as several objects side by side. These
+ * still have one and a half times the size of a large range.
+ */
+const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
+const MIN_PIECE_SHARE = 3 / 16;
 const WHOLE_OBJECT = "*";
 /** The damage may have happened on the way here, or an operator may have restored the object. */
 const DAMAGE_RETRY_MS = 86_400_000;
@@ -144,7 +160,7 @@ export class Merger {
   }
 
   isLarge(range: CommittedRange): boolean {
-    return range.sizeBytes >= this.largeBytes;
+    return range.page !== undefined || range.sizeBytes >= this.largeBytes;
   }
 
   /**
@@ -154,10 +170,22 @@ export class Merger {
   isFinal(stream: StreamId, range: CommittedRange): boolean {
     if (this.isLarge(range)) return true;
     const { objectKey } = range;
-    if (!this.isEnclosed(stream, range) || this.isSmall(objectKey)) return false;
+    if (!this.isEnclosed(stream, range) || this.isPending(range)) return false;
     // Forks add references, so the index is the better witness.
     const ownReferences = this.#options.ranges.getCheckpoint(stream)?.objectKey === objectKey ? 2 : 1;
     return !(this.#isShared.get(objectKey) ?? this.#options.replacements.describeObject(objectKey)?.references !== ownReferences);
+  }
+
+  /** The range should have an object of its own, and its object's index has shown other streams. */
+  isMisplaced(stream: StreamId, range: CommittedRange): boolean {
+    if (range.page !== undefined || this.#isShared.get(range.objectKey) !== true) return false;
+    return this.isLarge(range) || (this.isEnclosed(stream, range) && !this.isPending(range));
+  }
+
+  /** Forgets what it knows about objects that nothing refers to. */
+  forgetUnused(): void {
+    const { replacements } = this.#options;
+    for (const key of this.#isShared.keys()) if ((replacements.describeObject(key)?.references ?? 0) === 0) this.#isShared.delete(key);
   }
 
   /** The stream has large ranges before and behind it. */
@@ -180,7 +208,7 @@ export class Merger {
   }
 
   /**
-   * Keys of the small objects in which these streams have data or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others
+   * Keys of the small objects in which these streams have small ranges or their checkpoint. A month of 1,000 partitions has 720,000 ranges: others
    * get their turns between.
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
@@ -191,10 +219,16 @@ export class Merger {
       for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
       if (turns.isOver) await turns.next();
       const checkpoint = this.#options.ranges.getCheckpoint(stream);
-      if (checkpoint !== undefined && this.#canMove(stream, checkpoint)) keys.add(checkpoint.objectKey);
+      if (checkpoint !== undefined && this.#canMove(stream, checkpoint) && !this.#isWithLarge(stream, checkpoint))
+        keys.add(checkpoint.objectKey);
     }
-    for (const key of keys) if (!this.isSmall(key)) keys.delete(key);
+    for (const key of keys) if (!this.#isSmall(key)) keys.delete(key);
     return keys;
+  }
+
+  #isWithLarge(stream: StreamId, { objectKey, endOffset }: CheckpointPlace): boolean {
+    const range = this.#options.ranges.findRange(stream, endOffset - 1);
+    return range?.objectKey === objectKey && this.isLarge(range);
   }
 
   hasSpareProcessors(): boolean {
@@ -227,13 +261,18 @@ export class Merger {
     const known = token && this.#unmergedKeys.get(token);
     if (known !== undefined) return known;
     const keys: string[] = [];
-    for (const { objectKey } of ranges.getRanges(stream)) if (!isMergedKey(objectKey)) keys.push(objectKey);
+    for (const range of ranges.getRanges(stream)) if (!isMergedKey(range.objectKey) && !this.isLarge(range)) keys.push(range.objectKey);
     if (token !== undefined) this.#unmergedKeys.set(token, keys);
     return keys;
   }
 
+  /** The range waits for its first merge. */
+  isPending(range: CommittedRange): boolean {
+    return !this.isLarge(range) && this.#isSmall(range.objectKey);
+  }
+
   /** Objects whose ranges are small on average are merged. */
-  isSmall(objectKey: string): boolean {
+  #isSmall(objectKey: string): boolean {
     if (isMergedKey(objectKey)) return false;
     const object = this.#options.replacements.describeObject(objectKey);
     return object !== undefined && object.sizeBytes < SMALL_SHARE * this.#options.objectBytes * Math.max(object.references, 1);
@@ -249,14 +288,24 @@ export class Merger {
     signal: AbortSignal,
     mustCompress = false,
   ): Promise<MergeResult> {
-    const { objectBytes, budget } = this.#options;
+    const { objectBytes, budget, pacer } = this.#options;
     const { keys, indexBytes } = this.#chooseInputs(inputs);
     const lease = await budget.acquire(OUTPUT_MEMORY_SHARE * objectBytes + indexBytes, signal);
     try {
       const indexes = await this.#readIndexes(keys, indexBytes + DEAD_INDEX_SHARE * objectBytes, signal);
-      const pass: Pass = { indexes, signal, mustCompress, outputCount: 0, outputBytes: 0 };
-      const runs = this.#plan(streams, indexes);
-      for await (const packed of packRuns(runs, objectBytes)) await this.#mergeRuns(packed, pass);
+      const pieceShare = Math.min(Math.max(WHOLE_OBJECTS_BYTES_PER_SECOND / pacer.bytesPerSecond, MIN_PIECE_SHARE), 1);
+      const sizes = { objectBytes, pieceBytes: pieceShare * objectBytes, largeBytes: this.largeBytes };
+      const pass: Pass = {
+        indexes,
+        signal,
+        mustCompress,
+        sizes,
+        written: Promise.resolve([]),
+        commits: [],
+        outputCount: 0,
+        outputBytes: 0,
+      };
+      await this.#mergePacks(packRuns(this.#plan(streams, pass), objectBytes), pass);
       return { inputCount: indexes.size, outputCount: pass.outputCount, outputBytes: pass.outputBytes };
     } finally {
       lease.release();
@@ -287,6 +336,7 @@ export class Merger {
       const index = await read().catch((error: unknown) => (isUnreadable(error) ? read() : Promise.reject(error)));
       const isReferenced = (this.#options.replacements.describeObject(key)?.references ?? 0) > 0;
       if (index === undefined && isReferenced) this.#noteDamage(undefined, key, `segment object ${key} is missing`);
+      if (index !== undefined) this.#isShared.set(key, index.streamCount > 1);
       return index;
     } catch (error) {
       if (!isUnreadable(error)) throw error;
@@ -317,8 +367,9 @@ export class Merger {
   async #readIndexes(keys: readonly string[], maxBytes: number, signal: AbortSignal): Promise<ReadonlyMap<string, SegmentIndex>> {
     const indexes = new Map<string, SegmentIndex>();
     let heldBytes = 0;
-    for (let at = 0; at < keys.length && heldBytes <= maxBytes; at += INDEXES_AT_ONCE) {
-      const some = keys.slice(at, at + INDEXES_AT_ONCE);
+    const atOnce = Math.min(countParallelReads(this.#options.pacer.bytesPerSecond), MAX_INDEXES_AT_ONCE);
+    for (let at = 0; at < keys.length && heldBytes <= maxBytes; at += atOnce) {
+      const some = keys.slice(at, at + atOnce);
       for (const index of await Promise.all(some.map((key) => this.readIndex(key, signal, SEGMENT_TAIL_BYTES)))) {
         if (index === undefined) continue;
         indexes.set(index.objectKey, index);
@@ -328,25 +379,31 @@ export class Merger {
     return indexes;
   }
 
-  async *#plan(streams: readonly MergeStream[], indexes: ReadonlyMap<string, SegmentIndex>): AsyncGenerator<PlannedRun> {
+  async *#plan(streams: readonly MergeStream[], pass: Pass): AsyncGenerator<PlannedRun> {
     const turns = new Turns(this.#options.clock);
     for (const stream of [...streams].sort((left, right) => compareStreams(left.stream, right.stream))) {
       if (turns.isOver) await turns.next();
-      yield* this.#planStream(stream, indexes);
+      yield* this.#planStream(stream, pass);
     }
   }
 
-  #planStream({ stream, keepFrom = 0, runs: chosen, ...limits }: MergeStream, indexes: ReadonlyMap<string, SegmentIndex>): PlannedRun[] {
-    const { ranges, objectBytes } = this.#options;
-    const isInput = ({ objectKey }: CommittedRange): boolean => indexes.has(objectKey) && this.canCopy(stream, objectKey);
+  #planStream({ stream, keepFrom = 0, runs: chosen, ...limits }: MergeStream, { indexes, sizes }: Pass): PlannedRun[] {
+    const { ranges } = this.#options;
+    const isInput = ({ objectKey, page }: CommittedRange): boolean =>
+      page === undefined && indexes.has(objectKey) && this.canCopy(stream, objectKey);
     const current = ranges.getCheckpoint(stream);
     const checkpoint = current !== undefined && this.#canMove(stream, current) && indexes.has(current.objectKey) ? current : undefined;
     const anySpan = { ...limits, maxSpanMs: Number.POSITIVE_INFINITY };
     const found = chosen?.flatMap((run) => findRuns(run, isInput, anySpan)) ?? findRuns(ranges.getRanges(stream), isInput, limits);
     const runs: MergeRun[] = found.map((run) => ({ stream, ranges: run, checkpoint: undefined }));
     runs.push({ ...(runs.pop() ?? { stream, ranges: [] }), checkpoint });
-    const planned = runs.flatMap((run) => planRun(run, (key) => indexes.get(key)!, objectBytes, keepFrom));
-    if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1);
+    const isAlone = (run: readonly CommittedRange[]): boolean =>
+      sizeOf(run) >= sizes.largeBytes ||
+      (run.length > 0 && this.isEnclosed(stream, { baseOffset: run[0]!.baseOffset, endOffset: run.at(-1)!.endOffset }));
+    const planned = runs
+      .flatMap((run) => planRun(run, (key) => indexes.get(key)!, sizes, keepFrom))
+      .map((run) => ({ ...run, isAlone: isAlone(run.ranges) }));
+    if (chosen !== undefined) return planned.filter((run) => run.ranges.length > 1 || run.isAlone);
     // A run spans an eighth of what retention keeps at most, so a stream whose uploads make several runs has a short retention.
     const isShortLived =
       found.length > 1 && Number.isFinite(Math.min(limits.maxSpanMs, limits.maxBytes)) && !isMergedKey(found[0]![0]!.objectKey);
@@ -358,28 +415,58 @@ export class Merger {
     return storedAs === undefined && this.canCopy(stream, objectKey);
   }
 
-  /** Runs that turn out to be damaged are left out, and the rest is tried again. */
-  async #mergeRuns(packed: readonly PlannedRun[], pass: Pass): Promise<void> {
-    const { writer, replacements, clock, pacer } = this.#options;
-    const startMs = clock.monotonicMs();
-    let runs = packed.filter((run) => this.#isCurrent(run));
-    for (;;) {
-      if (runs.length === 0) return;
-      const built = await this.#build(runs, pass);
-      if ("bytes" in built) {
-        const sizeBytes = built.bytes.length;
-        const objectKey = await writer.write(built.bytes, pass.signal, (key) => mergedKey(built.hasYielded ? yieldedKey(key) : key));
-        await replacements.replaceRanges({ objectKey, objectSizeBytes: sizeBytes, replacements: built.replacements });
-        pass.outputCount += 1;
-        pass.outputBytes += sizeBytes;
-        this.#mergedObjects.add(1);
-        this.#mergedBytes.add(sizeBytes);
+  /**
+   * Three packs are under way at once: one is read, the one before is written, and the one before that is committed. That takes the memory
+   * of one, because a pack is built only when the one before is written.
+   */
+  async #mergePacks(packs: AsyncIterable<readonly PlannedRun[]>, pass: Pass): Promise<void> {
+    const { clock, pacer } = this.#options;
+    try {
+      for await (const packed of packs) {
+        const startMs = clock.monotonicMs();
+        const sizeBytes = await this.#startPack(packed, pass);
         await pacer.spend(2 * sizeBytes, clock.monotonicMs() - startMs, pass.signal);
         pass.signal.throwIfAborted();
-        return;
       }
-      runs = runs.filter((run) => run !== built.damaged);
+    } finally {
+      await Promise.allSettled(pass.commits);
     }
+    await Promise.all(pass.commits);
+  }
+
+  /** Answers the bytes of the pack's objects when their writes have begun. */
+  async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
+    const { store, writer, pacer } = this.#options;
+    const runs = packed.filter((run) => this.#isCurrent(run));
+    if (runs.length === 0) return 0;
+    const input = await InputBytes.read(store, runs, pacer.bytesPerSecond, pass.signal);
+    await pass.written;
+    if (pass.commits.length > 1) await pass.commits.shift();
+    const outputs = await this.#build(runs, input, pass);
+    const write = async ({ bytes, replacements, hasYielded }: Output): Promise<ObjectReplacement> => {
+      const objectKey = await writer.write(bytes, pass.signal, (key) => mergedKey(hasYielded ? yieldedKey(key) : key));
+      return { objectKey, objectSizeBytes: bytes.length, replacements };
+    };
+    pass.written = Promise.allSettled(outputs.map(write));
+    const committed = this.#commit(pass.written, pass);
+    committed.catch(() => undefined);
+    pass.commits.push(committed);
+    return outputs.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
+  /** In one turn, so that the objects share a slot of the metadata log. Those that were written are committed even if another has failed. */
+  async #commit(written: Pass["written"], pass: Pass): Promise<void> {
+    const { replacements } = this.#options;
+    const commit = async (write: PromiseSettledResult<ObjectReplacement>): Promise<void> => {
+      if (write.status === "rejected") throw write.reason;
+      const { objectKey, objectSizeBytes } = write.value;
+      await replacements.replaceRanges({ objectKey, objectSizeBytes, replacements: write.value.replacements });
+      pass.outputCount += 1;
+      pass.outputBytes += objectSizeBytes;
+      this.#mergedObjects.add(1);
+      this.#mergedBytes.add(objectSizeBytes);
+    };
+    for (const result of await Promise.allSettled((await written).map(commit))) if (result.status === "rejected") throw result.reason;
   }
 
   /** Deleted topics and expired ranges are not worth the copy. */
@@ -390,55 +477,37 @@ export class Merger {
     return port.findRange(stream, first.baseOffset)?.objectKey === first.objectKey;
   }
 
-  async #build(runs: readonly PlannedRun[], { indexes, signal, mustCompress }: Pass): Promise<Output | { readonly damaged: PlannedRun }> {
-    const { store, cache, crc32c, clock, pacer } = this.#options;
+  /** Without the runs that turn out to be damaged. */
+  async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<readonly Output[]> {
+    const { crc32c, clock } = this.#options;
     const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
-    const catchesUp = isOwed && (mustCompress || this.hasSpareProcessors());
-    const input = await InputBytes.read(store, runs, pacer.bytesPerSecond, signal);
-    const incomplete = runs.find((run) => run.ranges.some(({ objectKey }) => input.missing.has(objectKey)));
-    if (incomplete !== undefined) {
-      for (const objectKey of input.missing) this.#noteDamage(incomplete.stream, objectKey, `segment object ${objectKey} is missing`);
-      return { damaged: incomplete };
-    }
+    const catchesUp = isOwed && (pass.mustCompress || this.hasSpareProcessors());
     const turns = new Turns(clock);
-    const sections: { readonly run: PlannedRun; readonly blocks: readonly FinishedBlock[]; readonly checkpoint: Uint8Array | undefined }[] =
-      [];
+    const sections: Section[] = [];
     for (const run of runs) {
+      const missing = run.ranges.filter(({ objectKey }) => input.missing.has(objectKey));
+      for (const { objectKey } of missing) this.#noteDamage(run.stream, objectKey, `segment object ${objectKey} is missing`);
+      if (missing.length > 0) continue;
       try {
         const blocks: FinishedBlock[] = [];
         for (const join of run.joins) {
           blocks.push(await joinBlocks(run.stream, join, input.get, catchesUp, this.#options));
           if (turns.isOver) await turns.next();
         }
-        const index = run.checkpoint && indexes.get(run.checkpoint.objectKey);
+        const index = run.checkpoint && pass.indexes.get(run.checkpoint.objectKey);
         const entry = index?.findStream(run.stream);
-        const checkpoint = index === undefined || entry === undefined ? undefined : await cache.readCheckpoint(index, entry);
-        if (run.checkpoint !== undefined && checkpoint === undefined) return { damaged: run };
-        sections.push({ run, blocks, checkpoint });
+        const checkpoint = index === undefined || entry === undefined ? undefined : await this.#options.cache.readCheckpoint(index, entry);
+        if (run.checkpoint !== undefined && checkpoint === undefined) continue;
+        sections.push({ run, blocks, checkpoint, hasYielded: !catchesUp && run.joins.some(hasYielded) });
       } catch (error) {
         if (error instanceof DamagedSource) this.#noteDamage(run.stream, error.objectKey, error.message);
         else if (isUnreadable(error) && run.checkpoint !== undefined) this.#noteDamage(run.stream, run.checkpoint.objectKey, error.message);
         else throw error;
-        return { damaged: run };
       }
     }
-    const blocks = sections.flatMap((section) => section.blocks);
-    const storedBytes = blocks.reduce((sum, { stored }) => sum + stored.length, 0);
-    const checkpointBytes = sections.reduce((sum, { checkpoint }) => sum + (checkpoint?.length ?? 0), 0);
-    const writer = new SegmentWriter(allocateUnfilled(segmentBytes(runs.length, blocks.length, storedBytes, checkpointBytes)), crc32c);
-    for (const { run, blocks: own, checkpoint } of sections) {
-      assert((checkpoint === undefined) === (run.checkpoint === undefined), "a checkpoint was read where one moves");
-      writer.beginStream(run.stream, checkpoint && { bytes: checkpoint, endOffset: run.checkpoint!.endOffset });
-      for (const block of own) {
-        writer.addBlock(block);
-        if (turns.isOver) await turns.next();
-      }
-    }
-    return {
-      bytes: writer.finish(),
-      replacements: sections.map((section) => toReplacement(section.run, section.blocks)),
-      hasYielded: isOwed && !catchesUp,
-    };
+    const outputs: Output[] = [];
+    for (const ofObject of dividePack(sections, pass.sizes.pieceBytes)) outputs.push(await makeOutput(ofObject, crc32c, turns));
+    return outputs;
   }
 
   /** Without a stream, nothing in the object can be read. */
@@ -450,17 +519,4 @@ export class Merger {
     const fields = stream === undefined ? { objectKey } : { partition: part, objectKey };
     this.#options.logger.error("merge.damaged", `the records stay where they are: ${message}`, fields);
   }
-}
-
-function toReplacement({ stream, ranges, checkpoint }: MergeRun, blocks: readonly FinishedBlock[]): Replacement {
-  const baseOffset = ranges[0]?.baseOffset ?? checkpoint?.endOffset ?? 0;
-  return {
-    stream,
-    baseOffset,
-    endOffset: ranges.at(-1)?.endOffset ?? baseOffset,
-    maxTimestampMs: ranges.reduce((max, range) => Math.max(max, range.maxTimestampMs), ranges[0]?.maxTimestampMs ?? 0),
-    sizeBytes: blocks.reduce((sum, { rawBytes, batchCount }) => sum + rawBytes - rawBlockBytes(batchCount, 0), 0),
-    objectKeys: ranges.map(({ objectKey }) => objectKey),
-    checkpointKey: checkpoint?.objectKey,
-  };
 }

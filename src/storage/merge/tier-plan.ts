@@ -5,14 +5,14 @@
  * - Tiny ranges are joined when 16 lie side by side and none is more than an eighth of the result. A byte is therefore copied once for each
  *   factor of eight between its first range and the limit for tiny ranges.
  * - Larger ranges are joined only when the stream has too many, and then to the size of a whole object. That is the last copy of their
- *   bytes.
+ *   bytes. Large ranges are never joined.
  */
 import type { CommittedRange } from "../ports.ts";
-import { findRuns, MAX_RUN_SHARE, type MergeLimits } from "./merge-plan.ts";
+import { findRuns, MAX_RUN_SHARE, type MergeLimits, sizeOf } from "./merge-plan.ts";
 
 type Run = readonly CommittedRange[];
 
-/** A stream may have this many ranges, plus one for each full range of data. 360 uploads that wait for their first merge come on top. */
+/** A stream may have this many small ranges, plus one for each large range. 360 uploads that wait for their first merge come on top. */
 export const SPARE_RANGES = 600;
 /** A stream that has too many ranges is brought this far below the limit, so that the next ranges cause no work. */
 const SLACK_RANGES = 16;
@@ -24,6 +24,7 @@ const TIER_GROWTH = 8;
 export interface TierOptions {
   readonly limits: MergeLimits;
   readonly objectBytes: number;
+  readonly isLarge: (range: CommittedRange) => boolean;
   /** The range waits for its first merge. */
   readonly isPending: (range: CommittedRange) => boolean;
   /** False for a damaged range. */
@@ -32,24 +33,21 @@ export interface TierOptions {
 
 /** Runs of consecutive `ranges` that each become one range. */
 export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
-  const { limits, isPending, canCopy } = options;
+  const { limits, isLarge, isPending, canCopy } = options;
   const fullBytes = Math.min(options.objectBytes, FULL_RANGE_BYTES);
-  const isBelow = (bytes: number) => (range: CommittedRange) => range.sizeBytes < bytes && !isPending(range) && canCopy(range);
+  const isBelow = (bytes: number) => (range: CommittedRange) =>
+    range.sizeBytes < bytes && !isLarge(range) && !isPending(range) && canCopy(range);
   const tiny = findRuns(ranges, isBelow(TINY_SHARE * fullBytes), limits).flatMap(selectSimilar);
   if (tiny.length > 0) return tiny;
 
   const settled = ranges.filter((range) => !isPending(range));
-  const excess = settled.length - SPARE_RANGES - Math.floor(sizeOf(settled) / fullBytes);
+  const excess = settled.length - SPARE_RANGES - 2 * settled.filter(isLarge).length;
   if (excess <= 0) return [];
   const group = (within: MergeLimits): Run[] => findRuns(ranges, isBelow(fullBytes), within).flatMap((run) => fill(run, fullBytes));
   const groups = group(limits);
   const isEnough = groups.reduce((saved, { length }) => saved + length - 1, 0) >= excess;
   // Producers choose the timestamps. When these jump about, the limit on a range's time span gives way.
   return selectCheapest(isEnough ? groups : group({ ...limits, maxSpanMs: Number.POSITIVE_INFINITY }), excess + SLACK_RANGES);
-}
-
-export function sizeOf(ranges: Run): number {
-  return ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
 /** Leaves out the ranges that would be copied again for little growth. */

@@ -14,6 +14,7 @@ export interface CutRun {
   readonly endSequence: number;
   readonly baseOffset: number;
   readonly endOffset: number;
+  readonly sizeBytes: number;
   /** Taken in the same synchronous section: exactly the state at `endOffset`. */
   readonly checkpoint: Uint8Array | undefined;
 }
@@ -43,12 +44,28 @@ export interface PlannedPart {
   readonly largestBlockBytes: number;
 }
 
-/** A cut of up to twice `objectBytes` is one object; a larger one is divided into objects of about that size. */
+/** As `planParts`, but a run of `largeBytes` or more shares no object. The small runs come last. */
+export function planDividedParts(runs: readonly CutRun[], objectBytes: number, largeBytes: number): PlannedPart[] {
+  const parts: PlannedPart[] = [];
+  const small: CutRun[] = [];
+  let smallBytes = 0;
+  for (const run of runs) {
+    if (run.sizeBytes >= largeBytes) parts.push(...planParts([run], run.sizeBytes, objectBytes, INDEX_MAX_BYTES, largeBytes));
+    else {
+      small.push(run);
+      smallBytes += run.sizeBytes;
+    }
+  }
+  return small.length === 0 && parts.length > 0 ? parts : [...parts, ...planParts(small, smallBytes, objectBytes)];
+}
+
+/** A cut of up to twice `objectBytes` is one object; a larger one is divided into objects of about that size. The last one has `minRestBytes`. */
 export function planParts(
   runs: readonly CutRun[],
   totalBytes: number,
   objectBytes: number,
   indexLimitBytes = INDEX_MAX_BYTES,
+  minRestBytes = 0,
 ): PlannedPart[] {
   const blockBytes = Math.min(BLOCK_TARGET_BYTES, Math.ceil(objectBytes / 4));
   const limitBytes = totalBytes <= 2 * objectBytes ? Number.POSITIVE_INFINITY : objectBytes;
@@ -57,6 +74,7 @@ export function planParts(
   let payloadBytes = 0;
   let largestBlockBytes = 0;
   let blockCount = 0;
+  let restBytes = totalBytes;
   const closePart = () => {
     parts.push({ runs: partRuns, payloadBytes, largestBlockBytes });
     partRuns = [];
@@ -68,7 +86,8 @@ export function planParts(
     let open = new OpenRun(run, run.baseOffset);
     for (let sequence = run.firstSequence; sequence < run.endSequence; ) {
       const block = planBlock(run, sequence, blockBytes);
-      const isOver = payloadBytes + block.payloadBytes > limitBytes || indexBytes(partRuns.length + 1, blockCount + 1) > indexLimitBytes;
+      const isFull = payloadBytes + block.payloadBytes > limitBytes && restBytes >= minRestBytes;
+      const isOver = isFull || indexBytes(partRuns.length + 1, blockCount + 1) > indexLimitBytes;
       if (isOver && blockCount > 0) {
         if (open.blocks.length > 0) partRuns.push(open.close(false));
         closePart();
@@ -78,6 +97,7 @@ export function planParts(
       payloadBytes += block.payloadBytes;
       largestBlockBytes = Math.max(largestBlockBytes, block.payloadBytes);
       blockCount += 1;
+      restBytes -= block.payloadBytes;
       sequence = block.endSequence;
     }
     partRuns.push(open.close(true));

@@ -6,8 +6,11 @@
  * and is created once. Its memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so
  * an idle broker stays idle.
  *
- * Invariant: `walCommitted` of a commit covers only appends that are in this or an earlier commit, or whose stream was deleted. It does not
- * advance while recovered entries wait for their streams to be opened.
+ * A cut gives each large range an object of its own, unless somebody waits for it. These objects are committed together, in one slot of the
+ * metadata log.
+ *
+ * Invariant: `walCommitted` of a commit covers only appends that are in this commit or in one that was answered, or whose stream was
+ * deleted. It does not advance while recovered entries wait for their streams to be opened.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -22,10 +25,13 @@ import type { CommittedRangesPort, ObjectCommit, ObjectCommitPort, RangeOutcome 
 import type { StreamLog } from "../stream/stream-log.ts";
 import type { WalPosition } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
+import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
+import { type CutRoom, shouldDelayCut } from "./cut-delay.ts";
+import { findLargeBytes } from "./large-ranges.ts";
 import { yieldedKey } from "./object-keys.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 import { PartBuilder } from "./part-builder.ts";
-import { type CutRun, type PlannedPart, planParts } from "./upload-plan.ts";
+import { type CutRun, type PlannedPart, planDividedParts, planParts } from "./upload-plan.ts";
 
 /** They take about five seconds. A mirror then gives up its device. */
 const MIRROR_READ_ATTEMPTS = 8;
@@ -51,6 +57,8 @@ export interface UploaderOptions {
   readonly uploadIntervalMs: number;
   /** As in `LocalStorageOptions`. */
   readonly keepsTailShort?: boolean;
+  readonly cutRoom?: CutRoom | undefined;
+  readonly isUrgent?: boolean;
   readonly maxParallelUploads: number;
   /** What the metadata log holds for this WAL. */
   readonly committedPosition: WalPosition;
@@ -69,14 +77,26 @@ interface UploadedObject {
 
 interface Part {
   readonly plan: PlannedPart;
-  /** The position up to which the WAL is committed with this part; undefined: where it was. */
+  /** The position of its cut. */
   readonly durable: Promise<WalPosition>;
+  /** The WAL is in objects up to that position when this part is committed. */
   readonly advances: boolean;
   readonly isLastOfCut: boolean;
+  /** A group is given to the metadata log at once. */
+  readonly isLastOfGroup: boolean;
+  /** What it counts among the parallel uploads. */
+  readonly weight: number;
   readonly cutNumber: number;
   /** Runs once, in the turn in which the part is given to the metadata log. */
   readonly onCommitting: (() => void) | undefined;
   uploaded: Promise<UploadedObject> | undefined;
+}
+
+interface UploadedPart {
+  readonly part: Part;
+  readonly object: UploadedObject;
+  /** Undefined until its commit is answered. */
+  outcomes: readonly RangeOutcome[] | undefined;
 }
 
 /**
@@ -100,6 +120,10 @@ interface FlushWaiter {
  * a range for each stream.
  */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
+/** A group of parts has about so many times `uploadSizeBytes` at most, so that the backlog of an outage is committed step by step. */
+const GROUP_SHARE = 8;
+/** The objects of a divided cut are small. Twice as many are sent at once, because each waits for the store's latency. */
+const DIVIDED_WEIGHT = 1 / 2;
 
 export class Uploader {
   readonly #options: UploaderOptions;
@@ -112,6 +136,9 @@ export class Uploader {
   #committedBytes = 0;
   #dirty: StreamLog[] = [];
   #dirtyBytes = 0;
+  #dirtySinceMs = 0;
+  /** A cut by size waits until there are so many dirty bytes, and is then considered again. */
+  #delayedToBytes = 0;
   #timer: TimerHandle | undefined;
   #isCutDeferred = false;
   /** A cut was due while all uploads were busy. */
@@ -123,9 +150,16 @@ export class Uploader {
   readonly #queue: Part[] = [];
   /** Parts whose upload has begun, in commit order. */
   readonly #started: Part[] = [];
-  #uploadingCount = 0;
+  #uploadingWeight = 0;
+  /** Groups that are not committed, and those of them whose last part has begun. */
+  #groupCount = 0;
+  #startedGroupCount = 0;
   #isCommitting = false;
   #committedPosition: WalPosition;
+  /** Everything below it is in objects. If it is above the committed position, the next commit tells the metadata log. */
+  #reachedPosition: WalPosition;
+  /** The last cut leaves that to the next one, which is made even if nothing is appended. */
+  #isPositionOwed = false;
   #flushWaiters: FlushWaiter[] = [];
   #failure: unknown;
 
@@ -133,6 +167,7 @@ export class Uploader {
     this.#options = options;
     this.#wal = options.wal;
     this.#committedPosition = options.committedPosition;
+    this.#reachedPosition = options.committedPosition;
     this.#lastCutLsn = options.wal.headLsn;
     this.#lastCutMs = options.clock.monotonicMs();
     const { metrics } = options;
@@ -165,10 +200,30 @@ export class Uploader {
     this.#dirtyBytes += bytes;
     if (!log.isDirty) {
       log.isDirty = true;
-      this.#dirty.push(log);
-      if (this.#timer === undefined) this.#timer = this.#options.clock.schedule(this.#options.uploadIntervalMs, this.#onTimer);
+      if (this.#dirty.push(log) === 1) this.#startTimer();
     }
-    if (this.#dirtyBytes >= this.#options.uploadSizeBytes || this.#isEarlyCutDue()) this.#requestCut();
+    if (this.#dirtyBytes < this.#delayedToBytes || this.#isCutDeferred || this.#isCutWanted) return;
+    if ((this.#dirtyBytes >= this.#options.uploadSizeBytes || this.#isEarlyCutDue()) && !this.#delayCut()) this.#requestCut();
+  }
+
+  #startTimer(): void {
+    const { clock, uploadIntervalMs } = this.#options;
+    this.#timer?.cancel();
+    this.#timer = clock.schedule(uploadIntervalMs, this.#onTimer);
+    this.#dirtySinceMs = clock.monotonicMs();
+  }
+
+  /** False: waiting gains nothing. */
+  #delayCut(): boolean {
+    const { cutRoom: room, clock, uploadIntervalMs: intervalMs, uploadSizeBytes } = this.#options;
+    if (room === undefined) return false;
+    const largeBytes = findLargeBytes(uploadSizeBytes);
+    // Recovered batches lie before the last cut.
+    const walBytes = Math.max((this.#wal.headLsn - this.#lastCutLsn) * WAL_BLOCK_BYTES, this.#dirtyBytes);
+    const cut = { logs: this.#dirty, walBytes, ageMs: clock.monotonicMs() - this.#dirtySinceMs };
+    if (!shouldDelayCut(cut, { room, intervalMs, largeBytes })) return false;
+    this.#delayedToBytes = this.#dirtyBytes + largeBytes;
+    return true;
   }
 
   #isEarlyCutDue(): boolean {
@@ -193,7 +248,7 @@ export class Uploader {
   readonly #onDeferred = (): void => {
     this.#isCutDeferred = false;
     if (this.#stopped.signal.aborted) return;
-    if (this.#partCount >= this.#options.maxParallelUploads) {
+    if (this.#groupCount >= this.#options.maxParallelUploads) {
       this.#isCutWanted = true;
       return;
     }
@@ -217,27 +272,46 @@ export class Uploader {
     const totalBytes = partial === undefined ? this.#dirtyBytes : logs.reduce((sum, log) => sum + log.dirtyBytes, 0);
     this.#dirty = partial === undefined ? [] : this.#dirty.filter((log) => !partial.logs.has(log));
     this.#dirtyBytes -= totalBytes;
+    this.#delayedToBytes = 0;
+    const mustMove = partial === undefined && (movesPosition || this.#isPositionOwed || this.#wal.state.kind === "full");
+    if (logs.length === 0 && !mustMove) return;
     if (this.#dirty.length === 0) {
       this.#timer?.cancel();
       this.#timer = undefined;
     }
     const runs = logs.map((log) => takeRun(log, isForced));
-    if (runs.length === 0 && !movesPosition && (partial !== undefined || this.#wal.state.kind !== "full")) return;
-
     const walCut = this.#wal.cut();
     walCut.durable.catch(() => undefined);
     if (partial === undefined) this.#lastCutLsn = walCut.lsn;
     this.#lastCutMs = options.clock.monotonicMs();
     this.#cutCount += 1;
-    const plans = planParts(runs, totalBytes, options.uploadSizeBytes);
+    const isDivided = !isForced && options.isUrgent !== true;
+    const plans = isDivided
+      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes))
+      : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
+    // Only a part that is committed alone moves the WAL's position at once. That takes one more slot, which a small cut saves.
+    const isSmall = totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
+    const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
+    this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
+    if (this.#isPositionOwed) this.#startTimer();
+    let groupBytes = 0;
     plans.forEach((plan, i) => {
       const isLastOfCut = i === plans.length - 1;
+      groupBytes += plan.payloadBytes;
+      const isLastOfGroup = i >= groupedCount - 1 || groupBytes >= GROUP_SHARE * options.uploadSizeBytes;
+      if (isLastOfGroup) {
+        groupBytes = 0;
+        this.#groupCount += 1;
+      }
+      const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
         plan,
         durable: walCut.durable,
         advances: advances && isLastOfCut,
         isLastOfCut,
+        isLastOfGroup,
+        weight: isLight ? DIVIDED_WEIGHT : 1,
         cutNumber: this.#cutCount,
         onCommitting: isLastOfCut ? partial?.onCommitting : undefined,
         uploaded: undefined,
@@ -247,12 +321,14 @@ export class Uploader {
   }
 
   #startUploads(): void {
-    while (this.#uploadingCount < this.#options.maxParallelUploads && this.#started.length < 2 * this.#options.maxParallelUploads) {
+    const { maxParallelUploads } = this.#options;
+    while (this.#uploadingWeight < maxParallelUploads && this.#startedGroupCount < 2 * maxParallelUploads) {
       const part = this.#queue.shift();
       if (part === undefined) break;
-      this.#uploadingCount += 1;
+      this.#uploadingWeight += part.weight;
+      if (part.isLastOfGroup) this.#startedGroupCount += 1;
       part.uploaded = this.#upload(part).finally(() => {
-        this.#uploadingCount -= 1;
+        this.#uploadingWeight -= part.weight;
         if (!this.#stopped.signal.aborted) this.#startUploads();
       });
       part.uploaded.catch(() => undefined);
@@ -288,15 +364,23 @@ export class Uploader {
     }
   }
 
-  /** One at a time, in LSN order. */
+  /** One group at a time, in LSN order. */
   async #commitStarted(): Promise<void> {
     try {
-      for (let part = this.#started[0]; part !== undefined; part = this.#started[0]) {
-        assert(part.uploaded !== undefined, "a started part has its upload");
-        const object = await part.uploaded;
-        await this.#commit(part, object);
-        this.#started.shift();
-        this.#afterCommit(part);
+      while (this.#started.length > 0) {
+        const group: UploadedPart[] = [];
+        while (group.at(-1)?.part.isLastOfGroup !== true) {
+          // The end of an upload starts the next one, unless uploads have stopped.
+          const part = this.#started[group.length];
+          if (part === undefined) this.#stopped.signal.throwIfAborted();
+          assert(part?.uploaded !== undefined, "the next part of a group has begun");
+          group.push({ part, object: await part.uploaded, outcomes: undefined });
+        }
+        await this.#commit(group);
+        this.#started.splice(0, group.length);
+        this.#groupCount -= 1;
+        this.#startedGroupCount -= 1;
+        this.#afterCommit(group.at(-1)!.part);
       }
       this.#isCommitting = false;
     } catch (error) {
@@ -305,48 +389,41 @@ export class Uploader {
     }
   }
 
-  async #commit(part: Part, object: UploadedObject): Promise<void> {
+  async #commit(group: readonly UploadedPart[]): Promise<void> {
     const options = this.#options;
-    const walCommitted = part.advances ? await part.durable : this.#committedPosition;
+    const last = group.at(-1)!.part;
+    const reached = last.advances ? await last.durable : this.#reachedPosition;
+    assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
+    // The log may refuse one commit of a group and take the others. So none of them speaks for the group.
+    const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
     const uploadedMs = options.clock.latestWallMs();
-    const commit = (): ObjectCommit => ({
-      objectKey: object.key,
-      objectSizeBytes: object.sizeBytes,
-      walId: this.#wal.walId,
-      walCommitted,
-      ranges: part.plan.runs.map((run) => ({
-        stream: run.log.id,
-        term: run.log.term,
-        baseOffset: run.baseOffset,
-        endOffset: run.endOffset,
-        // Records without a timestamp (-1) age from their upload, as Kafka's do from their segment's last write.
-        maxTimestampMs: run.maxTimestampMs < 0 ? uploadedMs : run.maxTimestampMs,
-        sizeBytes: run.sizeBytes,
-        hasCheckpoint: run.checkpoint !== undefined,
-      })),
-    });
+    const send = async (each: UploadedPart): Promise<void> => {
+      each.outcomes ??= await options.commits.commitObject(toCommit(each, this.#wal.walId, walCommitted, uploadedMs));
+    };
     const canRepeat = (trouble: Trouble) => trouble.retryable;
-    let { onCommitting } = part;
-    const outcomes = await options.retry.run("committing segment objects", this.#stopped.signal, canRepeat, () => {
-      const answer = options.commits.commitObject(commit());
+    let { onCommitting } = last;
+    await options.retry.run("committing segment objects", this.#stopped.signal, canRepeat, async () => {
+      const answers = Promise.allSettled(group.map(send));
       onCommitting?.();
       onCommitting = undefined;
-      return answer;
+      for (const answer of await answers) if (answer.status === "rejected") throw answer.reason;
     });
-    this.#applyOutcomes(part, outcomes);
-    if (part.advances) {
-      assert(walCommitted.lsn >= this.#committedPosition.lsn, "the WAL's committed position only rises");
-      this.#committedPosition = walCommitted;
-      this.#wal.trimTo(walCommitted);
-    }
+    for (const { part, outcomes } of group) this.#applyOutcomes(part, outcomes!);
+    this.#reachedPosition = reached;
+    if (walCommitted.lsn > this.#committedPosition.lsn) this.#wal.trimTo(walCommitted);
+    this.#committedPosition = walCommitted;
+    for (const each of group) this.#count(each);
+  }
+
+  #count({ part: { plan }, object }: UploadedPart): void {
     this.#uploadedObjects.add(1);
-    options.storeUsage?.noteUpload(
+    this.#options.storeUsage?.noteUpload(
       object.sizeBytes,
-      part.plan.runs.map(({ log, sizeBytes }) => ({ topicId: log.id.topicId, sizeBytes })),
+      plan.runs.map(({ log, sizeBytes }) => ({ topicId: log.id.topicId, sizeBytes })),
     );
     this.#committedBytes += object.sizeBytes;
     this.#uploadedBytes.add(object.sizeBytes);
-    this.#payloadBytes.add(part.plan.payloadBytes);
+    this.#payloadBytes.add(plan.payloadBytes);
   }
 
   /**
@@ -441,6 +518,20 @@ export class Uploader {
   }
 }
 
+function toCommit({ part, object }: UploadedPart, walId: string, walCommitted: WalPosition, uploadedMs: number): ObjectCommit {
+  const ranges = part.plan.runs.map((run) => ({
+    stream: run.log.id,
+    term: run.log.term,
+    baseOffset: run.baseOffset,
+    endOffset: run.endOffset,
+    // Records without a timestamp (-1) age from their upload, as Kafka's do from their segment's last write.
+    maxTimestampMs: run.maxTimestampMs < 0 ? uploadedMs : run.maxTimestampMs,
+    sizeBytes: run.sizeBytes,
+    hasCheckpoint: run.checkpoint !== undefined,
+  }));
+  return { objectKey: object.key, objectSizeBytes: object.sizeBytes, walId, walCommitted, ranges };
+}
+
 /** Everything of the log above its last cut. */
 function takeRun(log: StreamLog, isForced: boolean): CutRun {
   const run: CutRun = {
@@ -449,6 +540,7 @@ function takeRun(log: StreamLog, isForced: boolean): CutRun {
     endSequence: log.index.endSequence,
     baseOffset: log.cutOffset,
     endOffset: log.nextOffset,
+    sizeBytes: log.dirtyBytes,
     checkpoint: log.checkpointSource?.takeCheckpoint(isForced),
   };
   log.cutSequence = run.endSequence;

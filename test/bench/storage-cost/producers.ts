@@ -17,6 +17,9 @@ import { KeyedBatches } from "../keyed-batches.ts";
 import type { Client, SimulatedTime } from "./simulated-broker.ts";
 
 export interface Load {
+  readonly topic?: string;
+  /** Default: what a partition gets in half of `uploadIntervalMs`, within limits. */
+  readonly batchBytes?: number;
   readonly partitionCount: number;
   /** Before the producers' compression, which finds nothing to gain. */
   readonly bytesPerSecond: number;
@@ -35,9 +38,9 @@ const BATCH_BYTES = 10_000;
 const LARGEST_BATCH_BYTES = 900_000;
 const REQUEST_BYTES = 1_000_000;
 
-export async function createTopic(client: Client, { partitionCount, keyCount }: Load): Promise<void> {
+export async function createTopic(client: Client, { topic: name = TOPIC, partitionCount, keyCount }: Load): Promise<void> {
   const configs = [newCreatableTopicConfig({ name: "cleanup.policy", value: keyCount > 0 ? "compact" : "delete" })];
-  const topic = newCreatableTopic({ name: TOPIC, numPartitions: partitionCount, replicationFactor: 1, configs });
+  const topic = newCreatableTopic({ name, numPartitions: partitionCount, replicationFactor: 1, configs });
   const { topics } = await client.request(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: 30_000 }));
   if (topics[0]?.errorCode !== 0) throw new Error(`CreateTopics answered error ${topics[0]?.errorCode}`);
 }
@@ -62,7 +65,7 @@ export class Producers {
     this.#turnMs = load.uploadIntervalMs / 2 + 1;
     this.#turnBytes = (load.bytesPerSecond * this.#turnMs) / 1_000;
     const recordCount = Math.round(
-      Math.min(Math.max(BATCH_BYTES, this.#turnBytes / load.partitionCount), LARGEST_BATCH_BYTES) / RECORD_BYTES,
+      (load.batchBytes ?? Math.min(Math.max(BATCH_BYTES, this.#turnBytes / load.partitionCount), LARGEST_BATCH_BYTES)) / RECORD_BYTES,
     );
     this.#batchBytes = recordCount * RECORD_BYTES;
     this.#batches = new KeyedBatches({
@@ -103,7 +106,11 @@ export class Producers {
   }
 
   async #send(partitionData: PartitionProduceData[]): Promise<void> {
-    const request = newProduceRequest({ acks: -1, timeoutMs: 30_000, topicData: [newTopicProduceData({ name: TOPIC, partitionData })] });
+    const request = newProduceRequest({
+      acks: -1,
+      timeoutMs: 30_000,
+      topicData: [newTopicProduceData({ name: this.#load.topic ?? TOPIC, partitionData })],
+    });
     const { responses } = await this.#client.request(produceApi, 12, request);
     const refused = responses[0]?.partitionResponses.find(({ errorCode }) => errorCode !== 0);
     if (refused !== undefined) throw new Error(`Produce answered error ${refused.errorCode}`);

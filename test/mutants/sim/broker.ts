@@ -82,8 +82,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "trim-before-commit",
     harm: "the log says that the WAL is committed further than objects hold",
     file: "src/storage/upload/uploader.ts",
-    find: "    const walCommitted = part.advances ? await part.durable : this.#committedPosition;",
-    replace: "    const walCommitted = await this.#wal.cut().durable;\n    part = { ...part, advances: true };",
+    find: "    const walCommitted = group.length === 1 ? reached : this.#reachedPosition;",
+    replace: "    const walCommitted = await this.#wal.cut().durable;",
   },
   {
     name: "advance-over-recovered",

@@ -91,8 +91,7 @@ test("a payload of uploadSizeBytes is cut without waiting for the interval", asy
     await settleTurns(world.clock, 3);
   }
   await settleTurns(world.clock);
-  expect(world.metadata.commits).toHaveLength(1);
-  expect(world.metadata.commits[0]?.ranges).toHaveLength(2);
+  expect(world.metadata.commits.map(({ ranges }) => ranges.map(({ stream }) => stream))).toEqual([[STREAM_A], [STREAM_B]]);
   expect(a.committedEndOffset).toBe(8);
 });
 

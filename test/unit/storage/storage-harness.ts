@@ -93,10 +93,24 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
   }
 
   async commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]> {
-    if (this.isCommitting) throw new Error("two commits at a time");
+    if (this.isCommitting) throw new Error("a commit was sent while those of an earlier turn were not answered");
+    this.slot ??= { commits: [], outcomes: this.writeSlot() };
+    const at = this.slot.commits.push(commit) - 1;
+    return (await this.slot.outcomes)[at]!;
+  }
+
+  /** The commits of one turn. */
+  private slot: { readonly commits: ObjectCommit[]; readonly outcomes: Promise<RangeOutcome[][]> } | undefined;
+  slotCount = 0;
+
+  private async writeSlot(): Promise<RangeOutcome[][]> {
+    await Promise.resolve();
+    const { commits } = this.slot!;
+    this.slot = undefined;
+    this.slotCount += 1;
     this.isCommitting = true;
     if (this.maxCommitMs > 0) await this.clock.sleep(this.random.nextFloat() * this.maxCommitMs);
-    const outcomes = this.apply(commit);
+    const outcomes = commits.map((commit) => this.apply(commit));
     if (this.maxAnswerMs > 0) await this.clock.sleep(this.random.nextFloat() * this.maxAnswerMs);
     this.isCommitting = false;
     return outcomes;

@@ -35,7 +35,7 @@ test("small ranges that are merged soon are merged first, unless they are few", 
   const [few, many] = [rangesOf(...Array(16).fill(0)), rangesOf(...Array(100).fill(0))];
   expect(leaveToMerging(few, 0, () => true)).toBe(few);
   expect(leaveToMerging(many, 0, () => false)).toBe(many);
-  expect(leaveToMerging(many, 0, (objectKey) => Number(objectKey.split("/")[1]) >= 40)).toHaveLength(40);
+  expect(leaveToMerging(many, 0, ({ objectKey }) => Number(objectKey.split("/")[1]) >= 40)).toHaveLength(40);
   // Compacted before: read with the rest, whatever they are.
   expect(leaveToMerging(many, 900, () => true)).toBe(many);
   const large = many.map((range) => ({ ...range, sizeBytes: 1 << 20 }));

@@ -23,7 +23,7 @@ import {
 } from "../storage-harness.ts";
 
 const UNLIMITED: MergeLimits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, border: 0 };
-const RATE = 1e9;
+const RATE = 1e8;
 /** The batches of these tests have no records in them. */
 const keepBatch = (batch: Uint8Array): Uint8Array => batch;
 
@@ -201,11 +201,11 @@ test("little is read for nothing, and a merge's memory is charged with its input
 
 test.each([
   [1, 4],
-  [100, 4],
-  [400, 16],
-  [10_000, 32],
+  [100, 6],
+  [400, 25],
+  [10_000, 96],
 ])("with a limit of %d MiB/s, a pass reads %d pieces at once", async (mebibytes, atOnce) => {
-  const { world, written } = await writeObjects(50, 3, () => 40);
+  const { world, written } = await writeObjects(130, 3, () => 40);
   const { store } = world;
   const get = store.get.bind(store);
   let [running, most] = [0, 0];
@@ -250,4 +250,69 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     await drive(world.clock, rewriter.scan(id, world.metadata.getRanges(id), note, new AbortController().signal));
     expect(seen).toHaveLength(fork.batches.length);
   }
+});
+
+test("a page is never an input, and is a large neighbour; small ranges between large ones are final when they are merged", async () => {
+  const { world, written, merge } = await writeObjects(40, 3, () => 40);
+  const [{ id } = written[0]!] = written;
+  const { ranges } = world.metadata.get(id);
+  const page = { depth: 1, hash: "", hasYielded: false };
+  for (const at of [3, 9]) ranges[at] = { ...ranges[at]!, objectKey: `data/page-${at}`, page };
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const listFinal = () => world.metadata.getRanges(id).map((range) => merger.isFinal(id, range));
+  expect(listFinal().flatMap((isFinal, at) => (isFinal ? [at] : []))).toEqual([3, 9]);
+  await merge();
+  for (const { objectKey } of ranges.filter((range) => range.page === undefined))
+    await drive(world.clock, merger.readIndex(objectKey, new AbortController().signal));
+  expect(listFinal()).toEqual([false, true, true, true, false]);
+  expect(world.logger.names()).not.toContain("merge.damaged");
+});
+
+test("the next pack is read while the objects of one are written side by side, and two packs are never written at once", async () => {
+  const { world, written } = await writeObjects(30, 12, () => 500);
+  const { store, clock } = world;
+  const [get, createOnce] = [store.get.bind(store), store.createOnce.bind(store)];
+  let [writing, writingBytes, mostWriting, mostBytes, overlaps] = [0, 0, 0, 0, 0];
+  store.get = (key, range, options) => {
+    if (writing > 0) overlaps++;
+    return get(key, range, options);
+  };
+  store.createOnce = async (key, bytes, options) => {
+    mostWriting = Math.max(mostWriting, ++writing);
+    writingBytes += bytes.length;
+    mostBytes = Math.max(mostBytes, writingBytes);
+    await clock.sleep(100);
+    writing--;
+    writingBytes -= bytes.length;
+    return createOnce(key, bytes, options);
+  };
+  const merger = world.storage.createMerger(world.metadata, new Pacer(clock, 2e9), keepBatch);
+  const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
+  const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
+  const { outputCount } = await drive(clock, merge());
+  expect(objectsOf(world).size).toBe(outputCount);
+  expect([overlaps > 0, mostWriting > 2, mostBytes < 1.1 * 64 * 1024]).toEqual([true, true, true]);
+  await expectReadable(world, written);
+});
+
+test("if one object of a pack is not written, the others are committed before the pass rejects", async () => {
+  const { world, written } = await writeObjects(30, 4, () => 300);
+  const createOnce = world.store.createOnce.bind(world.store);
+  const stop = new AbortController();
+  const created: string[] = [];
+  world.store.createOnce = async (key, bytes) => {
+    if (created.length < 2) {
+      created.push(key);
+      return createOnce(key, bytes);
+    }
+    await world.clock.sleep(100);
+    stop.abort(new Error("stopped"));
+    throw stop.signal.reason;
+  };
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
+  const merge = async () => merger.merge(streams, await merger.findInputs(streams), stop.signal);
+  await expect(drive(world.clock, merge())).rejects.toThrow("stopped");
+  expect([...objectsOf(world)].filter(isMergedKey).sort()).toEqual(created.sort());
+  expect([created.length, world.storage.heldBytes]).toEqual([2, 0]);
 });

@@ -1,7 +1,7 @@
 /** Merging in tiers over years of hourly ranges: how many ranges stay, and how often a byte is written again. */
 import { expect, test } from "bun:test";
-import type { MergeLimits } from "../../../../src/storage/merge/merge-plan.ts";
-import { planTiers, sizeOf } from "../../../../src/storage/merge/tier-plan.ts";
+import { type MergeLimits, sizeOf } from "../../../../src/storage/merge/merge-plan.ts";
+import { planTiers } from "../../../../src/storage/merge/tier-plan.ts";
 import type { CommittedRange } from "../../../../src/storage/ports.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
@@ -10,6 +10,8 @@ const OBJECT_BYTES = 64 * 1024 * 1024;
 const UNLIMITED: MergeLimits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, border: 0 };
 /** So many uploads may wait for their first merge. */
 const UPLOAD_RANGES = 360;
+
+const isLarge = ({ sizeBytes }: CommittedRange): boolean => sizeBytes >= OBJECT_BYTES / 8;
 
 interface Life {
   readonly hours: number;
@@ -21,7 +23,7 @@ interface Life {
 /** A range an hour, whose offset is the hour. Checks the limit on ranges after each. */
 function live({ hours, sizeOf: sizeAt, timeOf = (hour) => hour * HOUR_MS, limits = UNLIMITED }: Life) {
   const ranges: CommittedRange[] = [];
-  const options = { limits, objectBytes: OBJECT_BYTES, isPending: () => false, canCopy: () => true };
+  const options = { limits, objectBytes: OBJECT_BYTES, isLarge, isPending: () => false, canCopy: () => true };
   let copiedBytes = 0;
   for (let hour = 0; hour < hours; hour++) {
     const added = { baseOffset: hour, endOffset: hour + 1, maxTimestampMs: timeOf(hour), sizeBytes: sizeAt(hour) };
@@ -32,7 +34,8 @@ function live({ hours, sizeOf: sizeAt, timeOf = (hour) => hour * HOUR_MS, limits
       ranges.splice(ranges.indexOf(run[0]!), run.length, joined);
       copiedBytes += joined.sizeBytes;
     }
-    if (ranges.length + UPLOAD_RANGES > 1_000 + sizeOf(ranges) / OBJECT_BYTES) throw new Error(`${ranges.length} ranges in hour ${hour}`);
+    if (ranges.length + UPLOAD_RANGES > 1_000 + 2 * ranges.filter(isLarge).length)
+      throw new Error(`${ranges.length} ranges in hour ${hour}`);
   }
   return { ranges, copies: copiedBytes / sizeOf(ranges) };
 }
@@ -46,6 +49,12 @@ test("a year of tiny ranges leaves a few dozen, and each byte is copied once for
 test("larger ranges are left alone while they are few, and copied once after that", () => {
   expect(live({ hours: 600, sizeOf: () => 3_600_000 }).copies).toBe(0);
   expect(live({ hours: 2_000, sizeOf: () => 3_600_000 }).copies).toBeLessThan(1);
+});
+
+test("large ranges are never copied, and do not make the small ones between them give up their limits", () => {
+  expect(live({ hours: 2_000, sizeOf: () => OBJECT_BYTES / 8 }).copies).toBe(0);
+  const limits = { ...UNLIMITED, maxSpanMs: 1 };
+  expect(live({ hours: 1_400, sizeOf: (hour) => (hour < 500 || hour % 2 === 0 ? 1e6 : OBJECT_BYTES / 8), limits }).copies).toBe(0);
 });
 
 test("ranges of any sizes stay within the limit", () => {

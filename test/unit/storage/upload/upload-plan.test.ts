@@ -4,7 +4,7 @@ import { INDEX_MAX_BYTES } from "../../../../src/storage/segment/segment-format.
 import { indexBytes } from "../../../../src/storage/segment/segment-writer.ts";
 import { StreamLog } from "../../../../src/storage/stream/stream-log.ts";
 import type { Lsn } from "../../../../src/storage/types.ts";
-import { type CutRun, planParts } from "../../../../src/storage/upload/upload-plan.ts";
+import { type CutRun, planDividedParts, planParts } from "../../../../src/storage/upload/upload-plan.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { TOPIC_A } from "../storage-harness.ts";
 
@@ -22,7 +22,7 @@ function makeRun(random: SeededRandom, partition: number, batches: number, maxLe
     bytes += length;
   }
   const checkpoint = random.chance(50) ? new Uint8Array(10) : undefined;
-  return { run: { log, firstSequence: 0, endSequence: batches, baseOffset: base, endOffset: next, checkpoint }, bytes };
+  return { run: { log, firstSequence: 0, endSequence: batches, baseOffset: base, endOffset: next, sizeBytes: bytes, checkpoint }, bytes };
 }
 
 test("random cuts are divided without a gap, within bounds, checkpoints at the end", () => {
@@ -70,6 +70,25 @@ test("random cuts are divided without a gap, within bounds, checkpoints at the e
       expect(sequence).toBe(run.endSequence);
       expect(pieces.reduce((sum, piece) => sum + piece.sizeBytes, 0)).toBe(bytes);
       expect(pieces.map((piece) => piece.checkpoint)).toEqual([...pieces.slice(1).map(() => undefined), run.checkpoint]);
+    }
+  }
+});
+
+test("a divided cut has every byte once; a large run is alone in its objects, and none of its ranges is small", () => {
+  for (let seed = 0; seed < 100; seed += 1) {
+    const random = new SeededRandom(seed);
+    const runs = Array.from(
+      { length: 1 + random.nextInt(8) },
+      (_, i) => makeRun(random, i, 1 + random.nextInt(2 ** random.nextInt(10)), 500).run,
+    );
+    const parts = planDividedParts(runs, 16_000, 2_000);
+    for (const { log, sizeBytes } of runs) {
+      const own = parts.filter((part) => part.runs.some((run) => run.log === log));
+      const sizes = own.map((part) => part.runs.find((run) => run.log === log)!.sizeBytes);
+      expect(sizes.reduce((sum, size) => sum + size, 0)).toBe(sizeBytes);
+      if (sizeBytes < 2_000) continue;
+      expect(own.every((part) => part.runs.length === 1)).toBe(true);
+      for (const size of sizes) expect(size).toBeWithin(2_000, 32_001);
     }
   }
 });

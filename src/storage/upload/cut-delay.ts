@@ -1,0 +1,49 @@
+/**
+ * Whether a cut that is due by size waits, so that its ranges become large and are written only once (decision 0028). Pure.
+ *
+ * The WAL is reused in order. So a partition's range can only grow if the whole cut does, and all partitions wait together.
+ */
+import type { StreamLog } from "../stream/stream-log.ts";
+
+/** What bounds the WAL's bytes between two cuts. */
+export interface CutRoom {
+  readonly maxBytes: number;
+  /** An upload reads what has left the ring from the device, in small pieces. */
+  readonly ringBytes: number;
+}
+
+export interface DueCut {
+  readonly logs: readonly Pick<StreamLog, "dirtyBytes">[];
+  /** Of the WAL since the last cut. */
+  readonly walBytes: number;
+  /** Of its oldest record. */
+  readonly ageMs: number;
+}
+
+export interface CutLimits {
+  readonly room: CutRoom;
+  readonly intervalMs: number;
+  readonly largeBytes: number;
+}
+
+/** The ring also needs room for what arrives during the upload, which takes about this long. */
+const UPLOAD_MS = 1_000;
+/** Ranges of twice the least size halve the PUTs. */
+const GOAL_SHARE = 2;
+/** So small a part of the bytes is not worth a longer tail. */
+const MIN_GAIN_SHARE = 1 / 16;
+
+/** The cut may have about `largeBytes` more when this is asked again. */
+export function shouldDelayCut({ logs, walBytes, ageMs }: DueCut, { room, intervalMs, largeBytes }: CutLimits): boolean {
+  const bytesPerMs = walBytes / Math.max(ageMs, 1);
+  const maxBytes = Math.min(room.maxBytes, room.ringBytes - bytesPerMs * UPLOAD_MS);
+  if (walBytes + largeBytes > maxBytes) return false;
+  const growth = Math.min(maxBytes / walBytes, intervalMs / Math.max(ageMs, 1));
+  let totalBytes = 0;
+  let gainBytes = 0;
+  for (const { dirtyBytes } of logs) {
+    totalBytes += dirtyBytes;
+    if (dirtyBytes < GOAL_SHARE * largeBytes && dirtyBytes * growth >= largeBytes) gainBytes += dirtyBytes;
+  }
+  return gainBytes > MIN_GAIN_SHARE * totalBytes;
+}
