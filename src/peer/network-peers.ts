@@ -23,6 +23,7 @@ import { PeerMetrics } from "./peer-metrics.ts";
 import { type PeerNetwork, type PeerPlace, type PeerState, type StreamHandler, unreachable } from "./peer-network.ts";
 import { PeerStreams } from "./peer-streams.ts";
 import type { PeerTransport } from "./peer-transport.ts";
+import { isPingDue, orderPeers } from "./ping-plan.ts";
 
 /** Connections whose certificate is not known yet. More are refused. */
 const STRANGERS_MAX = 64;
@@ -31,6 +32,8 @@ const MEET_MS = 8000;
 const FORMER_MAX = 32;
 /** For the metadata log, before a peer is called lost. */
 const LEARN_MS = 250;
+/** After another broker's alert, all peers are pinged for so long. */
+const ALERT_TICKS = 2;
 
 /** What a world supplies. */
 export interface NetworkPeersParts {
@@ -68,24 +71,29 @@ export class NetworkPeers implements PeerNetwork {
   private isClosed = false;
   isDraining = false;
   #isCutOff = (): boolean => false;
+  /** Node ids of the links. */
+  #pingOrder: readonly number[] = [];
+  #tick = 0;
+  #alertEndTick = 0;
 
   /** Listens from now on. Throws a Trouble of `Transport.listen`. */
   constructor(options: NetworkPeersOptions) {
     this.options = options;
     const { transport, listen, advertisedHost } = options;
     this.streams = new PeerStreams(transport);
-    this.loop = new LoopWatch(options.clock, (delayMs) => {
-      for (const link of [...this.links.values()]) link.ping(delayMs);
-    });
+    this.loop = new LoopWatch(options.clock, (delayMs) => this.#ping(delayMs));
     this.metrics = new PeerMetrics(
       options.metrics,
       () => new Map(Array.from(this.links, ([nodeId, link]) => [nodeId, link.getState(this.loop.overdueMs)])),
     );
-    this.handle(PING, async () => ({
-      loopDelayMs: this.loop.delayMs,
-      ...(this.#isCutOff() ? { isCutOff: true as const } : {}),
-      ...(this.isDraining ? { isDraining: true as const } : {}),
-    }));
+    this.handle(PING, async (_from, pulse) => {
+      if (pulse?.isAlert === true) this.#alertEndTick = this.#tick + ALERT_TICKS;
+      return {
+        loopDelayMs: this.loop.delayMs,
+        ...(this.#isCutOff() ? { isCutOff: true as const } : {}),
+        ...(this.isDraining ? { isDraining: true as const } : {}),
+      };
+    });
     this.listener = transport.listen(listen, {
       accept: (connection, fingerprint) => this.accept(connection, fingerprint),
       refused: (remoteAddress, reason) => this.refuse(remoteAddress, reason),
@@ -109,7 +117,20 @@ export class NetworkPeers implements PeerNetwork {
       this.streams.closeAll(nodeId);
     }
     for (const [nodeId, place] of wanted) if (!this.links.has(nodeId)) this.links.set(nodeId, new PeerLink(place, this.linkParts));
+    this.#pingOrder = orderPeers(this.options.nodeId, this.links.keys());
     this.loop.run(this.links.size > 0);
+  }
+
+  /** Only a broker that misses an answer itself sends an alert, so alerts end with their cause. */
+  #ping(delayMs: number): void {
+    const links = this.#pingOrder.map((nodeId) => this.links.get(nodeId)!).filter((link) => link.isConnected);
+    const isAlert = links.some((link) => link.owesPing);
+    const isAll = ++this.#tick <= this.#alertEndTick || isAlert;
+    const streaming = this.streams.listPeers();
+    for (const [place, link] of links.entries()) {
+      const isInUse = link.hasOpenRequests || streaming.has(link.place.nodeId);
+      if (isAll || isInUse || isPingDue(place, links.length, this.#tick)) link.ping(delayMs, isAlert);
+    }
   }
 
   async request<Request, Reply>(

@@ -48,6 +48,11 @@ export interface Pulse {
   readonly loopDelayMs: number;
 }
 
+export interface Ping extends Pulse {
+  /** The sender misses the answer of some peer. The receiver pings all of its own (`ping-plan.ts`). */
+  readonly isAlert?: true;
+}
+
 export interface PulseAnswer extends Pulse {
   /** The sender cannot reach the object store, or yields because it alone cannot write there. */
   readonly isCutOff?: true;
@@ -56,4 +61,4 @@ export interface PulseAnswer extends Pulse {
 }
 
 /** The network answers this call itself. */
-export const PING = peerCall<Pulse, PulseAnswer>("ping");
+export const PING = peerCall<Ping, PulseAnswer>("ping");

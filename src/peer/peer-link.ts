@@ -72,10 +72,22 @@ export class PeerLink {
     this.connect();
   }
 
+  get isConnected(): boolean {
+    return this.state === "connected";
+  }
+
+  get owesPing(): boolean {
+    return this.pingedAtMs !== undefined;
+  }
+
+  get hasOpenRequests(): boolean {
+    return this.open.size > 0;
+  }
+
   /** `overdueMs`: how late our own event loop is since the last `ping`. */
   getState(overdueMs: number): PeerState {
     const silentMs = this.pingedAtMs === undefined ? 0 : this.parts.clock.monotonicMs() - this.pingedAtMs - overdueMs;
-    return { isConnected: this.state === "connected", silentMs: Math.max(0, silentMs), ...this.#pulse };
+    return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), ...this.#pulse };
   }
 
   request<Request, Reply>(kind: PeerCall<Request, Reply>, body: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
@@ -100,7 +112,7 @@ export class PeerLink {
   }
 
   /** `ownDelayMs`: how late our own event loop is. Answers may lie unread for as long, so that time is not the peer's silence. */
-  ping(ownDelayMs: number): void {
+  ping(ownDelayMs: number, isAlert: boolean): void {
     if (this.state !== "connected") return;
     const nowMs = this.parts.clock.monotonicMs();
     if (this.pingedAtMs !== undefined) {
@@ -120,7 +132,7 @@ export class PeerLink {
       };
     };
     // Its deadline is later than the end of the connection.
-    this.request(PING, { loopDelayMs: ownDelayMs }, 2 * SILENCE_MAX_MS).then(answered, () => {});
+    this.request(PING, { loopDelayMs: ownDelayMs, ...(isAlert ? { isAlert } : {}) }, 2 * SILENCE_MAX_MS).then(answered, () => {});
   }
 
   close(reason: string): void {

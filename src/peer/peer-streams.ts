@@ -52,6 +52,11 @@ export class PeerStreams {
     return this.#watch(stream, handler(nodeId, connection));
   }
 
+  /** Node ids of the peers with a stream. */
+  listPeers(): ReadonlySet<number> {
+    return new Set(Array.from(this.#streams, ({ nodeId }) => nodeId));
+  }
+
   closeAll(nodeId: number): void {
     for (const stream of [...this.#streams]) {
       if (stream.nodeId !== nodeId) continue;
