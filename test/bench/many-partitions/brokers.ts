@@ -13,6 +13,11 @@ import { readCpuSeconds, readResidentBytes } from "../process-usage.ts";
 const SETTLE_MS = 15_000;
 const POLL_MS = 50;
 
+export interface ManyBrokersOptions {
+  readonly walSize: string;
+  readonly say: (line: string) => void;
+}
+
 export class ManyBrokers implements AsyncDisposable {
   /** Of the Kafka listeners, by node id. */
   readonly ports: readonly number[];
@@ -23,18 +28,26 @@ export class ManyBrokers implements AsyncDisposable {
   readonly #profiles: string | undefined;
   readonly #processes: WeirProcess[] = [];
   readonly #said = new Set<string>();
+  readonly #options: ManyBrokersOptions;
 
-  private constructor(count: number, store: WeirStore, folder: string, profiles: string | undefined) {
+  private constructor(count: number, store: WeirStore, folder: string, profiles: string | undefined, options: ManyBrokersOptions) {
     const ports = getFreePorts(2 * count);
     this.ports = ports.slice(0, count);
     this.#httpPorts = ports.slice(count);
     this.#store = store;
     this.#folder = folder;
     this.#profiles = profiles;
+    this.#options = options;
   }
 
-  static async start(count: number, store: StoreKind, folder: string, profiles?: string): Promise<ManyBrokers> {
-    const cluster = new ManyBrokers(count, await startStore(store, folder), folder, profiles);
+  static async start(
+    count: number,
+    store: StoreKind,
+    folder: string,
+    profiles?: string,
+    options: ManyBrokersOptions = { walSize: "1GiB", say: console.log },
+  ): Promise<ManyBrokers> {
+    const cluster = new ManyBrokers(count, await startStore(store, folder), folder, profiles, options);
     try {
       for (let nodeId = 1; nodeId <= count; nodeId++) await cluster.restart(nodeId);
     } catch (error) {
@@ -45,14 +58,14 @@ export class ManyBrokers implements AsyncDisposable {
   }
 
   say(line: string): void {
-    console.log(line);
+    this.#options.say(line);
   }
 
   async restart(nodeId: number): Promise<void> {
     const startedMs = performance.now();
     const settings: Record<string, string> = {
       "node.id": `${nodeId}`,
-      wal: `file:${join(this.#folder, `wal-${nodeId}`)}?size=1GiB`,
+      wal: `file:${join(this.#folder, `wal-${nodeId}`)}?size=${this.#options.walSize}`,
       "object.store": this.#store.setting,
     };
     if (this.ports.length > 1) settings["cluster.brokers"] = "many";
@@ -127,10 +140,18 @@ export class ManyBrokers implements AsyncDisposable {
     await this.#processes[nodeId - 1]!.waitForLog("balance.taken", 300_000);
   }
 
+  get pids(): readonly number[] {
+    return this.#processes.map(({ pid }) => pid);
+  }
+
+  /** The lines of all living brokers. */
+  readLog(): readonly string[] {
+    return this.#processes.flatMap((weir) => (weir.hasExited ? [] : weir.log().split("\n")));
+  }
+
   /** Lines of living brokers that match and were not printed yet. */
   sayLog(pattern: RegExp): void {
-    const lines = this.#processes.flatMap((weir) => (weir.hasExited ? [] : weir.log().split("\n")));
-    for (const line of lines) {
+    for (const line of this.readLog()) {
       if (!pattern.test(line) || this.#said.has(line)) continue;
       this.#said.add(line);
       this.say(`  ${line}`);
