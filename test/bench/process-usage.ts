@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** USER_HZ, which Linux fixes at 100 for what it tells programs. */
 const TICKS_PER_SECOND = 100;
+const CLOCK_THREAD_CPUTIME_ID = 3;
 
 const libc = dlopen("libc.so.6", { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } });
 
@@ -12,6 +13,13 @@ export function readCpuSeconds(pid: number): number {
   const time = new BigInt64Array(2);
   // The id that clock_getcpuclockid(3) gives.
   if (libc.symbols.clock_gettime((~pid << 3) | 2, time) !== 0) throw new Error(`no CPU time for process ${pid}`);
+  return Number(time[0]) + Number(time[1]) / 1e9;
+}
+
+/** Of the calling thread. */
+export function readThreadCpuSeconds(): number {
+  const time = new BigInt64Array(2);
+  if (libc.symbols.clock_gettime(CLOCK_THREAD_CPUTIME_ID, time) !== 0) throw new Error("no CPU time for this thread");
   return Number(time[0]) + Number(time[1]) / 1e9;
 }
 

@@ -1,0 +1,152 @@
+/** What one broker asks of the controller, without records and objects: it uploads, merges, pages out, and applies retention. */
+import type { Change, Request } from "../../../src/controller/changes.ts";
+import type { ClusterImage } from "../../../src/metadata/image.ts";
+import { depthOf, hashMembers, type PageMember } from "../../../src/metadata/pages/page-members.ts";
+import type { RangeEntry } from "../../../src/metadata/range-run.ts";
+import type { CommitRange } from "../../../src/storage/ports.ts";
+import type { StreamId } from "../../../src/storage/types.ts";
+import { isMergedKey, mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
+import { findPagedRun, OBJECT_BYTES, type Plan, RECORD_BYTES, START_MS } from "./plan.ts";
+
+/** Merging reads and writes seven times the rate of uploads at most. */
+const MERGE_SPEED = 3.5;
+const RETENTION_MS = 300_000;
+const PAGE_MEMBER_BYTES = 110;
+
+export type Commit = Extract<Change, { kind: "commit-object" }>;
+
+export class ModelBroker {
+  readonly nodeId: number;
+  readonly walId: string;
+  readonly streams: StreamId[] = [];
+  /** By key: the lists of the pages that retention will reach. */
+  readonly pages = new Map<string, readonly PageMember[]>();
+  /** Where the next cut of each stream begins. */
+  readonly endOffsets: number[] = [];
+  readonly #plan: Plan;
+  readonly #uploads: Commit[] = [];
+  /** Streams that may have something to page out or in. */
+  readonly #changed: StreamId[] = [];
+  #keyCount = 0;
+  #sequence = 0;
+  #lsn = 0;
+  #nextCutMs: number;
+  #nextRetentionMs: number;
+  #passMs: number;
+  #mergedCount = 0;
+
+  /** The brokers are spread evenly over each period. */
+  constructor(nodeId: number, plan: Plan) {
+    const phase = (nodeId - 0.5) / plan.brokerCount;
+    this.nodeId = nodeId;
+    this.walId = Buffer.alloc(16, nodeId).toString("base64url");
+    this.#plan = plan;
+    this.#passMs = START_MS - phase * plan.mergeMs;
+    this.#nextCutMs = this.#passMs - plan.mergeMs + (((nodeId * 37) % 100) / 100) * plan.cutMs;
+    this.#nextRetentionMs = plan.hasRetention ? START_MS + phase * RETENTION_MS : Number.POSITIVE_INFINITY;
+  }
+
+  /** As long as those of a broker that has run for a day. */
+  makeKey(): string {
+    const count = 1_000_000 + ++this.#keyCount;
+    const nonce = Bun.hash.xxHash64(`${this.nodeId}-${count}`).toString(16).padStart(16, "0");
+    return `data/${this.nodeId}-${this.walId.slice(0, 8)}-${String(count).padStart(10, "0")}-${nonce}`;
+  }
+
+  /** The objects of the cuts up to `nowMs`. */
+  takeUploads(nowMs: number): Commit[] {
+    this.#cut(nowMs);
+    return this.#uploads.splice(0);
+  }
+
+  /** The merges up to `nowMs`. Each is planned when the one before it has been applied. */
+  *merge(nowMs: number, getImage: () => Pick<ClusterImage, "getTopicOrHidden">): Generator<Change> {
+    const streamMs = this.#plan.mergeMs / MERGE_SPEED / this.streams.length;
+    while (this.#passMs + this.#mergedCount * streamMs <= nowMs) {
+      const stream = this.streams[this.#mergedCount++]!;
+      const inputs = listRanges(getImage(), stream).filter((range) => !isSettled(range) && range.maxTimestampMs <= this.#passMs);
+      if (this.#mergedCount === this.streams.length) [this.#mergedCount, this.#passMs] = [0, this.#passMs + this.#plan.mergeMs];
+      if (inputs.length === 0) continue;
+      this.#changed.push(stream);
+      yield this.#replace(stream, inputs, nowMs);
+    }
+  }
+
+  /** A broker has one request in flight, and commits one upload at a time. */
+  makeRequest(nowMs: number, image: ClusterImage, more: readonly Change[]): Request | undefined {
+    this.#cut(nowMs);
+    const changes = [...this.#uploads.splice(0, 1), ...more];
+    for (const stream of new Set(this.#changed.splice(0, 8))) changes.push(...this.#page(stream, listRanges(image, stream)));
+    changes.push(...this.merge(nowMs, () => image));
+    if (nowMs >= this.#nextRetentionMs) changes.push(this.#retain(image));
+    if (changes.length === 0) return undefined;
+    return { kind: "changes", nodeId: this.nodeId, brokerEpoch: 1, sequence: ++this.#sequence, changes };
+  }
+
+  #cut(nowMs: number): void {
+    const { cutMs, partitionBytesPerSecond } = this.#plan;
+    const sizeBytes = Math.round((partitionBytesPerSecond * cutMs) / 1000);
+    const isOneObject = sizeBytes * this.streams.length <= 2 * OBJECT_BYTES;
+    const perObject = isOneObject ? this.streams.length : Math.floor(OBJECT_BYTES / sizeBytes);
+    for (; this.#nextCutMs <= nowMs; this.#nextCutMs += cutMs) {
+      const ranges = this.streams.map((stream, at): CommitRange => {
+        const baseOffset = this.endOffsets[at]!;
+        const endOffset = baseOffset + Math.ceil(sizeBytes / RECORD_BYTES);
+        this.endOffsets[at] = endOffset;
+        return { stream, term: 0, baseOffset, endOffset, maxTimestampMs: Math.floor(this.#nextCutMs), sizeBytes, hasCheckpoint: true };
+      });
+      for (let at = 0; at < ranges.length; at += perObject) {
+        const part = ranges.slice(at, at + perObject);
+        const object = { objectKey: this.makeKey(), sizeBytes: part.length * sizeBytes, walId: this.walId };
+        const walCommitted = { lsn: ++this.#lsn, predecessorChecksum: 0, walEpoch: 0 };
+        this.#uploads.push({ kind: "commit-object", ...object, walCommitted, ranges: part });
+      }
+    }
+  }
+
+  #replace(stream: StreamId, inputs: readonly RangeEntry[], nowMs: number): Change {
+    const { endOffset, maxTimestampMs } = inputs.at(-1)!;
+    const sizeBytes = inputs.reduce((sum, range) => sum + range.sizeBytes, 0);
+    const objectKeys = inputs.map(({ object }) => object.key);
+    const range = { baseOffset: inputs[0]!.baseOffset, endOffset, maxTimestampMs, sizeBytes };
+    const replacements = [{ stream, ...range, objectKeys, checkpointKey: undefined }];
+    const objectKey = mergedKey(this.makeKey());
+    return { kind: "replace-ranges", objectKey, sizeBytes, walId: this.walId, replacedAtMs: Math.floor(nowMs), replacements };
+  }
+
+  #page(stream: StreamId, ranges: readonly RangeEntry[]): Change[] {
+    const first = ranges[0]!.object;
+    if (first.page !== undefined) {
+      const members = this.pages.get(first.key);
+      if (members === undefined) throw new Error("the model has pages for one pass of retention only");
+      this.#changed.push(stream);
+      return [{ kind: "page-in", objectKey: first.key, stream, members }];
+    }
+    const depths = ranges.filter(isSettled).map(({ object }) => depthOf(object));
+    const at = findPagedRun(depths, this.#plan);
+    if (at < 0) return [];
+    const run = ranges.slice(at, at + this.#plan.pageRanges);
+    const page = { objectKey: pageKey(this.makeKey()), sizeBytes: PAGE_MEMBER_BYTES * run.length, hash: hashMembers(run) };
+    this.#changed.push(stream);
+    return [{ kind: "page-out", ...page, stream, baseOffset: run[0]!.baseOffset, endOffset: run.at(-1)!.endOffset }];
+  }
+
+  /** Each partition loses its first range. */
+  #retain(image: ClusterImage): Change {
+    this.#nextRetentionMs += RETENTION_MS;
+    this.#changed.push(...this.streams);
+    const starts = this.streams.map(({ topicId, partition }) => {
+      const offset = image.getPartitionState(topicId, partition)!.ranges.get(0).endOffset;
+      return { topicId, partition, term: 0, offset, releaseBelow: 0 };
+    });
+    return { kind: "advance-log-starts", starts };
+  }
+}
+
+function listRanges(image: Pick<ClusterImage, "getTopicOrHidden">, { topicId, partition }: StreamId): RangeEntry[] {
+  return [...image.getTopicOrHidden(topicId)!.partitions[partition]!.ranges];
+}
+
+function isSettled({ object }: RangeEntry): boolean {
+  return object.page !== undefined || isMergedKey(object.key);
+}
