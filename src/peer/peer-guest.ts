@@ -6,7 +6,7 @@ import type { PeerHandler } from "./peer-call.ts";
 import type { PeerChannel } from "./peer-channel.ts";
 
 const HELLO_MS = 5000;
-/** It pings at least every two seconds. Silent for so long, its connection is dead. */
+/** It pings at least every four seconds. Silent for so long, its connection is dead. */
 const SILENCE_MAX_MS = 30_000;
 /** More requests wait in the connection. */
 const SERVED_AT_ONCE_MAX = 256;

@@ -150,7 +150,7 @@ const shareVersion = { stateEpoch: 2, createdMs: 1_700_000_000_000 };
 const shareChange = { startOffset: 5, ranges: [7, 2, 2, 1] };
 
 export const CALL_SAMPLES: readonly CallSample[] = [
-  asked(PING, { loopDelayMs: 3 }, { loopDelayMs: 5, isCutOff: true, isDraining: true }),
+  asked(PING, { loopDelayMs: 3, isAlert: true }, { loopDelayMs: 5, isCutOff: true, isDraining: true }),
   told(NUDGE, copy),
   asked(
     CONTROLLER,

@@ -17,14 +17,14 @@ test("peers are ordered in a ring that begins above the own node id", () => {
   expect(orderPeers(7, [12, 1, 100, 3, 8])).toEqual([8, 12, 100, 1, 3]);
 });
 
-test("up to eight peers are pinged at every tick, and any peer within eight ticks", () => {
-  for (const count of [1, 3, 4, 8]) expect(upTo(count).every((place) => isPingDue(place, count, 5))).toBe(true);
-  for (const count of [9, 29, 500]) {
-    expect(upTo(count).every((place) => upTo(8).some((tick) => isPingDue(place, count, 11 + tick)))).toBe(true);
+test("up to six peers are pinged at every tick, and any peer within 16 ticks", () => {
+  for (const count of [1, 3, 6]) expect(upTo(count).every((place) => isPingDue(place, count, 5))).toBe(true);
+  for (const count of [7, 29, 500]) {
+    expect(upTo(count).every((place) => upTo(16).some((tick) => isPingDue(place, count, 11 + tick)))).toBe(true);
   }
 });
 
-test("an idle broker among 30 sends at most eight pings a tick on average, also after an alert", () => {
+test("an idle broker among 30 sends about four pings a tick, also after an alert", () => {
   const { sim, brokers } = startCluster(30);
   brokers[4]!.process.pause();
   sim.run(1000);
@@ -32,7 +32,7 @@ test("an idle broker among 30 sends at most eight pings a tick on average, also 
   sim.run(2000);
   using ping = spyOn(PeerLink.prototype, "ping");
   sim.run(3000);
-  expect(ping.mock.calls.length / brokers.length / 12).toBeWithin(4, 8.01);
+  expect(ping.mock.calls.length / brokers.length / 12).toBeWithin(3, 4.2);
 });
 
 test("all of 30 brokers notice a stopped one at most 500 ms after its watchers", () => {
