@@ -10,7 +10,7 @@ import type { PeerNetwork, PeerPlace } from "../peer/peer-network.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 export interface MembershipOptions {
-  readonly metadata: BrokerMetadata;
+  readonly metadata: Pick<BrokerMetadata, "image" | "newestSlot" | "onChange" | "reach" | "accept">;
   readonly peers: PeerNetwork;
   readonly nodeId: number;
   readonly logger: Logger;

@@ -9,6 +9,7 @@ import { ImageDraft } from "../../../src/metadata/image-draft.ts";
 import { ImageHash } from "../../../src/metadata/image-hash.ts";
 import { describePage } from "../../../src/metadata/pages/page-members.ts";
 import { type PageNote, type RangeEntry, RangeRun, type SegmentObject } from "../../../src/metadata/range-run.ts";
+import { settledCountRecord } from "../../../src/metadata/tables/settled-counts.ts";
 import { mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
 import { CLUSTER_ID, INCARNATION, uuid } from "../../unit/metadata/metadata-harness.ts";
 import type { ModelBroker } from "./model-broker.ts";
@@ -35,12 +36,14 @@ export function makeFirstDay(plan: Plan, brokers: readonly ModelBroker[]): Clust
 
 /** Each topic is spread over all brokers. */
 function makeCluster({ brokerCount, partitionsPerBroker, topicCount }: Plan, brokers: readonly ModelBroker[]): ClusterImage {
-  const draft = new ImageDraft(new ClusterImage(emptyParts(CLUSTER_ID)));
+  let draft = new ImageDraft(new ClusterImage(emptyParts(CLUSTER_ID)));
   draft.apply({ type: "controller-elected", nodeId: 1, epoch: 1, incarnation: INCARNATION });
   draft.apply({ type: "cluster-format", level: NEWEST_FORMAT });
   for (const { nodeId, walId } of brokers) {
     const listeners = [{ name: "PLAINTEXT", host: `broker-${nodeId}`, port: 9092, securityProtocol: "PLAINTEXT" }];
     draft.apply({ type: "broker-registered", nodeId, incarnation: INCARNATION, walId, rack: undefined, listeners });
+    draft.apply(settledCountRecord(draft, { brokerEpoch: draft.slot, walId }, 0));
+    draft = new ImageDraft(draft.done());
   }
   const partitionCount = (brokerCount * partitionsPerBroker) / topicCount;
   for (let topic = 0; topic < topicCount; topic++) {

@@ -3,18 +3,21 @@ import type { Change, Request } from "../../../src/controller/changes.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { depthOf, hashMembers, type PageMember } from "../../../src/metadata/pages/page-members.ts";
 import type { RangeEntry } from "../../../src/metadata/range-run.ts";
+import { isBelowSettled } from "../../../src/metadata/tables/settled-counts.ts";
 import type { CommitRange } from "../../../src/storage/ports.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
-import { isMergedKey, mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
+import { isMergedKey, keyPrefixAt, mergedKey, pageKey, toWalPart } from "../../../src/storage/upload/object-keys.ts";
 import { findPagedRun, OBJECT_BYTES, type Plan, RECORD_BYTES, START_MS } from "./plan.ts";
 
 /** Merging reads and writes seven times the rate of uploads at most. */
 const MERGE_SPEED = 3.5;
 const RETENTION_MS = 300_000;
+const SETTLE_MS = 5_000;
 const PAGE_MEMBER_BYTES = 110;
 
 export type Commit = Extract<Change, { kind: "commit-object" }>;
 
+/** Its epoch is its node id. */
 export class ModelBroker {
   readonly nodeId: number;
   readonly walId: string;
@@ -25,9 +28,13 @@ export class ModelBroker {
   readonly endOffsets: number[] = [];
   readonly #plan: Plan;
   readonly #uploads: Commit[] = [];
-  /** Streams that may have something to page out or in. */
-  readonly #changed: StreamId[] = [];
+  /** Streams that may have something to page out or in, once their newest object is below the settled count. */
+  readonly #changed: { readonly stream: StreamId; readonly keyCount: number }[] = [];
   #keyCount = 0;
+  #settledCount = 0;
+  /** Keys that were made before the last report are committed at the next one. */
+  #reportedKeyCount = 0;
+  #nextSettleMs: number;
   #sequence = 0;
   #lsn = 0;
   #nextCutMs: number;
@@ -43,14 +50,14 @@ export class ModelBroker {
     this.#plan = plan;
     this.#passMs = START_MS - phase * plan.mergeMs;
     this.#nextCutMs = this.#passMs - plan.mergeMs + (((nodeId * 37) % 100) / 100) * plan.cutMs;
+    this.#nextSettleMs = START_MS + phase * SETTLE_MS;
     this.#nextRetentionMs = plan.hasRetention ? START_MS + phase * RETENTION_MS : Number.POSITIVE_INFINITY;
   }
 
-  /** As long as those of a broker that has run for a day. */
   makeKey(): string {
-    const count = 1_000_000 + ++this.#keyCount;
+    const count = ++this.#keyCount;
     const nonce = Bun.hash.xxHash64(`${this.nodeId}-${count}`).toString(16).padStart(16, "0");
-    return `data/${this.nodeId}-${this.walId.slice(0, 8)}-${String(count).padStart(10, "0")}-${nonce}`;
+    return `${keyPrefixAt(this.nodeId, toWalPart(this.walId), count)}-${nonce}`;
   }
 
   /** The objects of the cuts up to `nowMs`. */
@@ -64,11 +71,12 @@ export class ModelBroker {
     const streamMs = this.#plan.mergeMs / MERGE_SPEED / this.streams.length;
     while (this.#passMs + this.#mergedCount * streamMs <= nowMs) {
       const stream = this.streams[this.#mergedCount++]!;
-      const inputs = listRanges(getImage(), stream).filter((range) => !isSettled(range) && range.maxTimestampMs <= this.#passMs);
+      const inputs = listRanges(getImage(), stream).filter((range) => !isLarge(range) && range.maxTimestampMs <= this.#passMs);
       if (this.#mergedCount === this.streams.length) [this.#mergedCount, this.#passMs] = [0, this.#passMs + this.#plan.mergeMs];
       if (inputs.length === 0) continue;
-      this.#changed.push(stream);
-      yield this.#replace(stream, inputs, nowMs);
+      const change = this.#replace(stream, inputs, nowMs);
+      if (nowMs > START_MS) this.#noteChanged(stream);
+      yield change;
     }
   }
 
@@ -76,11 +84,22 @@ export class ModelBroker {
   makeRequest(nowMs: number, image: ClusterImage, more: readonly Change[]): Request | undefined {
     this.#cut(nowMs);
     const changes = [...this.#uploads.splice(0, 1), ...more];
-    for (const stream of new Set(this.#changed.splice(0, 8))) changes.push(...this.#page(stream, listRanges(image, stream)));
+    const dueCount = this.#changed.slice(0, 8).filter(({ keyCount }) => keyCount < this.#settledCount).length;
+    for (const stream of new Set(this.#changed.splice(0, dueCount).map((each) => each.stream))) {
+      changes.push(...this.#page(stream, image));
+    }
     changes.push(...this.merge(nowMs, () => image));
     if (nowMs >= this.#nextRetentionMs) changes.push(this.#retain(image));
     if (changes.length === 0) return undefined;
-    return { kind: "changes", nodeId: this.nodeId, brokerEpoch: 1, sequence: ++this.#sequence, changes };
+    if (nowMs >= this.#nextSettleMs) {
+      [this.#settledCount, this.#reportedKeyCount, this.#nextSettleMs] = [this.#reportedKeyCount, this.#keyCount, nowMs + SETTLE_MS];
+      changes.push({ kind: "settle", count: this.#settledCount });
+    }
+    return { kind: "changes", nodeId: this.nodeId, brokerEpoch: this.nodeId, sequence: ++this.#sequence, changes };
+  }
+
+  #noteChanged(stream: StreamId): void {
+    this.#changed.push({ stream, keyCount: this.#keyCount });
   }
 
   #cut(nowMs: number): void {
@@ -114,27 +133,29 @@ export class ModelBroker {
     return { kind: "replace-ranges", objectKey, sizeBytes, walId: this.walId, replacedAtMs: Math.floor(nowMs), replacements };
   }
 
-  #page(stream: StreamId, ranges: readonly RangeEntry[]): Change[] {
+  #page(stream: StreamId, image: ClusterImage): Change[] {
+    const ranges = listRanges(image, stream);
     const first = ranges[0]!.object;
     if (first.page !== undefined) {
       const members = this.pages.get(first.key);
       if (members === undefined) throw new Error("the model has pages for one pass of retention only");
-      this.#changed.push(stream);
+      this.#noteChanged(stream);
       return [{ kind: "page-in", objectKey: first.key, stream, members }];
     }
-    const depths = ranges.filter(isSettled).map(({ object }) => depthOf(object));
+    const depths = ranges.filter(isLarge).map(({ object }) => depthOf(object));
     const at = findPagedRun(depths, this.#plan);
     if (at < 0) return [];
     const run = ranges.slice(at, at + this.#plan.pageRanges);
+    if (!run.every(({ object }) => isBelowSettled(image, object.key))) return [];
     const page = { objectKey: pageKey(this.makeKey()), sizeBytes: PAGE_MEMBER_BYTES * run.length, hash: hashMembers(run) };
-    this.#changed.push(stream);
+    this.#noteChanged(stream);
     return [{ kind: "page-out", ...page, stream, baseOffset: run[0]!.baseOffset, endOffset: run.at(-1)!.endOffset }];
   }
 
   /** Each partition loses its first range. */
   #retain(image: ClusterImage): Change {
     this.#nextRetentionMs += RETENTION_MS;
-    this.#changed.push(...this.streams);
+    for (const stream of this.streams) this.#noteChanged(stream);
     const starts = this.streams.map(({ topicId, partition }) => {
       const offset = image.getPartitionState(topicId, partition)!.ranges.get(0).endOffset;
       return { topicId, partition, term: 0, offset, releaseBelow: 0 };
@@ -147,6 +168,6 @@ function listRanges(image: Pick<ClusterImage, "getTopicOrHidden">, { topicId, pa
   return [...image.getTopicOrHidden(topicId)!.partitions[partition]!.ranges];
 }
 
-function isSettled({ object }: RangeEntry): boolean {
+function isLarge({ object }: RangeEntry): boolean {
   return object.page !== undefined || isMergedKey(object.key);
 }
