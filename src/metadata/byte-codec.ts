@@ -9,11 +9,14 @@ export class DamagedBytes extends Error {
 }
 
 const TWO_32 = 0x1_0000_0000;
+const MAX_INT32 = 0x7fff_ffff;
 const MAX_VARINT_BYTES = 8;
 const KEPT_VIEWS = 128;
 const UUID_TEXT = { alphabet: "base64url", omitPadding: true } as const;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
+const MAX_SHARED_STRINGS = 4_096;
+const sharedStrings = new Map<string, string>();
 
 export class ByteWriter {
   #bytes: Uint8Array;
@@ -79,7 +82,8 @@ export class ByteWriter {
     let rest = assertSafe(value, "varint");
     let at = this.#grow(MAX_VARINT_BYTES);
     const bytes = this.#bytes;
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80;
+    for (; rest > MAX_INT32; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest % 0x80) | 0x80;
+    for (rest |= 0; rest >= 0x80; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;
     bytes[at] = rest;
     this.#length = at + 1;
   }
@@ -91,6 +95,13 @@ export class ByteWriter {
   raw(bytes: Uint8Array): void {
     const at = this.#grow(bytes.length);
     this.#bytes.set(bytes, at);
+  }
+
+  /** As `raw`, for a few bytes, which are not worth a view. */
+  copy(source: Uint8Array, start: number, end: number): void {
+    let at = this.#grow(end - start);
+    const bytes = this.#bytes;
+    for (let index = start; index < end; index++) bytes[at++] = source[index]!;
   }
 
   bytes(bytes: Uint8Array): void {
@@ -107,14 +118,15 @@ export class ByteWriter {
     const { length } = value;
     if (length >= 0x80) return false;
     const at = this.#grow(1 + length);
-    this.#bytes[at] = length;
+    const bytes = this.#bytes;
+    bytes[at] = length;
     for (let index = 0; index < length; index++) {
       const code = value.charCodeAt(index);
       if (code >= 0x80) {
         this.#length = at;
         return false;
       }
-      this.#bytes[at + 1 + index] = code;
+      bytes[at + 1 + index] = code;
     }
     return true;
   }
@@ -156,6 +168,11 @@ export class ByteReader {
   readonly #view: DataView;
   readonly #end: number;
   #at: number;
+  /** The same bytes, for their texts. */
+  #buffer: Buffer | undefined;
+  /** The entities and ranges of a topic, which come one after another, all name it. */
+  #lastUuid = "";
+  #lastUuidAt = -1;
 
   constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
     this.#bytes = bytes;
@@ -230,16 +247,43 @@ export class ByteReader {
   }
 
   string(): string {
+    const length = this.count(1);
+    const start = this.#take(length);
+    const bytes = this.#bytes;
+    let allBits = 0;
+    for (let at = start; at < start + length; at++) allBits |= bytes[at]!;
+    if (allBits < 0x80) {
+      this.#buffer ??= Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+      return this.#buffer.toString("latin1", start, start + length);
+    }
     try {
-      return decoder.decode(this.bytes());
-    } catch (error) {
-      if (error instanceof DamagedBytes) throw error;
+      return decoder.decode(bytes.subarray(start, start + length));
+    } catch {
       throw new DamagedBytes("text is not UTF-8");
     }
   }
 
+  /** For a text that millions of entities have in common, such as the id of a WAL. It is in memory once. */
+  sharedString(): string {
+    const text = this.string();
+    if (sharedStrings.size >= MAX_SHARED_STRINGS) sharedStrings.clear();
+    return sharedStrings.getOrInsert(text, text);
+  }
+
   uuid(): string {
-    return this.raw(16).toBase64(UUID_TEXT);
+    const at = this.#take(16);
+    let isSame = this.#lastUuidAt >= 0;
+    for (let offset = 0; offset < 16 && isSame; offset += 4) {
+      isSame = this.#view.getInt32(at + offset) === this.#view.getInt32(this.#lastUuidAt + offset);
+    }
+    if (!isSame) this.#lastUuid = this.#bytes.subarray(at, at + 16).toBase64(UUID_TEXT);
+    this.#lastUuidAt = at;
+    return this.#lastUuid;
+  }
+
+  /** Writes what was read from `start` on. */
+  copyRead(start: number, writer: ByteWriter): void {
+    writer.copy(this.#bytes, start, this.#at);
   }
 
   expectEnd(): void {

@@ -100,6 +100,11 @@ export interface ImageView {
   getTopic(name: string): TopicView | undefined;
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
+  /**
+   * The partitions that records have changed, added or deleted since an earlier image, in rising order. A partition goes offline or online
+   * through its broker, which does not count. It is far cheaper than `getPartition` for each.
+   */
+  listChangedPartitions(before: ImageView, topicId: string): readonly number[];
   topics(): Iterable<TopicView>;
   hiddenTopics(): Iterable<HiddenTopic>;
   brokers(): readonly BrokerView[];

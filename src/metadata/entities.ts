@@ -87,6 +87,11 @@ export interface TopicState extends TopicView {
 
 export type HiddenFork = TopicState & { readonly hidden: HiddenState };
 
+/** With the uncleaned ones. */
+export function countRangesOf({ ranges, uncleaned }: PartitionState): number {
+  return uncleaned === undefined ? ranges.count : uncleaned.reduce((sum, step) => sum + step.ranges.length, ranges.count);
+}
+
 /** Below it, records are missing that a log which ends there would have. */
 export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
   return Math.max(compactedEndOffset, forkLimitOffset);
@@ -156,7 +161,7 @@ const OBJECT: Layout<ObjectState> = {
     w.varint(references);
   },
   read(r) {
-    const object = { number: r.varint(), key: r.string(), sizeBytes: r.varint(), nodeId: r.varint(), walId: r.string() };
+    const object = { number: r.varint(), key: r.string(), sizeBytes: r.varint(), nodeId: r.varint(), walId: r.sharedString() };
     return { object, references: r.varint() };
   },
 };
@@ -202,6 +207,14 @@ export function hashEntity<Value>({ kind, write }: Entity<Value>, value: Value):
   return Bun.hash.xxHash64(scratch.view());
 }
 
+/** As `hashEntity`, for the body that was read from `start` on. */
+export function hashRead(kind: number, reader: ByteReader, start: number): bigint {
+  scratch.clear();
+  scratch.u8(kind);
+  reader.copyRead(start, scratch);
+  return Bun.hash.xxHash64(scratch.view());
+}
+
 type FindObject = (objectNumber: number) => SegmentObject;
 
 function writePartition(w: ByteWriter, partition: PartitionState): void {
@@ -220,7 +233,7 @@ function writePartition(w: ByteWriter, partition: PartitionState): void {
 export function readPartition(r: ByteReader, findObject: FindObject): PartitionState {
   return {
     ownerNodeId: r.varint(),
-    ownerWalId: r.string(),
+    ownerWalId: r.sharedString(),
     term: r.varint(),
     logStartOffset: r.varint(),
     committedEndOffset: r.varint(),

@@ -2,6 +2,7 @@
 import { type Entity, hashEntity } from "./entities.ts";
 
 export class ImageHash {
+  /** It is cut to 64 bits when it is read. */
   #value: bigint;
 
   constructor(value: bigint) {
@@ -9,14 +10,12 @@ export class ImageHash {
   }
 
   get value(): bigint {
-    return this.#value;
+    return BigInt.asUintN(64, this.#value);
   }
 
   /** Undefined: there is no such entity. */
   replace<Value>(entity: Entity<Value>, before: NoInfer<Value> | undefined, after: NoInfer<Value> | undefined): void {
-    let value = this.#value;
-    if (before !== undefined) value -= hashEntity(entity, before);
-    if (after !== undefined) value += hashEntity(entity, after);
-    this.#value = BigInt.asUintN(64, value);
+    if (before !== undefined) this.#value -= hashEntity(entity, before);
+    if (after !== undefined) this.#value += hashEntity(entity, after);
   }
 }

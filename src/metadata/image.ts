@@ -42,6 +42,8 @@ export interface ImageParts {
   readonly topicIdsByName: CowMap<string>;
   /** Hidden forks, by their own id. They refer to objects like topics, and are no topics in any other way. */
   readonly hiddenById: CowMap<TopicState>;
+  /** Of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
+  readonly rangeCount: number;
   /** By object key. Without the members of pages. */
   readonly objects: CowMap<ObjectState>;
   /** Those of `objects` that nothing refers to. Derived, not hashed. */
@@ -67,6 +69,7 @@ export function emptyParts(clusterId: string): ImageParts {
     topicsById: CowMap.empty(),
     topicIdsByName: CowMap.empty(),
     hiddenById: CowMap.empty(),
+    rangeCount: 0,
     objects: CowMap.empty(),
     garbage: CowMap.empty(),
     partitionCounts: new Map(),
@@ -164,16 +167,18 @@ export class ClusterImage implements ImageView {
     yield* this.parts.hiddenById.values();
   }
 
-  /** With the uncleaned ones. Visits every partition. */
+  listChangedPartitions(before: ImageView, topicId: string): readonly number[] {
+    const now = this.parts.topicsById.get(topicId)?.partitions ?? [];
+    const earlier = (before as ClusterImage).parts.topicsById.get(topicId)?.partitions ?? [];
+    const changed: number[] = [];
+    const count = Math.max(now.length, earlier.length);
+    for (let index = 0; index < count; index++) if (now[index] !== earlier[index]) changed.push(index);
+    return changed;
+  }
+
+  /** With the uncleaned ones. */
   countRanges(): number {
-    let count = 0;
-    for (const { partitions } of this.topicsAndHidden()) {
-      for (const { ranges, uncleaned } of partitions) {
-        count += ranges.count;
-        for (const step of uncleaned ?? []) count += step.ranges.length;
-      }
-    }
-    return count;
+    return this.parts.rangeCount;
   }
 
   brokers(): readonly BrokerState[] {

@@ -21,6 +21,8 @@ export const U32: Layout<number> = { minBytes: 4, write: (w, value) => w.u32(val
 export const I64: Layout<number> = { minBytes: 8, write: (w, value) => w.i64(value), read: (r) => r.i64() };
 export const FLAG: Layout<boolean> = { minBytes: 1, write: (w, value) => w.boolean(value), read: (r) => r.boolean() };
 export const STRING: Layout<string> = { minBytes: 1, write: (w, value) => w.string(value), read: (r) => r.string() };
+/** As STRING, for one of a few values. */
+export const SHARED_STRING: Layout<string> = { ...STRING, read: (r) => r.sharedString() };
 export const BYTES: Layout<Uint8Array> = { minBytes: 1, write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
 export const UUID: Layout<string> = { minBytes: 16, write: (w, value) => w.uuid(value), read: (r) => r.uuid() };
 

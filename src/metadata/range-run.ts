@@ -45,29 +45,51 @@ export function cutRange(range: RangeEntry, offset: number): RangeEntry {
   return { ...range, endOffset: offset, sizeBytes: Math.ceil(range.sizeBytes * share) };
 }
 
+/** Base offset, end offset, greatest timestamp and size. */
+const NUMBERS_PER_RANGE = 4;
+
+/** A cluster has millions of ranges, so none of them is an object. */
 class Columns {
-  readonly bases: number[] = [];
-  readonly ends: number[] = [];
-  readonly timestamps: number[] = [];
-  readonly sizes: number[] = [];
-  readonly objects: SegmentObject[] = [];
+  readonly numbers: number[];
+  readonly objects: SegmentObject[];
+
+  constructor(numbers: number[] = [], objects: SegmentObject[] = []) {
+    this.numbers = numbers;
+    this.objects = objects;
+  }
+
+  get length(): number {
+    return this.objects.length;
+  }
 
   push(entry: RangeEntry): void {
-    this.bases.push(entry.baseOffset);
-    this.ends.push(entry.endOffset);
-    this.timestamps.push(entry.maxTimestampMs);
-    this.sizes.push(entry.sizeBytes);
+    this.numbers.push(entry.baseOffset, entry.endOffset, entry.maxTimestampMs, entry.sizeBytes);
     this.objects.push(entry.object);
   }
 
+  endAt(index: number): number {
+    return this.numbers[index * NUMBERS_PER_RANGE + 1]!;
+  }
+
   at(index: number): RangeEntry {
+    const { numbers } = this;
+    const at = index * NUMBERS_PER_RANGE;
     return {
-      baseOffset: this.bases[index]!,
-      endOffset: this.ends[index]!,
-      maxTimestampMs: this.timestamps[index]!,
-      sizeBytes: this.sizes[index]!,
+      baseOffset: numbers[at]!,
+      endOffset: numbers[at + 1]!,
+      maxTimestampMs: numbers[at + 2]!,
+      sizeBytes: numbers[at + 3]!,
       object: this.objects[index]!,
     };
+  }
+
+  /** A copy without unused room. */
+  slice(from: number, to: number): Columns {
+    return new Columns(this.numbers.slice(from * NUMBERS_PER_RANGE, to * NUMBERS_PER_RANGE), this.objects.slice(from, to));
+  }
+
+  concat(second: Columns, third: Columns): Columns {
+    return new Columns(this.numbers.concat(second.numbers, third.numbers), this.objects.concat(second.objects, third.objects));
   }
 }
 
@@ -90,7 +112,7 @@ export class RangeRun {
 
   /** Ranges in memory, with the dropped ones. */
   get heldCount(): number {
-    return this.#columns.bases.length;
+    return this.#columns.length;
   }
 
   get(index: number): RangeEntry {
@@ -110,27 +132,36 @@ export class RangeRun {
   append(entry: RangeEntry): RangeRun {
     if (!(entry.baseOffset < entry.endOffset)) throw new AssertionFailure(`empty range at ${entry.baseOffset}`);
     const last = this.#to - 1;
-    if (this.count > 0 && this.#columns.ends[last]! > entry.baseOffset)
+    if (this.count > 0 && this.#columns.endAt(last) > entry.baseOffset)
       throw new AssertionFailure(`range at ${entry.baseOffset} overlaps the one before`);
     // EMPTY is shared by all; a longer column means that another successor of this run exists.
-    const isShared = this.#columns.bases.length !== this.#to || this === RangeRun.EMPTY;
+    const isShared = this.#columns.length !== this.#to || this === RangeRun.EMPTY;
     const run: RangeRun = isShared ? this.#copy() : this;
     run.#columns.push(entry);
     return new RangeRun(run.#columns, run.#from, run.#to + 1);
   }
 
   #copy(): RangeRun {
-    const columns = new Columns();
-    for (const entry of this) columns.push(entry);
-    return new RangeRun(columns, 0, this.count);
+    return new RangeRun(this.#columns.slice(this.#from, this.#to), 0, this.count);
+  }
+
+  /** The same ranges in as little memory as they need. */
+  compact(): RangeRun {
+    return this.count === 0 ? RangeRun.EMPTY : this.#copy();
   }
 
   /** The ranges that make up exactly [baseOffset, endOffset); undefined when the borders of none lie there. */
   findExactly(baseOffset: number, endOffset: number): readonly RangeEntry[] | undefined {
     const from = this.#firstEndingAbove(baseOffset);
     const to = this.#firstEndingAbove(endOffset);
-    if (from === to || this.get(from).baseOffset !== baseOffset || this.get(to - 1).endOffset !== endOffset) return undefined;
-    return Array.from({ length: to - from }, (_, index) => this.get(from + index));
+    if (!this.#isExactly(from, to, baseOffset, endOffset)) return undefined;
+    const entries: RangeEntry[] = [];
+    for (let index = from; index < to; index++) entries.push(this.get(index));
+    return entries;
+  }
+
+  #isExactly(from: number, to: number, baseOffset: number, endOffset: number): boolean {
+    return from < to && this.get(from).baseOffset === baseOffset && this.get(to - 1).endOffset === endOffset;
   }
 
   /** With `entry` in the place of the ranges that make up exactly its offsets. */
@@ -140,15 +171,13 @@ export class RangeRun {
 
   /** With `entries` in the place of the ranges that make up exactly [baseOffset, endOffset). */
   splice(baseOffset: number, endOffset: number, entries: readonly RangeEntry[]): RangeRun {
-    const replaced = this.findExactly(baseOffset, endOffset);
-    assert(replaced !== undefined, `no ranges make up [${baseOffset}, ${endOffset})`);
-    const first = this.#firstEndingAbove(baseOffset);
-    const columns = new Columns();
-    for (let index = 0; index < this.count; index++) {
-      if (index === first) for (const entry of entries) columns.push(entry);
-      if (index < first || index >= first + replaced.length) columns.push(this.get(index));
-    }
-    return new RangeRun(columns, 0, columns.bases.length);
+    const from = this.#firstEndingAbove(baseOffset);
+    const to = this.#firstEndingAbove(endOffset);
+    assert(this.#isExactly(from, to, baseOffset, endOffset), "no ranges make up these offsets", baseOffset, endOffset);
+    const added = new Columns();
+    for (const entry of entries) added.push(entry);
+    const columns = this.#columns.slice(this.#from, this.#from + from).concat(added, this.#columns.slice(this.#from + to, this.#to));
+    return new RangeRun(columns, 0, columns.length);
   }
 
   /** Without the ranges that lie wholly below `offset`. */
@@ -177,6 +206,6 @@ export class RangeRun {
 
   /** Index of the first range with end > offset; `count` when none. */
   #firstEndingAbove(offset: number): number {
-    return findFirstIndex(this.#from, this.#to, (index) => this.#columns.ends[index]! > offset) - this.#from;
+    return findFirstIndex(this.#from, this.#to, (index) => this.#columns.endAt(index) > offset) - this.#from;
   }
 }

@@ -9,7 +9,21 @@
  * the image's hash covers it.
  */
 import { type ByteReader, ByteWriter, DamagedBytes } from "./byte-codec.ts";
-import { BYTES, type Fields, FLAG, I64, type Layout, list, optional, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
+import {
+  BYTES,
+  type Fields,
+  FLAG,
+  I64,
+  type Layout,
+  list,
+  optional,
+  SHARED_STRING,
+  STRING,
+  struct,
+  UUID,
+  VARINT,
+  type ValueOf,
+} from "./layout.ts";
 import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
 import { COMMITTED_RANGE, CONFIGS, HIDDEN, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { ACCUSATION, CUSTODIAN, SIDE } from "./takeovers/takeover-state.ts";
@@ -37,7 +51,7 @@ const TAKEOVER_RECORDS = {
   "wal-removed": record(34, { walId: STRING }),
 };
 
-const WRITTEN_PAGE = { objectKey: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: STRING, note: PAGE_NOTE };
+const WRITTEN_PAGE = { objectKey: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: SHARED_STRING, note: PAGE_NOTE };
 const SHARED_PARTITION = { topicIds: list(UUID), partition: VARINT };
 
 /** They move objects between the image and pages (`pages/README.md`). */
@@ -72,7 +86,7 @@ const RECORDS = {
     objectKey: STRING,
     sizeBytes: VARINT,
     nodeId: VARINT,
-    walId: STRING,
+    walId: SHARED_STRING,
     /** undefined in all but the last part of a commit that was split. */
     walCommitted: optional(WAL_POSITION),
     ranges: list(COMMITTED_RANGE),
@@ -101,7 +115,7 @@ const RECORDS = {
     objectKey: STRING,
     sizeBytes: VARINT,
     nodeId: VARINT,
-    walId: STRING,
+    walId: SHARED_STRING,
     replacedAtMs: I64,
     replacements: list(REPLACEMENT),
   }),

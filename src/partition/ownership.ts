@@ -4,7 +4,7 @@
  *
  * Invariant: the event comes in the turn in which the image changed, before anything else that listens to the image and was made later.
  */
-import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import type { ClusterMetadata, ImageView } from "../metadata/cluster-metadata.ts";
 import type { StreamId } from "../storage/types.ts";
 
 export interface OwnershipChange {
@@ -25,10 +25,13 @@ export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #listeners: ((change: OwnershipChange) => void)[] = [];
   /** By topic id: the term of each partition, NOT_OWN for those of others. The listeners have received these. */
-  readonly #terms = new Map<string, readonly number[]>();
+  readonly #terms = new Map<string, number[]>();
+  /** The image that `#terms` is of. */
+  #image: ImageView;
 
   constructor(options: OwnershipOptions) {
     this.#options = options;
+    this.#image = options.metadata.image;
     this.#follow(new Set("*"));
     options.metadata.onChange((topicIds) => this.#follow(topicIds));
   }
@@ -41,9 +44,10 @@ export class Ownership {
 
   /** All partitions that this broker owns. */
   *list(): Generator<StreamId> {
-    for (const { topicId, partitionCount } of this.#options.metadata.image.topics()) {
-      for (let partition = 0; partition < partitionCount; partition++) {
-        if (this.termOf(topicId, partition) !== undefined) yield { topicId, partition };
+    for (const { topicId } of this.#options.metadata.image.topics()) {
+      const terms = this.#terms.get(topicId) ?? [];
+      for (let partition = 0; partition < terms.length; partition++) {
+        if (terms[partition] !== NOT_OWN) yield { topicId, partition };
       }
     }
   }
@@ -56,21 +60,32 @@ export class Ownership {
     const { image } = this.#options.metadata;
     const changed = topicIds.has("*") ? new Set([...this.#terms.keys(), ...[...image.topics()].map(({ topicId }) => topicId)]) : topicIds;
     const change = { gained: [] as StreamId[], lost: [] as StreamId[], newTerm: [] as StreamId[] };
-    for (const topicId of changed) this.#compare(topicId, change);
+    const before = this.#image;
+    this.#image = image;
+    // Each slot has commits of other brokers. Only a change of this broker's own registration concerns partitions that have no record.
+    const isAll = topicIds.has("*") || this.#describeSelf(before) !== this.#describeSelf(image);
+    for (const topicId of changed) this.#compare(topicId, isAll ? undefined : image.listChangedPartitions(before, topicId), change);
     if (change.gained.length + change.lost.length + change.newTerm.length === 0) return;
     for (const listener of this.#listeners) listener(change);
   }
 
-  #compare(topicId: string, change: { gained: StreamId[]; lost: StreamId[]; newTerm: StreamId[] }): void {
-    const before = this.#terms.get(topicId) ?? [];
-    const partitionCount = this.#options.metadata.image.getTopicById(topicId)?.partitionCount ?? 0;
-    const now = Array.from({ length: partitionCount }, (_, partition) => this.termOf(topicId, partition) ?? NOT_OWN);
+  #describeSelf(image: ImageView): string {
+    const self = image.brokers().find(({ nodeId }) => nodeId === this.#options.nodeId);
+    return `${self?.brokerEpoch}/${self?.isFenced}`;
+  }
+
+  /** `partitions` include those that were added or deleted. Undefined: all. */
+  #compare(topicId: string, partitions: readonly number[] | undefined, change: { [Kind in keyof OwnershipChange]: StreamId[] }): void {
+    const terms = this.#terms.get(topicId) ?? [];
+    const partitionCount = this.#image.getTopicById(topicId)?.partitionCount ?? 0;
+    while (terms.length < partitionCount) terms.push(NOT_OWN);
     if (partitionCount === 0) this.#terms.delete(topicId);
-    else this.#terms.set(topicId, now);
-    for (let partition = 0; partition < Math.max(before.length, partitionCount); partition++) {
-      const oldTerm = before[partition] ?? NOT_OWN;
-      const term = now[partition] ?? NOT_OWN;
+    else this.#terms.set(topicId, terms);
+    for (const partition of partitions ?? terms.keys()) {
+      const oldTerm = terms[partition] ?? NOT_OWN;
+      const term = this.termOf(topicId, partition) ?? NOT_OWN;
       if (oldTerm === term) continue;
+      terms[partition] = term;
       if (oldTerm === NOT_OWN) change.gained.push({ topicId, partition });
       else if (term === NOT_OWN) change.lost.push({ topicId, partition });
       else change.newTerm.push({ topicId, partition });

@@ -131,7 +131,8 @@ export class Reconciliation {
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
-      for (let partition = 0; partition < partitionCount; partition++) {
+      for (const partition of image.listChangedPartitions(before, topicId)) {
+        if (partition >= partitionCount) break;
         const grownBy = this.#options.ranges.getCommittedEnd({ topicId, partition }) - getEnd(before.getPartition(topicId, partition));
         if (grownBy >= SKIPPED_OFFSETS / 2) lost.push({ topic, partition });
       }

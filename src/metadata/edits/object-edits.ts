@@ -53,7 +53,7 @@ export class ObjectEdits {
   refer(object: SegmentObject, change: number): void {
     if (change === 0) return;
     const before = this.#objects.get(object.key);
-    assert(before !== undefined && before.references + change >= 0, `references to ${object.key} fall by ${-change}`);
+    assert(before !== undefined && before.references + change >= 0, "references to an object fall below zero", object.key, change);
     this.#set({ object, references: before.references + change }, before);
   }
 
@@ -82,7 +82,7 @@ export class ObjectEdits {
     this.#hash.replace(ENTITY.object, before, state);
     this.#objects.set(state.object.key, state);
     if (state.references === 0) this.#garbage.set(state.object.key, state);
-    else this.#garbage.delete(state.object.key);
+    else if (before?.references === 0) this.#garbage.delete(state.object.key);
   }
 }
 

@@ -2,12 +2,12 @@
 import { assert } from "../../base/assert.ts";
 import type { HiddenState } from "../cluster-metadata.ts";
 import type { CowMapEdit } from "../cow-map.ts";
-import { ENTITY, type HiddenFork, type PartitionState, type TopicState } from "../entities.ts";
+import { countRangesOf, ENTITY, type HiddenFork, type PartitionState, type TopicState } from "../entities.ts";
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RangeEntry } from "../range-run.ts";
 
-type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "hiddenById">;
+type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "hiddenById" | "rangeCount">;
 
 export class TopicTable {
   /** Without hidden forks. */
@@ -18,8 +18,10 @@ export class TopicTable {
   readonly #hidden: CowMapEdit<TopicState>;
   /** Partition arrays that belong to this draft alone. */
   readonly #ownedPartitions = new Map<string, PartitionState[]>();
+  #rangeCount: number;
 
-  constructor({ topicsById, topicIdsByName, hiddenById }: TopicParts, hash: ImageHash) {
+  constructor({ topicsById, topicIdsByName, hiddenById, rangeCount }: TopicParts, hash: ImageHash) {
+    this.#rangeCount = rangeCount;
     this.#hash = hash;
     this.#topics = topicsById.edit();
     this.#idsByName = topicIdsByName.edit();
@@ -27,7 +29,12 @@ export class TopicTable {
   }
 
   done(): TopicParts {
-    return { topicsById: this.#topics.done(), topicIdsByName: this.#idsByName.done(), hiddenById: this.#hidden.done() };
+    return {
+      topicsById: this.#topics.done(),
+      topicIdsByName: this.#idsByName.done(),
+      hiddenById: this.#hidden.done(),
+      rangeCount: this.#rangeCount,
+    };
   }
 
   get(topicId: string): TopicState | undefined {
@@ -100,6 +107,7 @@ export class TopicTable {
   remove(topic: TopicState): void {
     const { topicId, name, hidden, partitions } = topic;
     partitions.forEach((partition, index) => {
+      this.#rangeCount -= countRangesOf(partition);
       this.rehashRanges(topicId, index, partition.ranges, []);
       this.#hash.replace(ENTITY.partition, { topicId, index, value: partition }, undefined);
     });
@@ -128,6 +136,7 @@ export class TopicTable {
   setPartition(topicId: string, index: number, partition: PartitionState): void {
     const partitions = this.#ownPartitions(topicId);
     this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });
+    this.#rangeCount += countRangesOf(partition) - countRangesOf(partitions[index]!);
     partitions[index] = partition;
   }
 

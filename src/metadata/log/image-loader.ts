@@ -11,10 +11,10 @@ import {
   type BrokerState,
   type ControllerState,
   type CounterState,
+  countRangesOf,
   ENTITY,
-  type Entity,
   type ForkState,
-  hashEntity,
+  hashRead,
   type MemberState,
   type ObjectState,
   type PartitionState,
@@ -26,8 +26,7 @@ import {
   type WalState,
 } from "../entities.ts";
 import { ClusterImage, emptyParts } from "../image.ts";
-import type { Layout } from "../layout.ts";
-import type { SegmentObject } from "../range-run.ts";
+import type { RangeRun, SegmentObject } from "../range-run.ts";
 import { UnknownRecord } from "../records.ts";
 import type { Suspicion, WalCustody } from "../takeovers/takeover-state.ts";
 
@@ -39,7 +38,21 @@ interface LoadedTopic {
   readonly retention?: TopicRetention;
 }
 
+interface LoadedObject {
+  state: ObjectState;
+  /** The references that were met so far. */
+  counted: number;
+}
+
+/** The ranges of a partition come one after another. Its state is replaced once, after the last one. */
+interface OpenRanges {
+  readonly partitions: PartitionState[];
+  readonly index: number;
+  ranges: RangeRun;
+}
+
 export class ImageLoader {
+  /** It is cut to 64 bits at the end. */
   #hash = 0n;
   #controller: ControllerState;
   #counters: CounterState;
@@ -52,8 +65,8 @@ export class ImageLoader {
   #removedNodeId = 0;
   readonly #wals = new Map<string, WalState>();
   readonly #configs = new Map<number, Map<string, ResourceConfig>>();
-  readonly #objects = new Map<number, ObjectState>();
-  readonly #references = new Map<number, number>();
+  readonly #objects = new Map<number, LoadedObject>();
+  #open: OpenRanges | undefined;
   readonly #topics = new Map<string, LoadedTopic>();
   readonly #partitionCounts = new Map<string, number>();
 
@@ -66,86 +79,96 @@ export class ImageLoader {
 
   /** One entity; objects come before what refers to them, a topic before its partitions, a partition before its ranges. */
   add(kind: number, reader: ByteReader): void {
+    const start = reader.position;
+    this.#take(kind, reader);
+    this.#hash += hashRead(kind, reader, start);
+  }
+
+  #take(kind: number, reader: ByteReader): void {
+    if (kind !== ENTITY.range.kind) this.#endRanges();
     switch (kind) {
       case ENTITY.controller.kind:
-        this.#controller = this.#read(ENTITY.controller, reader);
+        this.#controller = ENTITY.controller.read(reader);
         return;
       case ENTITY.counters.kind:
-        this.#counters = this.#read(ENTITY.counters, reader);
+        this.#counters = ENTITY.counters.read(reader);
         return;
       case ENTITY.feature.kind: {
-        const { name, level } = this.#read(ENTITY.feature, reader);
+        const { name, level } = ENTITY.feature.read(reader);
         if (name === FORMAT_FEATURE) refuseNewerFormat(level);
         this.#features.set(name, level);
         return;
       }
       case ENTITY.broker.kind: {
-        const broker = this.#read(ENTITY.broker, reader);
+        const broker = ENTITY.broker.read(reader);
         this.#brokers.set(broker.nodeId, broker);
         return;
       }
       case ENTITY.member.kind: {
-        const member = this.#read(ENTITY.member, reader);
+        const member = ENTITY.member.read(reader);
         this.#members.set(member.nodeId, member);
         return;
       }
       case ENTITY.wal.kind: {
-        const wal = this.#read(ENTITY.wal, reader);
+        const wal = ENTITY.wal.read(reader);
         this.#wals.set(wal.walId, wal);
         return;
       }
       case ENTITY.custody.kind: {
-        const custody = this.#read(ENTITY.custody, reader);
+        const custody = ENTITY.custody.read(reader);
         this.#custodies.set(custody.walId, custody);
         return;
       }
       case ENTITY.suspicion.kind: {
-        const suspicion = this.#read(ENTITY.suspicion, reader);
+        const suspicion = ENTITY.suspicion.read(reader);
         this.#suspicions.set(suspicion.nodeId, suspicion);
         return;
       }
       case ENTITY.removedNodeId.kind:
-        this.#removedNodeId = this.#read(ENTITY.removedNodeId, reader);
+        this.#removedNodeId = ENTITY.removedNodeId.read(reader);
         return;
       case ENTITY.config.kind: {
-        const config = this.#read(ENTITY.config, reader);
+        const config = ENTITY.config.read(reader);
         const ofType = this.#configs.get(config.resourceType) ?? new Map<string, ResourceConfig>();
         this.#configs.set(config.resourceType, ofType.set(config.resourceName, config));
         return;
       }
       case ENTITY.object.kind: {
-        const state = this.#read(ENTITY.object, reader);
-        this.#objects.set(state.object.number, state);
+        const state = ENTITY.object.read(reader);
+        this.#objects.set(state.object.number, { state, counted: 0 });
         return;
       }
       case ENTITY.replaced.kind: {
-        const { objectNumber, replacedAtMs } = this.#read(ENTITY.replaced, reader);
-        this.#objects.set(objectNumber, { ...this.#object(objectNumber), replacedAtMs });
+        const { objectNumber, replacedAtMs } = ENTITY.replaced.read(reader);
+        const loaded = this.#object(objectNumber);
+        loaded.state = { ...loaded.state, replacedAtMs };
         return;
       }
       case ENTITY.page.kind: {
-        const { objectNumber, note } = this.#read(ENTITY.page, reader);
-        const state = this.#object(objectNumber);
-        this.#objects.set(objectNumber, { ...state, object: { ...state.object, page: note } });
+        const { objectNumber, note } = ENTITY.page.read(reader);
+        const loaded = this.#object(objectNumber);
+        const { number, key, sizeBytes, nodeId, walId } = loaded.state.object;
+        // A property that is added to a copy would take memory outside the object.
+        loaded.state = { ...loaded.state, object: { number, key, sizeBytes, nodeId, walId, page: note } };
         return;
       }
       case ENTITY.topic.kind: {
-        const view = this.#read(ENTITY.topic, reader);
+        const view = ENTITY.topic.read(reader);
         this.#topics.set(view.topicId, { view, partitions: [] });
         return;
       }
       case ENTITY.fork.kind: {
-        const { topicId, fork } = this.#read(ENTITY.fork, reader);
+        const { topicId, fork } = ENTITY.fork.read(reader);
         this.#topics.set(topicId, { ...this.#topic(topicId), fork });
         return;
       }
       case ENTITY.hidden.kind: {
-        const { topicId, hidden } = this.#read(ENTITY.hidden, reader);
+        const { topicId, hidden } = ENTITY.hidden.read(reader);
         this.#topics.set(topicId, { ...this.#topic(topicId), hidden });
         return;
       }
       case ENTITY.retention.kind: {
-        const { topicId, retention } = this.#read(ENTITY.retention, reader);
+        const { topicId, retention } = ENTITY.retention.read(reader);
         this.#topics.set(topicId, { ...this.#topic(topicId), retention });
         return;
       }
@@ -165,12 +188,12 @@ export class ImageLoader {
 
   /** Throws DamagedBytes when the parts do not make the whole that the manifest states. */
   finish(slot: number, expectedHash: bigint): ClusterImage {
-    if (this.#hash !== expectedHash)
-      throw new DamagedBytes(`image hash is ${this.#hash.toString(16)}, stated ${expectedHash.toString(16)}`);
+    this.#endRanges();
+    const hash = BigInt.asUintN(64, this.#hash);
+    if (hash !== expectedHash) throw new DamagedBytes(`image hash is ${hash.toString(16)}, stated ${expectedHash.toString(16)}`);
     const objects = CowMap.empty<ObjectState>().edit();
     const garbage = CowMap.empty<ObjectState>().edit();
-    for (const state of this.#objects.values()) {
-      const counted = this.#references.get(state.object.number) ?? 0;
+    for (const { state, counted } of this.#objects.values()) {
       if (counted !== state.references) throw new DamagedBytes(`${state.object.key} has ${counted} references, stated ${state.references}`);
       objects.set(state.object.key, state);
       if (counted === 0) garbage.set(state.object.key, state);
@@ -178,16 +201,18 @@ export class ImageLoader {
     const topicsById = CowMap.empty<TopicState>().edit();
     const topicIdsByName = CowMap.empty<string>().edit();
     const hiddenById = CowMap.empty<TopicState>().edit();
+    let rangeCount = 0;
     for (const { view, ...rest } of this.#topics.values()) {
       const { length } = rest.partitions;
       if (length !== view.partitionCount) throw new DamagedBytes(`topic ${view.name} has ${length} partitions`);
+      for (const partition of rest.partitions) rangeCount += countRangesOf(partition);
       (rest.hidden === undefined ? topicsById : hiddenById).set(view.topicId, { ...view, ...rest });
       if (rest.hidden === undefined) topicIdsByName.set(view.name, view.topicId);
     }
     return new ClusterImage({
       clusterId: this.#clusterId,
       slot,
-      hash: this.#hash,
+      hash,
       controller: this.#controller,
       counters: this.#counters,
       features: this.#features,
@@ -199,6 +224,7 @@ export class ImageLoader {
       topicsById: topicsById.done(),
       topicIdsByName: topicIdsByName.done(),
       hiddenById: hiddenById.done(),
+      rangeCount,
       objects: objects.done(),
       garbage: garbage.done(),
       partitionCounts: this.#partitionCounts,
@@ -210,10 +236,9 @@ export class ImageLoader {
     const index = reader.varint();
     const { partitions, hidden } = this.#topic(topicId);
     if (index !== partitions.length) throw new DamagedBytes(`partition ${index} after ${partitions.length}`);
-    const partition = readPartition(reader, (objectNumber) => this.#refer(objectNumber));
+    const partition = readPartition(reader, this.#refer);
     partitions.push(partition);
     if (hidden === undefined) addCount(this.#partitionCounts, partition.ownerWalId, 1);
-    this.#count(ENTITY.partition, { topicId, index, value: partition });
   }
 
   #addToPartition(kind: number, reader: ByteReader): void {
@@ -222,21 +247,25 @@ export class ImageLoader {
     const partitions = this.#topic(topicId).partitions;
     const partition = partitions[index];
     if (partition === undefined) throw new DamagedBytes(`entity of kind ${kind} of unknown partition ${topicId}-${index}`);
-    const refer = (objectNumber: number): SegmentObject => this.#refer(objectNumber);
     if (kind === ENTITY.range.kind) {
-      const range = readRangeEntry(reader, refer);
-      partitions[index] = { ...partition, ranges: partition.ranges.append(range) };
-      this.#count(ENTITY.range, { topicId, index, value: range });
+      if (this.#open?.partitions !== partitions || this.#open.index !== index) this.#endRanges();
+      this.#open ??= { partitions, index, ranges: partition.ranges };
+      this.#open.ranges = this.#open.ranges.append(readRangeEntry(reader, this.#refer));
     } else if (kind === ENTITY.uncleaned.kind) {
-      const step = readUncleanedStep(reader, refer);
+      const step = readUncleanedStep(reader, this.#refer);
       partitions[index] = { ...partition, uncleaned: [...(partition.uncleaned ?? []), step] };
-      this.#count(ENTITY.uncleaned, { topicId, index, value: step });
     } else {
       const offset = reader.varint();
       const isCompacted = kind === ENTITY.compacted.kind;
       partitions[index] = { ...partition, [isCompacted ? "compactedEndOffset" : "forkLimitOffset"]: offset };
-      this.#count(isCompacted ? ENTITY.compacted : ENTITY.forkLimit, { topicId, index, value: offset });
     }
+  }
+
+  #endRanges(): void {
+    if (this.#open === undefined) return;
+    const { partitions, index, ranges } = this.#open;
+    partitions[index] = { ...partitions[index]!, ranges: ranges.compact() };
+    this.#open = undefined;
   }
 
   #topic(topicId: string): LoadedTopic {
@@ -245,25 +274,15 @@ export class ImageLoader {
     return topic;
   }
 
-  #object(objectNumber: number): ObjectState {
-    const state = this.#objects.get(objectNumber);
-    if (state === undefined) throw new DamagedBytes(`reference to unknown object ${objectNumber}`);
-    return state;
+  #object(objectNumber: number): LoadedObject {
+    const loaded = this.#objects.get(objectNumber);
+    if (loaded === undefined) throw new DamagedBytes(`reference to unknown object ${objectNumber}`);
+    return loaded;
   }
 
-  #refer(objectNumber: number): SegmentObject {
-    const state = this.#object(objectNumber);
-    this.#references.set(objectNumber, (this.#references.get(objectNumber) ?? 0) + 1);
-    return state.object;
-  }
-
-  #read<Value>(entity: Entity<Value> & Layout<Value>, reader: ByteReader): Value {
-    const value = entity.read(reader);
-    this.#count(entity, value);
-    return value;
-  }
-
-  #count<Value>(entity: Entity<Value>, value: Value): void {
-    this.#hash = BigInt.asUintN(64, this.#hash + hashEntity(entity, value));
-  }
+  readonly #refer = (objectNumber: number): SegmentObject => {
+    const loaded = this.#object(objectNumber);
+    loaded.counted++;
+    return loaded.state.object;
+  };
 }

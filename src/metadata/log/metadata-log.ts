@@ -83,7 +83,7 @@ export class MetadataLog {
     this.#store = new ImpatientStore(store, dependencies.clock);
     this.#floor = new Floor(this.#store, crc32c);
     this.#writer = new SlotWriter({ ...dependencies, store: this.#store, floor: this.#floor });
-    this.snapshots = new Snapshots({ store, floor: this.#floor, logger, crc32c });
+    this.snapshots = new Snapshots({ store, floor: this.#floor, clock: dependencies.clock, logger, crc32c });
     this.#image = new ClusterImage(emptyParts(clusterId));
   }
 

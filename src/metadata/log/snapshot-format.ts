@@ -13,7 +13,7 @@
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
 import type { CowMap } from "../cow-map.ts";
-import { ENTITY, type Entity, type ObjectState, type TopicState } from "../entities.ts";
+import { countRangesOf, ENTITY, type Entity, type ObjectState, type PartitionState, type TopicState } from "../entities.ts";
 import type { ClusterImage } from "../image.ts";
 import { beginChecked, openChecked, sealChecked, troubleOf } from "./log-batch.ts";
 
@@ -40,13 +40,20 @@ const OBJECTS_PER_CHUNK = 16_384;
 /** Topics are chunked by hash; about this many ranges and partitions in each chunk. */
 const ENTITIES_PER_TOPIC_CHUNK = 16_384;
 const MAX_TOPIC_CHUNKS = 256;
+/** Above it, the topics of a group go on in another chunk. A topic may have 100,000 partitions. */
+const TOPIC_CHUNK_BYTES = 2 * 1024 * 1024;
+/** About so many entities are written in one step. */
+const STEP_ENTITIES = 512;
+
+/** A whole chunk, or undefined after a step of work on one. */
+type Steps = Generator<Uint8Array | undefined>;
 
 export function chunkHash(bytes: Uint8Array): bigint {
   return Bun.hash.xxHash64(bytes);
 }
 
-/** The chunks of an image, in the order in which they are to be read. */
-export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Generator<Uint8Array> {
+/** The chunks of an image, in the order in which they are to be read. Between two steps the caller can let others run. */
+export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
   yield sealChecked(encodeCluster(image), crc32c);
   yield* encodeObjects(image, crc32c);
   yield* encodeTopics(image.parts.topicsById, crc32c);
@@ -120,9 +127,11 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   return writer;
 }
 
-function* encodeObjects({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint8Array> {
+function* encodeObjects({ parts }: ClusterImage, crc32c: Crc32c): Steps {
   const byChunk = new Map<number, ObjectState[]>();
+  let count = 0;
   for (const state of parts.objects.values()) {
+    if (++count % STEP_ENTITIES === 0) yield;
     const chunk = Math.floor(state.object.number / OBJECTS_PER_CHUNK);
     const states = byChunk.get(chunk);
     if (states === undefined) byChunk.set(chunk, [state]);
@@ -130,9 +139,13 @@ function* encodeObjects({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint
   }
   for (const [, states] of sortedEntries(byChunk)) {
     const writer = beginChecked(CHUNK_MAGIC, VERSION);
-    states.sort((left, right) => left.object.number - right.object.number);
-    for (const { object, references, replacedAtMs } of states) {
-      writeEntity(writer, ENTITY.object, { object, references });
+    const byNumber = new Array<ObjectState | undefined>(OBJECTS_PER_CHUNK).fill(undefined);
+    for (const state of states) byNumber[state.object.number % OBJECTS_PER_CHUNK] = state;
+    for (const state of byNumber) {
+      if (state === undefined) continue;
+      if (++count % STEP_ENTITIES === 0) yield;
+      const { object, replacedAtMs } = state;
+      writeEntity(writer, ENTITY.object, state);
       if (object.page !== undefined) writeEntity(writer, ENTITY.page, { objectNumber: object.number, note: object.page });
       if (replacedAtMs !== undefined) writeEntity(writer, ENTITY.replaced, { objectNumber: object.number, replacedAtMs });
     }
@@ -140,24 +153,43 @@ function* encodeObjects({ parts }: ClusterImage, crc32c: Crc32c): Generator<Uint
   }
 }
 
-function* encodeTopics(byId: CowMap<TopicState>, crc32c: Crc32c): Generator<Uint8Array> {
-  let entities = 0;
-  for (const topic of byId.values()) {
-    entities += 1 + topic.partitions.length;
-    for (const { ranges, uncleaned = [] } of topic.partitions) {
-      entities += uncleaned.reduce((sum, step) => sum + step.ranges.length, ranges.count);
+function* encodeTopics(topicsById: CowMap<TopicState>, crc32c: Crc32c): Steps {
+  let [entities, count] = [0, 0];
+  for (const { partitions } of topicsById.values()) {
+    entities += 1 + partitions.length;
+    for (const partition of partitions) {
+      entities += countRangesOf(partition);
+      if (++count % STEP_ENTITIES === 0) yield;
     }
   }
   let groups = 1;
   while (groups < MAX_TOPIC_CHUNKS && entities / groups > ENTITIES_PER_TOPIC_CHUNK) groups *= 2;
   for (let group = 0; group < groups; group++) {
-    const topics = byId.valuesOfGroup(group, groups);
-    if (topics.length === 0) continue;
-    const writer = beginChecked(CHUNK_MAGIC, VERSION);
+    const topics = topicsById.valuesOfGroup(group, groups);
     topics.sort((left, right) => (left.topicId < right.topicId ? -1 : 1));
-    for (const topic of topics) writeTopic(writer, topic);
-    yield sealChecked(writer, crc32c);
+    if (topics.length > 0) yield* encodeGroup(topics, crc32c);
+    if (groups > 1) yield;
   }
+}
+
+function* encodeGroup(topics: readonly TopicState[], crc32c: Crc32c): Steps {
+  let writer = beginChecked(CHUNK_MAGIC, VERSION);
+  let stepEntities = 0;
+  for (const topic of topics) {
+    writeTopic(writer, topic);
+    for (const [index, partition] of topic.partitions.entries()) {
+      if (writer.length >= TOPIC_CHUNK_BYTES) {
+        yield sealChecked(writer, crc32c);
+        writer = beginChecked(CHUNK_MAGIC, VERSION);
+      }
+      writePartition(writer, topic.topicId, index, partition);
+      stepEntities += 1 + countRangesOf(partition);
+      if (stepEntities < STEP_ENTITIES) continue;
+      stepEntities = 0;
+      yield;
+    }
+  }
+  yield sealChecked(writer, crc32c);
 }
 
 function writeTopic(writer: ByteWriter, topic: TopicState): void {
@@ -166,14 +198,17 @@ function writeTopic(writer: ByteWriter, topic: TopicState): void {
   if (topic.fork !== undefined) writeEntity(writer, ENTITY.fork, { topicId, fork: topic.fork });
   if (topic.hidden !== undefined) writeEntity(writer, ENTITY.hidden, { topicId, hidden: topic.hidden });
   if (topic.retention !== undefined) writeEntity(writer, ENTITY.retention, { topicId, retention: topic.retention });
-  topic.partitions.forEach((partition, index) => {
-    writeEntity(writer, ENTITY.partition, { topicId, index, value: partition });
-    const { compactedEndOffset, forkLimitOffset } = partition;
-    if (compactedEndOffset !== undefined) writeEntity(writer, ENTITY.compacted, { topicId, index, value: compactedEndOffset });
-    if (forkLimitOffset !== undefined) writeEntity(writer, ENTITY.forkLimit, { topicId, index, value: forkLimitOffset });
-    for (const range of partition.ranges) writeEntity(writer, ENTITY.range, { topicId, index, value: range });
-    for (const step of partition.uncleaned ?? []) writeEntity(writer, ENTITY.uncleaned, { topicId, index, value: step });
+}
+
+function writePartition(writer: ByteWriter, topicId: string, index: number, partition: PartitionState): void {
+  writeEntity(writer, ENTITY.partition, { topicId, index, value: partition });
+  const { compactedEndOffset, forkLimitOffset } = partition;
+  if (compactedEndOffset !== undefined) writeEntity(writer, ENTITY.compacted, { topicId, index, value: compactedEndOffset });
+  if (forkLimitOffset !== undefined) writeEntity(writer, ENTITY.forkLimit, { topicId, index, value: forkLimitOffset });
+  partition.ranges.forEach((range) => {
+    writeEntity(writer, ENTITY.range, { topicId, index, value: range });
   });
+  for (const step of partition.uncleaned ?? []) writeEntity(writer, ENTITY.uncleaned, { topicId, index, value: step });
 }
 
 const scratch = new ByteWriter(512);

@@ -8,8 +8,10 @@
  * A chunk of an earlier snapshot is named again only if the newest manifest in the bucket names it and it is listed. Somebody who prunes deletes it only after two
  * later snapshots are whole. If that happens during a very slow write, the snapshot lacks a chunk: it is then not whole, so it replaces no other.
  */
+import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
 import { deleteAll, type ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { DamagedBytes } from "../byte-codec.ts";
@@ -31,6 +33,7 @@ import {
 export interface SnapshotsDependencies {
   readonly store: ObjectStore;
   readonly floor: Floor;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly crc32c: Crc32c;
 }
@@ -44,6 +47,8 @@ interface Listing {
 
 const WHOLE_KEPT = 2;
 const LOAD_ATTEMPTS = 3;
+/** So many bytes of chunks are read ahead of the one that is decoded. */
+const READ_AHEAD_BYTES = 32 * 1024 * 1024;
 
 export class Snapshots {
   readonly #deps: SnapshotsDependencies;
@@ -86,7 +91,12 @@ export class Snapshots {
     const newest = await this.#findNewestOf(listing);
     const reusable = new Map(newest?.chunks.filter(({ key }) => listing.chunkKeys.has(key)).map((chunk) => [chunk.hash, chunk]));
     const chunks: SnapshotChunkRef[] = [];
+    const turns = new Turns(this.#deps.clock);
     for (const bytes of encodeChunks(image, crc32c)) {
+      if (bytes === undefined) {
+        if (turns.isOver) await turns.next();
+        continue;
+      }
       const hash = chunkHash(bytes);
       const same = reusable.get(hash);
       if (same !== undefined && same.sizeBytes === bytes.length) {
@@ -152,11 +162,10 @@ export class Snapshots {
   async #loadImage(clusterId: string, manifest: SnapshotManifest): Promise<ClusterImage> {
     const { floor, crc32c } = this.#deps;
     const key = manifestKey(manifest.slot);
-    const chunks = await Promise.all(manifest.chunks.map((chunk) => this.#readChunk(chunk)));
     const loader = new ImageLoader(clusterId);
-    chunks.forEach((bytes, index) => {
-      decodeChunk(bytes, manifest.chunks[index]!.key, crc32c, (kind, reader) => loader.add(kind, reader));
-    });
+    for await (const [chunk, bytes] of this.#readChunks(manifest.chunks)) {
+      decodeChunk(bytes, chunk.key, crc32c, (kind, reader) => loader.add(kind, reader));
+    }
     try {
       if (manifest.clusterId !== clusterId) throw new DamagedBytes(`it is of cluster ${manifest.clusterId}`);
       const image = loader.finish(manifest.slot, manifest.imageHash);
@@ -170,6 +179,22 @@ export class Snapshots {
   async #readManifest(slot: number): Promise<SnapshotManifest> {
     const key = manifestKey(slot);
     return decodeManifest(await this.#require(key), key, this.#deps.crc32c);
+  }
+
+  async *#readChunks(chunks: readonly SnapshotChunkRef[]): AsyncGenerator<[SnapshotChunkRef, Uint8Array]> {
+    const reads: Promise<Uint8Array>[] = [];
+    let [begunCount, aheadBytes] = [0, 0];
+    for (const chunk of chunks) {
+      for (; begunCount < chunks.length && aheadBytes < READ_AHEAD_BYTES; begunCount++) {
+        const read = this.#readChunk(chunks[begunCount]!);
+        // It is awaited in its turn, unless an earlier one fails.
+        read.catch(() => {});
+        reads.push(read);
+        aheadBytes += chunks[begunCount]!.sizeBytes;
+      }
+      yield [chunk, await reads.shift()!];
+      aheadBytes -= chunk.sizeBytes;
+    }
   }
 
   async #readChunk(chunk: SnapshotChunkRef): Promise<Uint8Array> {

@@ -1,7 +1,7 @@
 /** What a page lists, and what the image notes of it. The list has one binary form, in the page and in the record that pages it in. Pure. */
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 import { ByteWriter } from "../byte-codec.ts";
-import { FLAG, I64, type Layout, list, optional, STRING, struct, VARINT } from "../layout.ts";
+import { FLAG, I64, type Layout, list, optional, SHARED_STRING, STRING, struct, VARINT } from "../layout.ts";
 import { cutRange, type PageNote, type RangeEntry, type SegmentObject } from "../range-run.ts";
 
 export const PAGE_NOTE: Layout<PageNote> = struct({
@@ -17,7 +17,7 @@ const PAGE_MEMBER = struct({
   endOffset: VARINT,
   maxTimestampMs: I64,
   sizeBytes: VARINT,
-  object: struct({ number: VARINT, key: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: STRING, page: optional(PAGE_NOTE) }),
+  object: struct({ number: VARINT, key: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: SHARED_STRING, page: optional(PAGE_NOTE) }),
   replacedAtMs: optional(I64),
 });
 

@@ -17,6 +17,7 @@ await withBucket({ configFile: undefined, inMemory: false, overrides: [`object.s
   // It is here only to read past the body of each entity.
   const loader = new ImageLoader(cluster.clusterId);
   for (const chunk of encodeChunks(cluster.log.image, world.crc32c)) {
+    if (chunk === undefined) continue;
     decodeChunk(chunk, "the image", world.crc32c, (kind, reader) => {
       loader.add(kind, reader);
       if (kind === ENTITY.config.kind) return;

@@ -42,6 +42,8 @@ export class FakeMetadata implements ClusterMetadata {
   #nextProducerId = 1000;
   #slot = 1;
   #configsToken = {};
+  /** By topic id. */
+  readonly #mostPartitions = new Map<string, number>();
   #listeners: ((topicIds: ReadonlySet<string>) => void)[] = [];
 
   constructor(nodeId = 1) {
@@ -61,6 +63,8 @@ export class FakeMetadata implements ClusterMetadata {
       getTopic: (name) => topics.get(name),
       getTopicById: (id) => [...topics.values()].find((topic) => topic.topicId === id),
       getPartition: (topicId, partition) => partitions.get(topicId)?.[partition],
+      // These images are views of one state, so every partition that a topic has ever had counts as changed.
+      listChangedPartitions: (_before, topicId) => Array.from({ length: this.#mostPartitions.get(topicId) ?? 0 }, (_, index) => index),
       topics: () => topics.values(),
       hiddenTopics: () => [],
       brokers: () => this.brokers,
@@ -88,6 +92,7 @@ export class FakeMetadata implements ClusterMetadata {
   }
 
   notify(topicId: string): void {
+    this.#mostPartitions.set(topicId, Math.max(this.#mostPartitions.get(topicId) ?? 0, this.partitions.get(topicId)?.length ?? 0));
     this.#slot += 1;
     for (const listener of this.#listeners) listener(new Set([topicId]));
   }
