@@ -1,9 +1,12 @@
-/** Constructs the background work on the objects of a broker's partitions: retention, merging with reclaiming, and compaction. */
+/** Constructs the background work on the objects of a broker's partitions: retention, merging with reclaiming, compaction, and paging. */
 
 import { Pacer } from "../base/rates/pacer.ts";
 import { Compaction } from "../maintenance/compaction/compaction.ts";
 import { MergeLimit } from "../maintenance/merge-limit.ts";
 import { Merging } from "../maintenance/merging.ts";
+import { PageOpener } from "../maintenance/paging/page-opener.ts";
+import { Paging } from "../maintenance/paging/paging.ts";
+import { WholeObjects } from "../maintenance/paging/whole-objects.ts";
 import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
 import { Retention } from "../maintenance/retention.ts";
 import type { Compress } from "../partition/batch/record-content.ts";
@@ -22,7 +25,9 @@ export function wireMaintenance(parts: ServingParts): Service {
   const retention = new Retention(common);
   const trim: TrimBatch = (batch, offset) => trimBatch(batch, offset, { compress, decompress, crc32c });
   const merger = storage.createMerger(metadata, pacer, trim);
-  const merging = new Merging({ ...common, merger, limit });
+  const wholeObjects = new WholeObjects();
+  const opener = new PageOpener(common);
+  const merging = new Merging({ ...common, merger, limit, onIndex: (object, index) => wholeObjects.note(object, index) });
   const compaction = new Compaction({
     ...common,
     rewriter: storage.createRewriter(metadata, pacer),
@@ -30,12 +35,18 @@ export function wireMaintenance(parts: ServingParts): Service {
     noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
     upload: (signal) => storage.flushToObjects(signal),
     compress,
+    opener,
   });
+  const paging = new Paging({ ...common, merger, opener, wholeObjects, isCompacting: (stream) => compaction.isRunning(stream) });
   return {
     // Retention and merging continue while the partitions are handed over.
-    beginDrain: () => compaction.close(),
+    beginDrain() {
+      compaction.close();
+      paging.close();
+    },
     close() {
       compaction.close();
+      paging.close();
       retention.close();
       merging.close();
     },

@@ -57,6 +57,11 @@ function findTierLimits(rules: TopicRules): RangeLimits {
   return { maxBytes, maxSpanMs: Math.min(maxSpanMs, segmentMs, rules.isCompacted ? maxLagMs * RETENTION_SHARE : segmentMs) };
 }
 
+/** A replaced object stays for a while. If retention deletes the records about as soon, a compressed copy only adds bytes. */
+export function isWorthCompressing({ isDeleted, retentionMs }: TopicRules, config: MergingOptions["config"]): boolean {
+  return !isDeleted || retentionMs < 0 || retentionMs > 2 * config.getNumber("replaced.object.retention.ms");
+}
+
 export class Merging {
   readonly #options: MergingOptions;
   readonly #tasks: PeriodicTasks;
@@ -220,11 +225,8 @@ export class Merging {
   async #compressYielded(maxBytes: number): Promise<boolean> {
     const { merger, metadata, topicRules, config, logger } = this.#options;
     if (!merger.hasSpareProcessors()) return false;
-    // A replaced object stays for a while. If retention deletes the records about as soon, a copy only adds bytes.
-    const isKeptLong = ({ topicId }: StreamId): boolean => {
-      const { isDeleted, retentionMs } = topicRules.get(metadata.image.getTopicById(topicId)!);
-      return !isDeleted || retentionMs < 0 || retentionMs > 2 * config.getNumber("replaced.object.retention.ms");
-    };
+    const isKeptLong = ({ topicId }: StreamId): boolean =>
+      isWorthCompressing(topicRules.get(metadata.image.getTopicById(topicId)!), config);
     const keys = await merger.findYielded(this.#listStreams(findTierLimits, isKeptLong));
     let bytes = 0;
     for (let at = 0; at < keys.length; at += YIELDED_INPUTS) {

@@ -7,10 +7,13 @@
  * Rules as in UnifiedLog: oldest first, stopping at the first range that stays; a range has expired when its newest record is older than `retention.ms`; for
  * `retention.bytes` a range goes while the rest is still at least that large.
  *
+ * A page that is not dropped whole is read, and its members are judged. `paging/` pages it in afterwards.
+ *
  * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have expired anyway.
  */
 
 import type { Clock } from "../base/clock.ts";
+import { forEachAtOnce } from "../base/collections/lists.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
@@ -19,6 +22,7 @@ import { isGapRange } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { CommittedRange, CommittedRangesPort } from "../storage/ports.ts";
+import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { RetentionGuard } from "./retention-guard.ts";
 
@@ -51,6 +55,11 @@ interface TopicTrim {
   blockedUntilMs: number | undefined;
 }
 
+/** The members of pages, by log and by the page's key. */
+type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>;
+
+const PAGES_AT_ONCE = 8;
+
 /** No server of this protocol is older: earlier timestamps are mostly seconds, taken for milliseconds. */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const DAY_MS = 86_400_000;
@@ -79,6 +88,15 @@ export function findRetainedStart(
     if (!isGapRange(range)) start = range.endOffset;
   }
   return start;
+}
+
+/** With the members of `pages` in their place. */
+function openPages(
+  ranges: readonly CommittedRange[],
+  pages: ReadonlyMap<string, readonly CommittedRange[]> | undefined,
+): readonly CommittedRange[] {
+  if (pages === undefined) return ranges;
+  return ranges.flatMap((range) => (pages.has(range.objectKey) ? openPages(pages.get(range.objectKey)!, pages) : range));
 }
 
 /** End of the leading ranges, below `limit`, whose newest record is older than `ageMs`. */
@@ -131,12 +149,13 @@ export class Retention {
     const { metadata, clock, logger } = this.#options;
     const starts: LogStart[] = [];
     const trims: TopicTrim[] = [];
+    const pages = await this.#readFrontPages();
     const nowMs = clock.earliestWallMs();
     const guard = new RetentionGuard(this.#options);
     for (const topic of metadata.image.topics()) {
       const first = starts.length;
-      if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, starts, nowMs));
-      guard.check(topic, (rules) => starts.slice(first).some((start) => this.#deletesMore(start, rules, nowMs)));
+      if (this.#options.topicRules.get(topic).isDeleted) trims.push(this.#collect(topic, pages, starts, nowMs));
+      guard.check(topic, (rules) => starts.slice(first).some((start) => this.#deletesMore(start, pages, rules, nowMs)));
     }
     try {
       await guard.commit(CHANGE_DEADLINE_MS);
@@ -150,10 +169,44 @@ export class Retention {
     }
   }
 
-  #deletesMore({ topicId, partition, offset }: LogStart, rules: RetentionRules, nowMs: number): boolean {
+  #deletesMore({ topicId, partition, offset }: LogStart, pages: ReadPages, rules: RetentionRules, nowMs: number): boolean {
     const { metadata, ranges } = this.#options;
     const { logStartOffset } = metadata.image.getPartition(topicId, partition)!;
-    return offset > findRetainedStart(ranges.getRanges({ topicId, partition }), logStartOffset, rules, nowMs);
+    const opened = openPages(ranges.getRanges({ topicId, partition }), pages.get(streamKey({ topicId, partition })));
+    return offset > findRetainedStart(opened, logStartOffset, rules, nowMs);
+  }
+
+  /** Reads the pages in which the logs will begin. */
+  async #readFrontPages(): Promise<ReadPages> {
+    const { metadata, ownership, topicRules } = this.#options;
+    const pages = new Map<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>();
+    await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
+      const topic = metadata.image.getTopicById(stream.topicId);
+      if (topic === undefined || !topicRules.get(topic).isDeleted || this.#tasks.isClosed) return;
+      const own = await this.#readFrontPagesOf(topic, stream);
+      if (own.size > 0) pages.set(streamKey(stream), own);
+    });
+    return pages;
+  }
+
+  /** A page that cannot be read stays until all of it has expired. `paging/` reports it. */
+  async #readFrontPagesOf(topic: TopicView, stream: StreamId): Promise<ReadonlyMap<string, readonly CommittedRange[]>> {
+    const { metadata, ranges: port, topicRules, clock } = this.#options;
+    const pages = new Map<string, readonly CommittedRange[]>();
+    const listed = port.getRanges(stream);
+    if (!listed.some(({ page }) => page !== undefined)) return pages;
+    const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
+    for (;;) {
+      const ranges = openPages(listed, pages);
+      const start = findRetainedStart(ranges, logStartOffset, topicRules.get(topic), clock.earliestWallMs());
+      const front = ranges.find((range) => range.endOffset > start && !isGapRange(range));
+      if (front?.page === undefined) return pages;
+      const members = await port.readPage(stream, front).catch((error: unknown) => {
+        if (!(error instanceof Trouble)) throw error;
+      });
+      if (members === undefined) return pages;
+      pages.set(front.objectKey, members);
+    }
   }
 
   /** The oldest first: the logger names so many topics and no more, and records that are too old are the greatest surprise. */
@@ -176,25 +229,26 @@ export class Retention {
     }
   }
 
-  #collect(topic: TopicView, starts: LogStart[], nowMs: number): TopicTrim {
+  #collect(topic: TopicView, pages: ReadPages, starts: LogStart[], nowMs: number): TopicTrim {
     const { metadata, ownership } = this.#options;
     const hasTimeLimit = this.#options.topicRules.get(topic).retentionMs >= 0;
     const trim: TopicTrim = { topic: topic.name, hasTimeLimit, partitions: 0, newestMs: undefined, blockedUntilMs: undefined };
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const view = metadata.image.getPartition(topic.topicId, partition);
       if (view === undefined || ownership.termOf(topic.topicId, partition) === undefined) continue;
-      const start = this.#plan(topic, partition, view, trim, nowMs);
+      const start = this.#plan(topic, partition, view, pages, trim, nowMs);
       if (start !== undefined) starts.push(start);
     }
     return trim;
   }
 
-  #plan(topic: TopicView, partition: number, view: PartitionView, trim: TopicTrim, nowMs: number): LogStart | undefined {
+  #plan(topic: TopicView, partition: number, view: PartitionView, pages: ReadPages, trim: TopicTrim, nowMs: number): LogStart | undefined {
     const { ranges: port, topicRules, config } = this.#options;
     const { topicId } = topic;
-    const ranges = port.getRanges({ topicId, partition });
-    const first = ranges[0];
+    const listed = port.getRanges({ topicId, partition });
+    const first = listed[0];
     if (first === undefined) return undefined;
+    const ranges = openPages(listed, pages.get(streamKey({ topicId, partition })));
     const offset = findRetainedStart(ranges, view.logStartOffset, topicRules.get(topic), nowMs);
     noteTimes(trim, ranges, view.logStartOffset, offset, nowMs);
     const releaseBelow = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);

@@ -17,7 +17,7 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
 }
 
 /** The range holds nothing but a gap, or half of one. */
-export function isGapRange({ baseOffset, endOffset, maxTimestampMs }: CommittedRange): boolean {
+export function isGapRange({ baseOffset, endOffset, maxTimestampMs }: Omit<CommittedRange, "objectKey">): boolean {
   return maxTimestampMs === NO_TIMESTAMP && (endOffset - baseOffset) % MAX_EMPTY_OFFSETS === 0;
 }
 

@@ -350,6 +350,12 @@ export const EVENTS = {
     "Opening the partitions found in the WAL takes longer than two seconds. The line says how many are open and how many fail.",
   "records.delete-failed":
     "DeleteRecords failed, because the metadata log could not be written in time. The client receives a retriable error.",
+  "pages.written": "Old ranges were moved from memory into pages in the bucket. Long work logs its progress every 30 seconds.",
+  "pages.paged-in": "Old ranges returned from their pages to memory, because retention or merging needs them next.",
+  "pages.refused": "A page was written in vain, because its ranges changed meanwhile. It is deleted.",
+  "pages.failed": "Old ranges could not be moved into or out of a page. The line gives the reason. It is tried again.",
+  "pages.unreadable":
+    "A page is missing or damaged, so the offsets that the line names cannot be read. `weir audit` says how to repair it.",
   "merge.done": "Small segment objects were merged into larger ones. The line says how many.",
   "merge.tiered": "Ranges that were merged before were merged again, so that their partitions have fewer.",
   "merge.reclaimed": "Segment objects that are mostly dead or hold deleted records were rewritten. The line says how many.",

@@ -4,6 +4,8 @@
  *
  * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
  *
+ * A run reads through pages. In a log that has some, it rewrites only the ranges that change, and pages in only those.
+ *
  * The coordinators rewrite their topics by themselves (decision 0008): these are left alone.
  */
 
@@ -13,6 +15,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
+import { pageMissing } from "../../metadata/pages/page-reader.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
@@ -22,12 +25,14 @@ import type { CommittedRange, CommittedRangesPort, ObjectReplacementPort } from 
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { findRangeLimits } from "../merging.ts";
+import type { PageOpener } from "../paging/page-opener.ts";
 import { CompactionNotes } from "./compaction-notes.ts";
 import { type CompactionPlan, compactPartition, type PartitionCompactionOptions, scanHorizons } from "./partition-compaction.ts";
 
 export interface CompactionOptions extends PartitionCompactionOptions {
   readonly metadata: ClusterMetadata & Pick<ObjectReplacementPort, "canReplace" | "getCompactedEnd">;
   readonly ownership: Ownership;
+  readonly opener: Pick<PageOpener, "uncover">;
   readonly partitions: PartitionRegistry;
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
@@ -148,6 +153,7 @@ export class Compaction {
   readonly #readBytes: Counter;
   readonly #writtenBytes: Counter;
   #notes = new Map<StreamKey, CompactionNotes>();
+  readonly #running = new Set<StreamKey>();
   #dirtyBytes = 0;
   /** The last look at the partitions has found records in the WAL whose `max.compaction.lag.ms` ends before their upload is due. */
   #isUploadWanted = false;
@@ -176,6 +182,10 @@ export class Compaction {
 
   close(): void {
     this.#tasks.close();
+  }
+
+  isRunning(stream: StreamId): boolean {
+    return this.#running.has(streamKey(stream));
   }
 
   /**
@@ -279,6 +289,25 @@ export class Compaction {
     return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
   }
 
+  /** As `#getRanges`, with the live members of pages in their place. Rejects with a Trouble. */
+  async #readRanges(stream: StreamId, listed = this.#getRanges(stream)): Promise<readonly CommittedRange[]> {
+    const { metadata, ranges } = this.#options;
+    const found: CommittedRange[] = [];
+    for (const range of listed) {
+      if (range.page === undefined) {
+        found.push(range);
+        continue;
+      }
+      this.#tasks.signal.throwIfAborted();
+      const members = await ranges.readPage(stream, range);
+      if (members === undefined) throw pageMissing(range.objectKey);
+      const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
+      const live = members.filter(({ endOffset }) => endOffset > logStartOffset);
+      for (const member of await this.#readRanges(stream, live)) found.push(member);
+    }
+    return found;
+  }
+
   /** A fork that was made at its source's log start may have a range below it, whose batches merging has removed from the object. */
   #getRanges(stream: StreamId): readonly CommittedRange[] {
     const { metadata, ranges } = this.#options;
@@ -310,12 +339,13 @@ export class Compaction {
     const { logger, clock, metadata, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
     const { signal } = this.#tasks;
+    this.#running.add(streamKey(stream));
     try {
       const plan = await this.#plan(candidate);
       if (plan !== undefined) return await this.#compact(candidate, plan);
       if (candidate.tombstones !== "scan") return false;
       const compactedEnd = metadata.getCompactedEnd(stream);
-      const all = this.#getRanges(stream);
+      const all = await this.#readRanges(stream);
       const scan = { stream, ranges: findCompacted(all, compactedEnd), keptOffset: findKeptOffset(all, topicRules.get(topic).compaction) };
       notes.noteHorizon(compactedEnd, await scanHorizons(scan, this.#options, signal));
       return false;
@@ -327,6 +357,8 @@ export class Compaction {
       const fields = { topic: topic.name, partition: stream.partition, code: error.code };
       logger.warn("compaction.failed", `a partition could not be compacted, which is tried again: ${error.message}`, fields);
       return false;
+    } finally {
+      this.#running.delete(streamKey(stream));
     }
   }
 
@@ -348,17 +380,19 @@ export class Compaction {
 
   /** Undefined: nothing is to be rewritten. Somebody else may own the partition by now, or what is new lies above an open transaction. */
   async #plan(candidate: Candidate): Promise<CompactionPlan | undefined> {
-    const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted } = this.#options;
+    const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted, opener } = this.#options;
     const { stream, dirtyRatio, tombstones } = candidate;
     const { topicId, configs } = candidate.topic;
     if (dirtyRatio === undefined && tombstones !== "expire") return undefined;
     const log = await partitions.open(topicId, stream.partition);
+    const listed = this.#getRanges(stream);
+    const hasPages = listed.some(({ page }) => page !== undefined);
+    const all = hasPages ? await this.#readRanges(stream, listed) : listed;
     const topic = metadata.image.getTopicById(topicId);
     if (!(log instanceof PartitionLog) || topic === undefined) return undefined;
     const rules = topicRules.get(topic);
     const nowMs = clock.earliestWallMs();
     const limit = log.uploadedStableOffset;
-    const all = this.#getRanges(stream);
     const compactedEnd = metadata.getCompactedEnd(stream);
     const selected = dirtyRatio === undefined ? [] : this.#selectRanges(candidate, all, limit, rules, nowMs);
     const endOffset = Math.max(selected.at(-1)?.endOffset ?? 0, compactedEnd);
@@ -380,6 +414,8 @@ export class Compaction {
       mapBytes: Math.min(config.getNumber("log.cleaner.dedupe.buffer.size"), config.catchUpMemoryBytes) / this.#runsAtOnce,
       policy: configs.get("cleanup.policy"),
       limits: findRangeLimits(rules),
+      keepsUnchanged: hasPages,
+      uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
       // Whoever has read an old record must meet the tombstone behind it, wherever the rest is read: also when this run fails half way.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
       // The topic's own setting is compared by the metadata log; the default of all topics may change as well.

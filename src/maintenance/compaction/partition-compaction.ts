@@ -42,9 +42,9 @@ export interface PartitionCompactionOptions {
 }
 
 /** What is to be compacted, as planned. */
-export interface CompactionPlan {
+export interface CompactionPlan extends Pick<RewriteRules, "keepsUnchanged" | "uncover"> {
   readonly stream: StreamId;
-  /** From the log's start. */
+  /** From the log's start, with the members of pages in their place. */
   readonly ranges: readonly CommittedRange[];
   /** Below it, the last run has been. */
   readonly compactedEnd: number;
@@ -103,7 +103,7 @@ async function compactWith(
   options: PartitionCompactionOptions,
   signal: AbortSignal,
 ): Promise<CompactionResult> {
-  const { stream, nowMs, latestMs, deleteRetentionMs, keptOffset, policy, limits, isWanted } = plan;
+  const { stream, nowMs, latestMs, deleteRetentionMs, keptOffset, policy } = plan;
   const isAborted = makeAbortedSearch(plan.aborted);
   const { endOffset, forkLimit } = await noteKeys(map, plan, isAborted, options, signal);
   const ranges = plan.ranges.filter(({ baseOffset }) => baseOffset < endOffset);
@@ -114,7 +114,7 @@ async function compactWith(
   const rules = makeRules(plan, { ...options, map, isAborted, nowMs, latestMs, deleteRetentionMs, endOffset, keptOffset, onHorizon });
   const onReplacing = (): void => plan.onReplacing(endOffset);
   const compaction = { policy, endOffset, forkLimit };
-  const result = await options.rewriter.rewrite(stream, ranges, { ...rules, limits, isWanted, onReplacing }, compaction, signal);
+  const result = await options.rewriter.rewrite(stream, ranges, { ...plan, ...rules, onReplacing }, compaction, signal);
   return { ...result, keyCount: map.size, keylessCount: map.keylessCount, mapBytes: map.sizeBytes, endOffset, horizonMs };
 }
 

@@ -3,6 +3,8 @@
  * know what an object held when it was written, so the object's index is read. It is read once, and again only when the references have changed.
  * A cluster in which nothing is deleted therefore causes no requests.
  *
+ * A page and its members are wholly alive, and are not read (rules P3 and I4 of `metadata/pages/README.md`).
+ *
  * Nothing here is stored. A new process, or the new owner of a partition, surveys again.
  */
 import type { Clock } from "../../base/clock.ts";
@@ -23,6 +25,8 @@ export interface ObjectSurveyOptions {
   readonly topicRules: TopicRulesCache;
   readonly merger: Pick<Merger, "readIndex" | "canCopy">;
   readonly clock: Clock;
+  /** Is shown each index that was read. */
+  readonly onIndex?: (object: SegmentObject, index: SegmentIndex) => void;
 }
 
 /** Since when an object holds deleted records, in boot time. */
@@ -108,7 +112,13 @@ export class ObjectSurvey {
     const holds = new Map<string, Hold>();
     const objects: SurveyedObject[] = [];
     for (const [object, { expiryMs, isPinned, isMovable, isCounted, hiddenAtMs, cutRanges = [] }] of tallies) {
-      const { key, sizeBytes } = object;
+      const { key, sizeBytes, page } = object;
+      if (page !== undefined) {
+        const bytes = sizeBytes + page.storedBytes;
+        const sizes = { sizeBytes: bytes, liveBytes: bytes, copyBytes: bytes };
+        objects.push({ key, ...sizes, deletion: undefined, expiryMs, isPinned, isMovable: false, isCounted });
+        continue;
+      }
       const measured = this.#measured.get(key)!;
       const names = [key, ...cutRanges];
       const hold = this.#holds.get(key);
@@ -182,7 +192,9 @@ export class ObjectSurvey {
   }
 
   async #measureChanged(image: ClusterImage, tallies: ReadonlyMap<SegmentObject, Tally>, signal: AbortSignal): Promise<void> {
-    const changed = [...tallies].filter(([{ key }, { signature }]) => this.#measured.get(key)?.signature !== signature);
+    const changed = [...tallies].filter(
+      ([{ key, page }, { signature }]) => page === undefined && this.#measured.get(key)?.signature !== signature,
+    );
     while (changed.length > 0) {
       const uses = new Map<SegmentObject, ObjectUse[]>();
       for (let count = 0; count < USES_AT_ONCE && changed.length > 0; ) {
@@ -194,6 +206,7 @@ export class ObjectSurvey {
       const waiting = [...uses];
       const measure = async ([object, own]: [SegmentObject, ObjectUse[]]): Promise<void> => {
         const index = await this.#options.merger.readIndex(object.key, signal);
+        if (index !== undefined) this.#options.onIndex?.(object, index);
         const signature = index && tallies.get(object)!.signature;
         this.#measured.set(object.key, { ...measureUses(object, index, own), signature });
       };

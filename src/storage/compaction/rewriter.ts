@@ -19,6 +19,7 @@ import { repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
 import { type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
+import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { BlockScanner, type BlockScannerOptions, SCAN_BYTES, type ScannedBlock } from "./block-scanner.ts";
@@ -51,6 +52,10 @@ export interface RewriteRules {
   readonly empty: (batch: Uint8Array) => NewBatch;
   /** What becomes one range. */
   readonly limits: RangeLimits;
+  /** A range that would stay the same is left where it is, except the last one. Default: all ranges are rewritten. */
+  readonly keepsUnchanged?: boolean;
+  /** Ranges inside a page cannot be replaced. This pages in [baseOffset, endOffset), and rejects with a Trouble. */
+  readonly uncover?: (baseOffset: number, endOffset: number) => Promise<void>;
   /** False: nothing more is replaced. */
   readonly isWanted: () => boolean;
   /** The metadata log is about to receive a new object. */
@@ -139,8 +144,14 @@ export class Rewriter {
         output.take(range);
         at += 1;
         const next = ranges[at];
-        if (next !== undefined && output.hasRoom(next, rules.limits)) continue;
+        const isKept = next !== undefined && rules.keepsUnchanged === true && !output.isChanged;
+        if (!isKept && next !== undefined && output.hasRoom(next, rules)) continue;
         if (!rules.isWanted()) return { ...total, isComplete: false };
+        if (isKept) {
+          output = new Output(this.#options);
+          continue;
+        }
+        await rules.uncover?.(output.ranges[0]!.baseOffset, range.endOffset);
         const { bytes, sizeBytes, maxTimestampMs } = await output.finish(stream, rules);
         const objectKey = await this.#options.writer.write(bytes, signal);
         total.writtenBytes += bytes.length;
@@ -183,6 +194,8 @@ class Output {
   readonly ranges: CommittedRange[] = [];
   readonly span = new RangeSpan();
   storedBytes = 0;
+  /** It differs from its ranges by more than batches without content, which each run would find again at the end of a range. */
+  isChanged = false;
   readonly #options: RewriterOptions;
   readonly #turns: Turns;
   readonly #blocks: FinishedBlock[] = [];
@@ -209,7 +222,9 @@ class Output {
   }
 
   /** Whether `next` may go into the same object, when about as much is left of it as of those before it. */
-  hasRoom(next: CommittedRange, limits: RangeLimits): boolean {
+  hasRoom(next: CommittedRange, { limits, keepsUnchanged }: RewriteRules): boolean {
+    // The next range may need no rewrite.
+    if (keepsUnchanged === true && this.#payloadBytes + this.#pendingBytes >= findLargeBytes(this.#options.objectBytes)) return false;
     const leftShare = this.storedBytes / Math.max(this.#readBytes, 1);
     return this.storedBytes + leftShare * next.sizeBytes <= this.#options.objectBytes && this.span.hasRoom(next, limits);
   }
@@ -222,6 +237,7 @@ class Output {
     for (let batch = 0; batch < batchCount; batch += 1) {
       const old = block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1));
       const kept = rules.compact(old);
+      this.isChanged ||= kept?.bytes !== old && Buffer.compare(rules.empty(old).bytes, old) !== 0;
       const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
       this.#removed = kept === undefined ? { bytes: old, ...offsets } : undefined;
       if (this.#turns.isOver) await this.#turns.next();

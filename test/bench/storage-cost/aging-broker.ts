@@ -4,6 +4,7 @@ import { loadAddon } from "../../../src/native/load-addon.ts";
 import type { ObjectInfo } from "../../../src/objectstore/object-store.ts";
 import { checkSegment } from "../../../src/storage/segment/check-segment.ts";
 import { openBlock } from "../../../src/storage/segment/open-block.ts";
+import { isPageKey } from "../../../src/storage/upload/object-keys.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw, produceBatch } from "../../support/raw-client.ts";
 import { type BatchOptions, decodeBatches, encodeBatch } from "../../support/record-batch.ts";
@@ -94,6 +95,7 @@ export class AgingBroker {
   async listStoredLabels(): Promise<readonly string[]> {
     const labels = new Set<string>();
     for (const { key } of await this.listObjects()) {
+      if (isPageKey(key)) continue;
       const bytes = (await this.store.get(key))!;
       const { index, damage } = await checkSegment(key, bytes, crc32c, syncJobs);
       if (index === undefined || damage.length > 0) throw damage[0];

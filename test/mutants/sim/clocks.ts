@@ -9,8 +9,8 @@ export const CLOCK_MUTANTS: readonly Mutant[] = [
     scenario: "machines-clocks",
     harm: "a broker whose clock is ahead deletes new records",
     file: "src/maintenance/retention.ts",
-    find: "clock.earliestWallMs()",
-    replace: "clock.wallMs()",
+    find: "nowMs = clock.earliestWallMs()",
+    replace: "nowMs = clock.wallMs()",
   },
   {
     name: "append-time-by-own-clock",

@@ -121,7 +121,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     also: [
       { file: PARTITION_COMPACTION, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
       // So that it is met often.
-      { find: "output.hasRoom(next, rules.limits)) continue;", replace: "output.ranges.length < 2) continue;" },
+      { find: "output.hasRoom(next, rules)) continue;", replace: "output.ranges.length < 2) continue;" },
     ],
   },
   {

@@ -57,6 +57,7 @@ function openDue(
     compress: (_codec, content) => content,
     isMergedSoon: () => true,
     upload: async () => {},
+    opener: { uncover: async () => {} },
     noteCompacted: (stream) => void compacted.push(stream),
   };
   return { api, topicId, options, compacted };

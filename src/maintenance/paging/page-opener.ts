@@ -1,0 +1,53 @@
+/** Pages in, for rule I4 and for whoever must change a member. */
+import { Trouble } from "../../base/trouble.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { PageMember } from "../../metadata/pages/page-members.ts";
+import { type PageReader, pageMissing } from "../../metadata/pages/page-reader.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+import type { StreamId } from "../../storage/types.ts";
+import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
+
+export interface PageOpenerOptions {
+  readonly metadata: {
+    readonly image: ClusterImage;
+    readonly pages: Pick<PageReader, "read">;
+    pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined>;
+  };
+  readonly metrics: Metrics;
+}
+
+export class PageOpener {
+  readonly #metadata: PageOpenerOptions["metadata"];
+  readonly #pagedIn: Counter;
+
+  constructor({ metadata, metrics }: PageOpenerOptions) {
+    this.#metadata = metadata;
+    this.#pagedIn = metrics.counter("weir_pages_paged_in_total", "Pages whose ranges this broker has returned to the metadata in memory.");
+  }
+
+  /** Afterwards the log has no range in the page. False: somebody else has seen to that. Rejects with a Trouble. */
+  async pageIn(stream: StreamId, { object, baseOffset }: RangeEntry): Promise<boolean> {
+    const isNamed = (): boolean => this.#find(stream, baseOffset)?.object.key === object.key;
+    const members = await this.#metadata.pages.read(object.key, object.page!.hash);
+    if (!isNamed()) return false;
+    if (members === undefined) throw pageMissing(object.key);
+    const refusal = await this.#metadata.pageIn(object.key, stream, members);
+    if (refusal === undefined) this.#pagedIn.add(1);
+    else if (isNamed()) throw new Trouble({ code: "page-refused", message: refusal, remedy: "It is tried again.", retryable: true });
+    return refusal === undefined;
+  }
+
+  /** Pages in what covers [baseOffset, endOffset), one page at a time. Rejects with a Trouble. */
+  async uncover(stream: StreamId, baseOffset: number, endOffset: number): Promise<void> {
+    for (let offset = baseOffset; offset < endOffset; ) {
+      const range = this.#find(stream, offset);
+      if (range === undefined || range.baseOffset >= endOffset) return;
+      if (range.object.page === undefined) offset = range.endOffset;
+      else await this.pageIn(stream, range);
+    }
+  }
+
+  #find({ topicId, partition }: StreamId, offset: number): RangeEntry | undefined {
+    return this.#metadata.image.getPartitionState(topicId, partition)?.ranges.find(offset);
+  }
+}

@@ -1,0 +1,186 @@
+/** Chooses the runs of a log that leave the image for a page, and the pages that return (`README.md`). Pure. */
+import { allows } from "../../metadata/cluster-format.ts";
+import { findCheckpointEnd } from "../../metadata/edits/topic-fork.ts";
+import type { TopicState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { depthOf } from "../../metadata/pages/page-members.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { isSettled } from "../../metadata/tables/settled-counts.ts";
+import { isGapRange } from "../../partition/offset-gap.ts";
+import type { StreamId } from "../../storage/types.ts";
+import { isYieldedKey } from "../../storage/upload/object-keys.ts";
+
+/** Members of a full page. */
+export const PAGE_WIDTH = 32;
+/** So many pages' worth of uncompressed objects wait in the image of one log for merging. */
+const YIELDED_PAGES = 8;
+
+/** What the image does not tell. The functions are not asked about pages. */
+export interface PageRules {
+  readonly width: number;
+  /** Merging is done with the range. Default: it is. */
+  readonly isFinal?: (range: RangeEntry) => boolean;
+  /** The object is damaged, or is known to break rule P3. Default: it is not. */
+  readonly isUnfit?: (range: RangeEntry) => boolean;
+  /** Merging is about to compress what uploads left uncompressed. */
+  readonly holdsYielded?: boolean;
+  /** Log compaction must see the age of each range that it has not cleaned. */
+  readonly holdsDirty?: boolean;
+}
+
+/**
+ * "waits": the range is expected to leave later, together with its neighbours. "stays": it is not. Otherwise the range may leave, and this
+ * names the logs that share it. Only ranges with the same logs fit into one page.
+ */
+type Standing = "waits" | "stays" | `with ${string}`;
+
+/** A log that may have the same ranges as another one. Only those within [fromOffset, endOffset) may leave it. */
+interface Relative {
+  readonly topic: TopicState;
+  readonly fromOffset: number;
+  readonly endOffset: number;
+}
+
+/** The runs whose pages the keeper of this log writes now. They do not overlap. When they are paged out, the next call may find deeper ones. */
+export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
+  const topic = image.getTopicOrHidden(stream.topicId);
+  const log = topic?.partitions[stream.partition];
+  if (topic === undefined || log === undefined || log.ranges.count <= rules.width || !allows(image, "pages")) return [];
+  const ranges = [...log.ranges];
+  const standings = ranges.map(makeJudge(image, topic, stream.partition, rules));
+  const runs: (readonly RangeEntry[])[] = [];
+  for (let from = 0, to = 1; from < ranges.length; from = to++) {
+    const standing = standings[from]!;
+    if (standing === "waits" || standing === "stays") continue;
+    const depth = depthOf(ranges[from]!.object);
+    while (standings[to] === standing && depthOf(ranges[to]!.object) === depth) to += 1;
+    // Neither the first range nor the newest one leaves, so both neighbours exist.
+    const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
+    const isBorder = (at: number): boolean => isDeeper(at) || (standings[at] !== "waits" && standings[at] !== standing);
+    let shortest = Number.POSITIVE_INFINITY;
+    if (isDeeper(from - 1) && isDeeper(to)) shortest = 1;
+    // Borders may come and go. Pages of two pages would then make the tree deep.
+    else if (isBorder(from - 1) && isBorder(to)) shortest = depth === 0 ? 2 : Math.max(2, rules.width / 2);
+    for (const run of divide(ranges.slice(from, to), rules.width, shortest)) runs.push(run);
+  }
+  return runs;
+}
+
+/** Into runs of `width`, and a rest of at least `shortest`. None ends with a gap, which retention drops only with the records behind it. */
+function* divide(ranges: readonly RangeEntry[], width: number, shortest: number): Generator<readonly RangeEntry[]> {
+  const end = ranges.findLastIndex((range) => !isGapRange(range)) + 1;
+  let from = 0;
+  while (end - from >= width) {
+    let to = from + width;
+    while (isGapRange(ranges[to - 1]!)) to += 1;
+    yield ranges.slice(from, to);
+    from = to;
+  }
+  if (end - from >= shortest) yield ranges.slice(from, end);
+}
+
+/** The answer is called for each range of the log, in order. */
+function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Standing {
+  const { width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
+  const own = toRelative(topic, partition, width);
+  const { compactedEndOffset = 0 } = topic.partitions[partition]!;
+  let family: readonly Relative[] | undefined;
+  let yieldedCount = 0;
+  return (range) => {
+    const { object, baseOffset, endOffset } = range;
+    if (isYieldedKey(object.key) && holdsYielded === true && ++yieldedCount <= (YIELDED_PAGES + 1) * width) return "waits";
+    if (isNeeded(own, partition, range)) return "waits";
+    // Log compaction measures the bytes on each side of its end.
+    if (endOffset >= compactedEndOffset && (baseOffset < compactedEndOffset || holdsDirty === true)) return "waits";
+    if (object.page === undefined) {
+      if (isUnfit?.(range) === true) return "stays";
+      // Nobody merges a hidden fork.
+      if (topic.hidden === undefined && isFinal?.(range) === false) return "waits";
+    }
+    if (!isSettled(image, object.key)) return "waits";
+    const { references } = image.getObject(object.key)!;
+    if (references === 1) return `with ${topic.topicId}`;
+    family ??= listFamily(image, topic, partition).map((each) => toRelative(each, partition, width));
+    const users = family.filter((each) => hasRange(each.topic, partition, range));
+    if (users.some((user) => isNeeded(user, partition, range))) return "waits";
+    if (users.length !== references || users[0]!.topic !== topic) return "stays";
+    return `with ${users.map((user) => user.topic.topicId).join()}`;
+  };
+}
+
+/** Retention works on the first `width` ranges. Whoever opens the log reads the newest range, and those above the checkpoint. */
+function toRelative(topic: TopicState, partition: number, width: number): Relative {
+  const { ranges } = topic.partitions[partition]!;
+  const first = findFront(topic, partition) + width;
+  if (first >= ranges.count || topic.isInternal || topic.name === SCHEMAS_TOPIC) return { topic, fromOffset: 0, endOffset: 0 };
+  const endOffset = Math.min(ranges.get(ranges.count - 1).baseOffset, findCheckpointEnd(topic, partition));
+  return { topic, fromOffset: ranges.get(first).baseOffset, endOffset };
+}
+
+/** The log needs the range in the image for now. */
+function isNeeded({ topic, fromOffset, endOffset }: Relative, partition: number, range: RangeEntry): boolean {
+  if (range.baseOffset < fromOffset || range.endOffset > endOffset || mayBeCut(topic, partition, range)) return true;
+  const { checkpoint, uncleaned = [] } = topic.partitions[partition]!;
+  if (checkpoint?.object.key === range.object.key) return true;
+  return uncleaned.some(({ ranges }) => ranges[0]!.baseOffset < range.endOffset && range.baseOffset < ranges.at(-1)!.endOffset);
+}
+
+/** The index of the range that retention judges next. It is the first with live records. */
+function findFront(topic: TopicState, partition: number): number {
+  const { ranges, logStartOffset } = topic.partitions[partition]!;
+  let at = 0;
+  while (at < ranges.count && (ranges.get(at).endOffset <= logStartOffset || isGapRange(ranges.get(at)))) at += 1;
+  return at;
+}
+
+/** The page is older than a fork that ends with it. Only its list tells whether it goes on. */
+function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }: RangeEntry): boolean {
+  if (object.page === undefined || fork === undefined) return false;
+  return fork.sources.some(({ objectNumber, endOffsets }) => object.number < objectNumber && endOffsets[partition] === endOffset);
+}
+
+/** The topics that began as the same log. Of those that share a range, the first one acts for all. Hidden forks come last. */
+function listFamily(image: ClusterImage, topic: TopicState, partition: number): readonly TopicState[] {
+  const rootOf = ({ fork, topicId }: TopicState): string => fork?.sources[0]?.topicId ?? topicId;
+  const rankOf = ({ hidden, topicId }: TopicState): string => `${Number(hidden !== undefined)}${topicId}`;
+  const family = [...image.topicsAndHidden()].filter((each) => rootOf(each) === rootOf(topic) && partition < each.partitions.length);
+  return family.sort((left, right) => (rankOf(left) < rankOf(right) ? -1 : 1));
+}
+
+function hasRange({ partitions }: TopicState, partition: number, { object, baseOffset, endOffset }: RangeEntry): boolean {
+  const found = partitions[partition]!.ranges.find(baseOffset);
+  return found?.object.key === object.key && found.baseOffset === baseOffset && found.endOffset === endOffset;
+}
+
+/** Rule I4: the pages that may hold records which the log no longer has, or loses next. Their members may be such pages again. */
+export function planPageIns(image: ClusterImage, { topicId, partition }: StreamId): readonly RangeEntry[] {
+  const topic = image.getTopicOrHidden(topicId);
+  const ranges = topic?.partitions[partition]?.ranges;
+  if (topic === undefined || ranges === undefined || topic.hidden !== undefined) return [];
+  const pages = new Map<string, RangeEntry>();
+  for (let at = Math.min(findFront(topic, partition), ranges.count - 1); at >= 0; at -= 1) {
+    const range = ranges.get(at);
+    if (range.object.page !== undefined) pages.set(range.object.key, range);
+  }
+  for (const { endOffsets } of topic.fork?.sources ?? []) {
+    const range = ranges.find((endOffsets[partition] ?? 0) - 1);
+    if (range !== undefined && mayBeCut(topic, partition, range)) pages.set(range.object.key, range);
+  }
+  return [...pages.values()];
+}
+
+/** The pages with uncompressed objects, oldest first. None while merging has enough of such objects in the image. */
+export function findYieldedPages(image: ClusterImage, { topicId, partition }: StreamId, width: number): readonly RangeEntry[] {
+  const topic = image.getTopicOrHidden(topicId);
+  const pages: RangeEntry[] = [];
+  let yieldedCount = 0;
+  topic?.partitions[partition]?.ranges.forEach((range) => {
+    if (range.object.page?.hasYielded === true) pages.push(range);
+    else if (isYieldedKey(range.object.key)) yieldedCount += 1;
+  });
+  if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
+  // The owner of another fork may lack processors, and would page the members out again.
+  const family = listFamily(image, topic, partition);
+  return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);
+}

@@ -1,0 +1,263 @@
+/**
+ * Pages the old ranges of this broker's partitions out, and their first pages in (`README.md`). The controller also pages out for hidden forks.
+ * The two directions are separate tasks, so that the long work after an upgrade does not delay rule I4.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { forEachAtOnce } from "../../base/collections/lists.ts";
+import { PeriodicTasks } from "../../base/periodic.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
+import type { Config } from "../../config/config.ts";
+import { allows } from "../../metadata/cluster-format.ts";
+import type { TopicState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { hashMembers } from "../../metadata/pages/page-members.ts";
+import { PAGE_DAMAGED, PAGE_MISSING } from "../../metadata/pages/page-reader.ts";
+import { judgeRun } from "../../metadata/pages/page-users.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+import type { Ownership } from "../../partition/ownership.ts";
+import type { TopicRulesCache } from "../../partition/topic-rules.ts";
+import type { Merger } from "../../storage/merge/merger.ts";
+import type { StreamId } from "../../storage/types.ts";
+import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
+import { isWorthCompressing } from "../merging.ts";
+import type { PageOpener } from "./page-opener.ts";
+import { findYieldedPages, PAGE_WIDTH, type PageRules, planPageIns, planPageOuts } from "./page-plan.ts";
+import type { WholeObjects } from "./whole-objects.ts";
+
+export interface PagingOptions {
+  readonly metadata: {
+    readonly image: ClusterImage;
+    readonly isController: boolean;
+    pageOut(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined>;
+  };
+  readonly ownership: Pick<Ownership, "list" | "termOf">;
+  readonly topicRules: Pick<TopicRulesCache, "get">;
+  readonly merger: Pick<Merger, "isFinal" | "canCopy" | "readIndex" | "hasSpareProcessors">;
+  readonly opener: PageOpener;
+  readonly wholeObjects: WholeObjects;
+  /** Log compaction is working on the log, and may just have paged in. */
+  readonly isCompacting: (stream: StreamId) => boolean;
+  readonly pageWidth?: number | undefined;
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly onBug: (error: unknown) => void;
+}
+
+const MAX_PAUSE_MS = 60_000;
+const MIN_PAUSE_MS = 100;
+const PAGES_AT_ONCE = 8;
+/** For each page. */
+const INDEXES_AT_ONCE = 4;
+const PROGRESS_MS = 30_000;
+/** A page that is missing or damaged is read and logged again after this time. */
+const UNREADABLE_RETRY_MS = 600_000;
+
+export class Paging {
+  readonly #options: PagingOptions;
+  readonly #tasks: PeriodicTasks;
+  readonly #width: number;
+  readonly #written: Counter;
+  readonly #refused: Counter;
+  /** By key: when the page is tried again. */
+  readonly #unreadable = new Map<string, number>();
+  #lastSpareMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: PagingOptions) {
+    this.#options = options;
+    this.#width = options.pageWidth ?? PAGE_WIDTH;
+    this.#tasks = new PeriodicTasks(options);
+    const { metrics } = options;
+    this.#written = metrics.counter("weir_pages_written_total", "Pages that have taken the place of old ranges in the metadata.");
+    this.#refused = metrics.counter("weir_pages_refused_total", "Pages that were written in vain, because their ranges changed meanwhile.");
+    metrics.observedGauge(
+      "weir_pages_unreadable",
+      "Pages that this broker must page in, and that are missing or damaged. Their records cannot be read.",
+      () => this.#unreadable.size,
+    );
+    const getPauseMs = (): number => this.#getPauseMs();
+    this.#tasks.every(getPauseMs, () => this.pageIn());
+    this.#tasks.every(getPauseMs, () => this.pageOut());
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+
+  /** Until nothing is due. What fails is tried again by the next pass. */
+  async pageIn(): Promise<void> {
+    const { metadata, ownership, clock, logger } = this.#options;
+    if (!allows(metadata.image, "pages")) return;
+    const due = new Set<string>();
+    const turns = new Turns(clock);
+    let pageCount = 0;
+    await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
+      for (let page = this.#findDue(stream, due); page !== undefined; page = this.#findDue(stream, due)) {
+        if (await this.#tryPageIn(stream, page)) pageCount += 1;
+      }
+      if (turns.isOver) await turns.next();
+    });
+    for (const key of this.#unreadable.keys()) if (!due.has(key)) this.#unreadable.delete(key);
+    if (pageCount > 0) logger.info("pages.paged-in", "old ranges returned from their pages to the metadata in memory", { pageCount });
+  }
+
+  /** Until nothing is due, or the store fails. */
+  async pageOut(): Promise<void> {
+    const { metadata, clock, logger } = this.#options;
+    if (!allows(metadata.image, "pages")) return;
+    const done = { pageCount: 0, rangeCount: 0 };
+    let toldMs = clock.monotonicMs();
+    const tell = (message: string): void => {
+      toldMs = clock.monotonicMs();
+      logger.info("pages.written", message, { ...done, rangesInMemory: metadata.image.countRanges() });
+    };
+    let hasFailed = false;
+    for (let before = -1; done.pageCount > before && !hasFailed; ) {
+      before = done.pageCount;
+      const runs = this.#listRuns();
+      const work = async (): Promise<void> => {
+        for await (const { stream, run } of runs) {
+          const isPaged = await this.#pageOutRun(stream, run).catch((error: unknown) => this.#noteFailure(error));
+          hasFailed ||= isPaged === undefined;
+          if (hasFailed) return;
+          if (!isPaged) continue;
+          done.pageCount += 1;
+          done.rangeCount += run.length;
+          if (clock.monotonicMs() - toldMs >= PROGRESS_MS) tell("old ranges are being moved from memory into pages");
+        }
+      };
+      await Promise.all(Array.from({ length: PAGES_AT_ONCE }, work));
+    }
+    if (done.pageCount > 0) tell("old ranges were moved from memory into pages");
+  }
+
+  /** Retention and reclaiming find their ranges in the image, however often they look. */
+  #getPauseMs(): number {
+    const { config } = this.#options;
+    const intervals = [config.getNumber("log.retention.check.interval.ms"), config.getNumber("merge.interval.ms")];
+    return Math.max(Math.min(MAX_PAUSE_MS, ...intervals.filter((intervalMs) => intervalMs >= 0)), MIN_PAUSE_MS);
+  }
+
+  /** Adds the page to `due`, which has those that this pass has met. */
+  #findDue(stream: StreamId, due: Set<string>): RangeEntry | undefined {
+    const { metadata, ownership, merger, clock } = this.#options;
+    const { image } = metadata;
+    if (this.#tasks.isClosed || ownership.termOf(stream.topicId, stream.partition) === undefined) return undefined;
+    const isNew = ({ object }: RangeEntry): boolean => !due.has(object.key);
+    let page = planPageIns(image, stream).find(isNew);
+    if (page === undefined && this.#isCompressed(image.getTopicOrHidden(stream.topicId)!) && merger.hasSpareProcessors()) {
+      this.#lastSpareMs = clock.monotonicMs();
+      page = findYieldedPages(image, stream, this.#width).find(isNew);
+    }
+    if (page !== undefined) due.add(page.object.key);
+    return page;
+  }
+
+  async #tryPageIn(stream: StreamId, page: RangeEntry): Promise<boolean> {
+    const { metadata, opener, clock, logger } = this.#options;
+    const objectKey = page.object.key;
+    if (clock.monotonicMs() < (this.#unreadable.get(objectKey) ?? 0)) return false;
+    try {
+      const isPagedIn = await opener.pageIn(stream, page);
+      this.#unreadable.delete(objectKey);
+      return isPagedIn;
+    } catch (error) {
+      if (!(error instanceof Trouble) || (error.code !== PAGE_MISSING && error.code !== PAGE_DAMAGED))
+        return this.#noteFailure(error) ?? false;
+      this.#unreadable.set(objectKey, clock.monotonicMs() + UNREADABLE_RETRY_MS);
+      const topic = metadata.image.getTopicById(stream.topicId)?.name ?? stream.topicId;
+      const { baseOffset, endOffset } = page;
+      logger.error("pages.unreadable", `${error.message}. ${error.remedy}`, {
+        topic,
+        partition: stream.partition,
+        baseOffset,
+        endOffset,
+        objectKey,
+      });
+      return false;
+    }
+  }
+
+  async *#listRuns(): AsyncGenerator<{ readonly stream: StreamId; readonly run: readonly RangeEntry[] }> {
+    const { metadata, ownership, clock } = this.#options;
+    const streams = [...ownership.list()];
+    for (const { topicId, partitions, hidden } of metadata.isController ? metadata.image.topicsAndHidden() : []) {
+      if (hidden !== undefined) for (const partition of partitions.keys()) streams.push({ topicId, partition });
+    }
+    const turns = new Turns(clock);
+    for (const stream of streams) {
+      if (turns.isOver) await turns.next();
+      const topic = this.#findKept(stream);
+      if (topic === undefined) continue;
+      for (const run of planPageOuts(metadata.image, stream, this.#makeRules(topic, stream))) yield { stream, run };
+    }
+  }
+
+  /** Undefined: this broker writes no page for the log now. */
+  #findKept(stream: StreamId): TopicState | undefined {
+    const { metadata, ownership, isCompacting } = this.#options;
+    const { topicId, partition } = stream;
+    const topic = metadata.image.getTopicOrHidden(topicId);
+    const isKept = topic?.hidden === undefined ? ownership.termOf(topicId, partition) !== undefined : metadata.isController;
+    return isKept && !this.#tasks.isClosed && !isCompacting(stream) ? topic : undefined;
+  }
+
+  #makeRules(topic: TopicState, stream: StreamId): PageRules {
+    const { merger, wholeObjects, topicRules, config, clock } = this.#options;
+    const rules: PageRules = {
+      width: this.#width,
+      isFinal: (range) => merger.isFinal(stream, { ...range, objectKey: range.object.key }),
+      isUnfit: (range) => !merger.canCopy(stream, range.object.key) || wholeObjects.isWhole(topic, stream.partition, range) === false,
+    };
+    if (topic.hidden !== undefined) return rules;
+    const { isCompacted, compaction } = topicRules.get(topic);
+    // Processors come and go faster than merging looks at them.
+    const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
+    const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
+    return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };
+  }
+
+  /** Merging compresses the topic's uncompressed objects when processors are spare. */
+  #isCompressed(topic: TopicState): boolean {
+    const { topicRules, config } = this.#options;
+    return config.getNumber("merge.interval.ms") >= 0 && isWorthCompressing(topicRules.get(topic), config);
+  }
+
+  /** Rejects with a Trouble, or with the reason of the tasks' signal. */
+  async #pageOutRun(stream: StreamId, run: readonly RangeEntry[]): Promise<boolean> {
+    const { metadata, logger } = this.#options;
+    const topic = this.#findKept(stream);
+    if (topic === undefined || !(await this.#areWhole(topic, stream.partition, run))) return false;
+    const [baseOffset, endOffset] = [run[0]!.baseOffset, run.at(-1)!.endOffset];
+    const present = this.#findKept(stream)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
+    if (present === undefined || hashMembers(present) !== hashMembers(run) || "refusal" in judgeRun(metadata.image, stream, run))
+      return false;
+    const refusal = await metadata.pageOut(stream, run, this.#tasks.signal);
+    (refusal === undefined ? this.#written : this.#refused).add(1);
+    if (refusal !== undefined)
+      logger.info("pages.refused", refusal, { topic: topic.name, partition: stream.partition, baseOffset, endOffset });
+    return refusal === undefined;
+  }
+
+  /** Rule P3. All indexes are read, so that the next plan knows every member that breaks it. */
+  async #areWhole(topic: TopicState, partition: number, run: readonly RangeEntry[]): Promise<boolean> {
+    const { merger, wholeObjects } = this.#options;
+    const segments = run.filter(({ object }) => object.page === undefined);
+    const unknown = segments.filter((range) => wholeObjects.isWhole(topic, partition, range) === undefined);
+    await forEachAtOnce(unknown, INDEXES_AT_ONCE, async ({ object }) => {
+      const index = await merger.readIndex(object.key, this.#tasks.signal);
+      if (index !== undefined) wholeObjects.note(object, index);
+    });
+    return segments.every((range) => wholeObjects.isWhole(topic, partition, range) === true);
+  }
+
+  /** Throws what is no Trouble. */
+  #noteFailure(error: unknown): undefined {
+    if (this.#tasks.isClosed) return;
+    if (!(error instanceof Trouble)) throw error;
+    const message = `old ranges could not be moved into or out of a page, which is tried again: ${error.message}`;
+    this.#options.logger.warn("pages.failed", message, { code: error.code });
+  }
+}
