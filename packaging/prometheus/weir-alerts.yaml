@@ -228,6 +228,13 @@ groups:
           summary: "{{ $labels.instance }}: the keys for tokens of listener {{ $labels.listener }} cannot be read"
           runbook: docs/alerts.md#keys-for-tokens
 
+      - alert: WeirPageUndeletable
+        expr: weir_undeletable_pages > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} pages are missing or damaged, so the objects that they list are not deleted"
+          runbook: docs/alerts.md#page-undeletable
+
       - alert: WeirClock
         expr: abs(weir_store_clock_skew_seconds) > 60
         for: 5m

@@ -126,7 +126,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     committedPosition: committedPosition(metadata, wasKnown),
     commits: metadata,
     ranges,
-    makeObjectKey: () => metadata.makeObjectKey(),
+    makeObjectKey: (request) => metadata.makeObjectKey(request),
     isBatchCompressed: (bytes, start) => ((bytes[start + ATTRIBUTES_AT + 1] ?? 0) & COMPRESSION_MASK) !== CODEC_NONE,
     blockCacheBytes: config.blockCacheBytes,
     catchUpMemoryBytes: config.catchUpMemoryBytes,

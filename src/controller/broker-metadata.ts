@@ -43,6 +43,7 @@ import type {
   RangeOutcome,
 } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
+import type { KeyRequest } from "../storage/upload/object-keys.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
@@ -362,8 +363,8 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
   }
 
   /** Until the key is committed or written off, it holds up this broker's settled count. */
-  makeObjectKey(): string {
-    return this.#deps.keys.make();
+  makeObjectKey(request?: KeyRequest): string {
+    return this.#deps.keys.make(request);
   }
 
   async commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]> {

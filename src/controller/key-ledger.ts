@@ -1,6 +1,9 @@
 /**
  * Makes the object keys of one writer, and knows which of them are unsettled: neither committed nor written off. The lowest of these is
  * the writer's settled count (`metadata/tables/settled-counts.ts`), which travels to the controller with the changes that settle later keys.
+ *
+ * A key is *given up* when its job is aborted, or when its change was refused or could not be sent. It is written off some minutes later,
+ * unless the job has sent it again. A PUT of unknown outcome may arrive meanwhile, and no sweep would find it below the count.
  */
 import type { Clock } from "../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
@@ -9,7 +12,8 @@ import { ignoreTrouble } from "../base/trouble.ts";
 import { parseWriterKey } from "../metadata/log/keys.ts";
 import type { MetadataLog } from "../metadata/log/metadata-log.ts";
 import { getSettledCount, type Writer } from "../metadata/tables/settled-counts.ts";
-import { type MakeObjectKey, makeObjectKeys } from "../storage/upload/object-keys.ts";
+import { type KeyRequest, type MakeObjectKey, makeObjectKeys } from "../storage/upload/object-keys.ts";
+import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { BrokerChannel } from "./broker-channel.ts";
 import type { Change, ChangeOutcome } from "./changes.ts";
 
@@ -19,12 +23,27 @@ export interface KeyLedgerDependencies {
   readonly writer: Writer;
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
 }
 
 /** A change that commits an object or writes it off. */
 export type ObjectChange = Extract<Change, { readonly objectKey: string; readonly kind: Exclude<Change["kind"], "page-in"> }>;
 
+interface UnsettledKey {
+  readonly key: string;
+  readonly madeMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** A change with this key waits for its outcome. */
+  isSubmitted: boolean;
+  givenUpMs: number | undefined;
+}
+
+const REVIEW_EVERY_MS = 60_000;
+/** Five times the deadline of a PUT. */
+const WRITE_OFF_AFTER_MS = 300_000;
+const WARN_AFTER_MS = 900_000;
 /** The count travels with other changes at most so often. */
 const REPORT_EVERY_MS = 5_000;
 /** Without other changes it takes a request of its own after this time. */
@@ -35,13 +54,15 @@ export class KeyLedger {
   readonly #makeKey: MakeObjectKey;
   readonly #tasks: PeriodicTasks;
   readonly #loneReports: PeriodicTask;
-  /** Keys without their suffixes, by count, in rising order. */
-  readonly #unsettled = new Map<number, string>();
+  readonly #reviews: PeriodicTask;
+  /** By key, in the order of their counts. */
+  readonly #unsettled = new Map<string, UnsettledKey>();
+  #warnedOf: string | undefined;
   #nextCount = 1;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: KeyLedgerDependencies) {
-    const { writer, random, log } = dependencies;
+    const { writer, random, log, clock, metrics } = dependencies;
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
@@ -52,31 +73,64 @@ export class KeyLedger {
     );
     // The format may have been raised.
     log.onImage(() => this.#loneReports.wake());
+    this.#reviews = this.#tasks.every(
+      () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),
+      () => this.#review(),
+    );
+    metrics.observedGauge(
+      "weir_unsettled_object_age_seconds",
+      "Age of this broker's oldest object that is neither committed nor written off. Its later objects stay in the image until then.",
+      () => (this.#oldest === undefined ? 0 : (clock.monotonicMs() - this.#oldest.madeMs) / 1_000),
+    );
   }
 
-  /** The caller may add suffixes. */
-  make(): string {
-    const key = this.#makeKey();
-    this.#unsettled.set(this.#nextCount++, key);
+  make(request: KeyRequest = {}): string {
+    const { signal, insteadOf } = request;
+    if (insteadOf !== undefined) this.giveUp(insteadOf);
+    const key = this.#makeKey(request);
+    this.#nextCount = countOf(key) + 1;
+    this.#unsettled.set(key, { key, madeMs: this.#deps.clock.monotonicMs(), signal, isSubmitted: false, givenUpMs: undefined });
+    this.#reviews.wake();
     return key;
+  }
+
+  /** It does nothing to a key that is settled. */
+  giveUp(key: string): void {
+    const unsettled = this.#unsettled.get(key);
+    if (unsettled !== undefined) unsettled.givenUpMs ??= this.#deps.clock.monotonicMs();
   }
 
   /** Rejects like `BrokerChannel.submit`. */
   async submit(change: ObjectChange): Promise<ChangeOutcome> {
     const { channel, clock, log, onBug } = this.#deps;
-    const answer = channel.submit(change);
-    if (clock.monotonicMs() - this.#reportedMs >= REPORT_EVERY_MS) this.#report().catch(onBug);
-    const outcome = await answer;
-    if (outcome.kind !== "refused" || log.image.getObject(change.objectKey) !== undefined) this.#settle(change.objectKey);
-    return outcome;
+    const { objectKey } = change;
+    const unsettled = this.#unsettled.get(objectKey);
+    if (unsettled === undefined) return await channel.submit(change);
+    unsettled.isSubmitted = true;
+    unsettled.givenUpMs = undefined;
+    try {
+      const answer = channel.submit(change);
+      if (clock.monotonicMs() - this.#reportedMs >= REPORT_EVERY_MS) this.#report().catch(onBug);
+      const outcome = await answer;
+      if (outcome.kind !== "refused" || log.image.getObject(objectKey) !== undefined) this.#unsettled.delete(objectKey);
+      return outcome;
+    } finally {
+      unsettled.isSubmitted = false;
+      this.giveUp(objectKey);
+      this.#loneReports.reschedule();
+    }
   }
 
   close(): void {
     this.#tasks.close();
   }
 
+  get #oldest(): UnsettledKey | undefined {
+    return this.#unsettled.values().next().value;
+  }
+
   get #settledCount(): number {
-    return this.#unsettled.keys().next().value ?? this.#nextCount;
+    return this.#oldest === undefined ? this.#nextCount : countOf(this.#oldest.key);
   }
 
   /** 0 below the format that has counts. The first key has the count 1. */
@@ -85,11 +139,20 @@ export class KeyLedger {
     return stored === undefined ? 0 : this.#settledCount - Math.max(1, stored);
   }
 
-  #settle(key: string): void {
-    const count = parseWriterKey(key)?.count ?? 0;
-    const made = this.#unsettled.get(count);
-    if (made !== undefined && key.startsWith(made)) this.#unsettled.delete(count);
-    this.#loneReports.reschedule();
+  #review(): void {
+    const { clock, writer, logger, onBug } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    for (const { key, signal, isSubmitted, givenUpMs = nowMs } of this.#unsettled.values()) {
+      if (isSubmitted) continue;
+      if (signal?.aborted === true) this.giveUp(key);
+      if (nowMs - givenUpMs < WRITE_OFF_AFTER_MS) continue;
+      this.submit({ kind: "write-off-object", objectKey: key, walId: writer.walId }).catch(ignoreTrouble).catch(onBug);
+    }
+    const oldest = this.#oldest;
+    if (oldest === undefined || oldest.key === this.#warnedOf || nowMs - oldest.madeMs < WARN_AFTER_MS) return;
+    this.#warnedOf = oldest.key;
+    const message = "an object is neither committed nor written off, so this broker's later objects cannot be paged out";
+    logger.warn("objects.unsettled", message, { objectKey: oldest.key, waitedMs: Math.round(nowMs - oldest.madeMs) });
   }
 
   async #report(): Promise<void> {
@@ -97,4 +160,8 @@ export class KeyLedger {
     this.#reportedMs = this.#deps.clock.monotonicMs();
     await this.#deps.channel.submit({ kind: "settle", count: this.#settledCount }).catch(ignoreTrouble);
   }
+}
+
+function countOf(key: string): number {
+  return parseWriterKey(key)!.count;
 }

@@ -247,7 +247,8 @@ export class OpenedCluster {
     const snapshotEverySlots = this.#options.snapshotEverySlots ?? DEFAULT_SNAPSHOT_EVERY_SLOTS;
     const isReigning = (): boolean => controller.isReigning;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
-    const keys = new KeyLedger({ log, channel, writer: { brokerEpoch: channel.brokerEpoch, walId }, clock, random, onBug });
+    const writer = { brokerEpoch: channel.brokerEpoch, walId };
+    const keys = new KeyLedger({ log, channel, writer, clock, random, logger, metrics, onBug });
     const pageWriter = new PageWriter(store, keys, this.#options.crc32c);
     const collector = new GarbageCollector({
       log,
@@ -257,6 +258,9 @@ export class OpenedCluster {
       logger,
       metrics,
       onBug,
+      crc32c: this.#options.crc32c,
+      pageWriter,
+      pageWidth: this.#options.pageWidth,
       isReigning,
       isStandingIn: () => standsInForController(log.image, nodeId),
       openSideStore: this.#options.openSideStore,

@@ -1,7 +1,8 @@
 /** Creates pages in the bucket, and asks the controller to put them in the place of their members (`metadata/pages/README.md`). */
 import type { Crc32c } from "../base/crc32c.ts";
+import type { ObjectState } from "../metadata/entities.ts";
 import { encodePage } from "../metadata/pages/page-format.ts";
-import { hashMembers, type PageMember } from "../metadata/pages/page-members.ts";
+import { hashMembers, type PageMember, toReplacedMember } from "../metadata/pages/page-members.ts";
 import type { RangeEntry } from "../metadata/range-run.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StreamId } from "../storage/types.ts";
@@ -28,13 +29,23 @@ export class PageWriter {
     return this.#write(members, signal, (page) => ({ kind: "page-out", ...page, ...run }));
   }
 
+  /** For objects without references. */
+  writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {
+    const memberKeys = states.map(({ object }) => object.key);
+    return this.#write(states.map(toReplacedMember), signal, (page) => ({ kind: "page-replaced", ...page, memberKeys }));
+  }
+
   async #write(members: readonly PageMember[], signal: AbortSignal, toChange: (page: WrittenPage) => ObjectChange) {
     signal.throwIfAborted();
     const bytes = encodePage(members, this.#crc32c);
-    const objectKey = pageKey(this.#keys.make());
-    if (!(await this.#create(objectKey, bytes, signal))) return `${objectKey} exists with other content`;
-    const outcome = await this.#keys.submit(toChange({ objectKey, sizeBytes: bytes.length, hash: hashMembers(members) }));
-    return outcome.kind === "refused" ? outcome.message : undefined;
+    const objectKey = this.#keys.make({ name: pageKey });
+    try {
+      if (!(await this.#create(objectKey, bytes, signal))) return `${objectKey} exists with other content`;
+      const outcome = await this.#keys.submit(toChange({ objectKey, sizeBytes: bytes.length, hash: hashMembers(members) }));
+      return outcome.kind === "refused" ? outcome.message : undefined;
+    } finally {
+      this.#keys.giveUp(objectKey);
+    }
   }
 
   /** An attempt whose answer was lost may have created it. */

@@ -250,6 +250,11 @@ export const EVENTS = {
   "objects.orphans-deleted": "Objects that a stopped broker had left were deleted: segment objects that it never committed, and parcels.",
   "objects.delete-failed":
     "Some unreferenced objects could not be deleted. The deletion is retried. One line for each pass says how many were deleted and how many were not.",
+  "objects.page-unreadable":
+    "A page without references is missing or damaged, so the objects that it lists are not deleted. See [the alert](alerts.md#page-undeletable).",
+  "objects.paging-failed": "A page of replaced objects could not be written. They stay in the metadata until the next attempt.",
+  "objects.unsettled":
+    "An object of this broker has been neither committed nor written off for 15 minutes. Its later objects cannot be paged out until then. If the object store works, restart the broker.",
   "objects.write-off-refused": "The metadata log did not accept the note that an object will never be committed.",
   "upload.waiting": "Segment objects cannot be written or committed now. The upload is retried.",
   "upload.resumed": "Segment objects are written and committed again.",

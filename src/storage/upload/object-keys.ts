@@ -4,7 +4,16 @@
  */
 import type { Random } from "../../base/random.ts";
 
-export type MakeObjectKey = () => string;
+export interface KeyRequest {
+  /** Adds the suffixes. */
+  readonly name?: ((key: string) => string) | undefined;
+  /** Of the job. After it has aborted, a key that the job does not commit is written off. */
+  readonly signal?: AbortSignal;
+  /** A key of the same job that will never be committed. */
+  readonly insteadOf?: string | undefined;
+}
+
+export type MakeObjectKey = (request?: KeyRequest) => string;
 
 const MERGED_SUFFIX = "-merged";
 const YIELDED_SUFFIX = "-raw";
@@ -58,9 +67,9 @@ export function keyPrefixAt(brokerEpoch: number, walPart: string, count: number)
 /** Counts from 1. A broker has one sequence, that of `controller/key-ledger.ts`. */
 export function makeObjectKeys(brokerEpoch: number, walId: string, random: Random): MakeObjectKey {
   let count = 0;
-  return () => {
+  return ({ name = (key: string): string => key } = {}) => {
     count += 1;
     const nonce = Buffer.from(random.fillBytes(new Uint8Array(8))).toString("hex");
-    return `${keyPrefixAt(brokerEpoch, toWalPart(walId), count)}-${nonce}`;
+    return name(`${keyPrefixAt(brokerEpoch, toWalPart(walId), count)}-${nonce}`);
   };
 }

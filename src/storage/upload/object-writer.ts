@@ -5,7 +5,7 @@
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { FOOTER_BYTES } from "../segment/segment-format.ts";
-import type { MakeObjectKey } from "./object-keys.ts";
+import type { KeyRequest, MakeObjectKey } from "./object-keys.ts";
 
 export interface ObjectWriterOptions {
   readonly store: ObjectStore;
@@ -22,12 +22,11 @@ export class ObjectWriter {
     this.#options = options;
   }
 
-  /** Answers the object's key. Waits out an object store that is unavailable. */
-  async write(bytes: Uint8Array, signal: AbortSignal, nameKey = (key: string): string => key): Promise<string> {
-    const { store, retry } = this.#options;
-    const makeObjectKey = (): string => nameKey(this.#options.makeObjectKey());
+  /** Answers the object's key. Waits out an object store that is unavailable. The caller commits the key or writes it off, unless `signal` aborts. */
+  async write(bytes: Uint8Array, signal: AbortSignal, name?: KeyRequest["name"]): Promise<string> {
+    const { store, retry, makeObjectKey } = this.#options;
     const options = { signal, deadlineMs: PUT_DEADLINE_MS };
-    let key = makeObjectKey();
+    let key = makeObjectKey({ name, signal });
     return await retry.run(
       `writing segment objects to ${store.description}`,
       signal,
@@ -38,7 +37,7 @@ export class ObjectWriter {
           if (outcome === "created") return key;
           const tail = await store.getTail(key, FOOTER_BYTES, { ...options, objectBytes: bytes.length });
           if (tail?.sizeBytes === bytes.length && Buffer.compare(tail.bytes, bytes.subarray(-FOOTER_BYTES)) === 0) return key;
-          key = makeObjectKey();
+          key = makeObjectKey({ name, signal, insteadOf: key });
         }
       },
     );

@@ -44,6 +44,7 @@ export interface HarnessOptions {
   readonly checkPresence?: OpenClusterOptions["checkPresence"];
   /** Of a new cluster; default: the newest. */
   readonly firstFormat?: number;
+  readonly more?: Partial<OpenClusterOptions>;
 }
 
 export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
@@ -63,6 +64,7 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
     ...(firstFormat === undefined ? {} : { firstFormat }),
     ...(snapshotEverySlots === undefined ? {} : { snapshotEverySlots }),
     ...(garbageGraceMs === undefined ? {} : { garbageGraceMs }),
+    ...options.more,
   });
 }
 

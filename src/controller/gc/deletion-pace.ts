@@ -1,0 +1,26 @@
+/**
+ * How many requests of 1,000 deletions the collector sends in a second. The pace follows the need up to a limit. S3 raises what it takes
+ * below a prefix gradually, and uploads share it. So the limit rises slowly while it is reached, and halves when the store throttles.
+ */
+import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
+
+const MIN_PER_SECOND = 1;
+const FIRST_LIMIT = 3;
+const MAX_LIMIT = 5;
+const LIMIT_STEP = 0.5;
+/** Less than the minute in which the garbage of a pass has gathered. */
+const FINISH_WITHIN_SECONDS = 50;
+
+export class DeletionPace {
+  #limit = FIRST_LIMIT;
+
+  /** Requests a second for a pass with so many objects. */
+  choose(objectCount: number): number {
+    return Math.max(MIN_PER_SECOND, Math.min(this.#limit, objectCount / MAX_KEYS_PER_REQUEST / FINISH_WITHIN_SECONDS));
+  }
+
+  notePass(perSecond: number, { trouble }: DeletionResult): void {
+    if (trouble?.retryable === true) this.#limit = Math.max(MIN_PER_SECOND, perSecond / 2);
+    else if (perSecond >= this.#limit) this.#limit = Math.min(MAX_LIMIT, this.#limit + LIMIT_STEP);
+  }
+}

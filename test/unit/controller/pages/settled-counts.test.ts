@@ -1,0 +1,133 @@
+/** How a broker settles its object keys, and what the orphan sweep makes of its count. */
+import { afterEach, describe, expect, test } from "bun:test";
+import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
+import { parseWriterKey } from "../../../../src/metadata/log/keys.ts";
+import { readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
+import { isSettled, SETTLED_COUNTS } from "../../../../src/metadata/tables/settled-counts.ts";
+import { EndlessRetry } from "../../../../src/objectstore/endless-retry.ts";
+import { ScopedStore } from "../../../../src/objectstore/scoped-store.ts";
+import { mergedKey } from "../../../../src/storage/upload/object-keys.ts";
+import { ObjectWriter } from "../../../../src/storage/upload/object-writer.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
+import { commitRange, createTopic, objectCommit } from "../cluster-harness.ts";
+import { HOUR_MS, MINUTE_MS, NEVER, PagedWorld, unavailable } from "./paged-world.ts";
+
+let world: PagedWorld;
+afterEach(() => world.close());
+
+const getCount = (epoch = world.broker.brokerEpoch): number | undefined => SETTLED_COUNTS.get(world.broker.image, epoch)?.get("wal-1");
+
+describe("a writer's count", () => {
+  test("begins at 0, passes what is committed with one request of its own, and then costs nothing", async () => {
+    world = await new PagedWorld().start();
+    expect(getCount()).toBe(0);
+    await world.fill("topic", 3);
+    const { slot } = world.broker.image;
+    await world.pass(HOUR_MS);
+    expect([getCount(), world.broker.image.slot]).toEqual([4, slot + 1]);
+  });
+
+  test("travels with the commits of a busy or a quiet broker", async () => {
+    world = await new PagedWorld().start();
+    const topicId = await world.drive(createTopic(world.broker, "topic"));
+    const { slot } = world.broker.image;
+    for (const [at, pauseMs] of [1_000, 1_000, 10_000, HOUR_MS, HOUR_MS].entries()) {
+      await world.drive(world.broker.commitObject(objectCommit(await world.upload(), 1, [commitRange(topicId, 0, at, at + 1)])));
+      await world.pass(pauseMs);
+    }
+    expect([getCount(), world.broker.image.slot]).toEqual([5, slot + 5]);
+  });
+
+  test("stands still at a key whose job goes on, which a metric and one line show", async () => {
+    world = await new PagedWorld().start();
+    await world.fill("before", 2);
+    const slow = await world.upload();
+    await world.fill("after", 2);
+    await world.pass(HOUR_MS);
+    expect([getCount(), world.countEvents("objects.unsettled")]).toEqual([3, 1]);
+    expect(world.gauge("weir_unsettled_object_age_seconds")).toBeGreaterThanOrEqual(3_600);
+    await world.drive(world.broker.commitObject(objectCommit(slow, 1, [])));
+    await world.pass(MINUTE_MS);
+    expect([getCount(), world.gauge("weir_unsettled_object_age_seconds")]).toEqual([6, 0]);
+  });
+
+  test("passes the key of an aborted job, whose PUT arrives minutes later and is deleted", async () => {
+    world = await new PagedWorld().start();
+    const { clock, logger, broker } = world;
+    const store = new ScopedStore(world.store, broker.image.clusterId);
+    let sentKey = "";
+    store.createOnce = (key) => {
+      sentKey = key;
+      return Promise.reject(unavailable(key));
+    };
+    const retry = new EndlessRetry(clock, new SeededRandom(1), logger, { failing: "upload.waiting", working: "upload.resumed" });
+    const job = new AbortController();
+    const writing = new ObjectWriter({ store, retry, makeObjectKey: (request) => broker.makeObjectKey(request) }).write(
+      new Uint8Array(1),
+      job.signal,
+      mergedKey,
+    );
+    job.abort(new Error("moved"));
+    await expect(writing).rejects.toThrow("moved");
+    await world.fill("later", 2);
+    await world.pass(4 * MINUTE_MS);
+    await world.upload(sentKey);
+    await world.pass(5 * MINUTE_MS);
+    expect([getCount(), (await world.listKeys()).length]).toEqual([4, 2]);
+  });
+
+  test("passes a key that was passed over, a commit that was refused, and a page that could not be written", async () => {
+    world = await new PagedWorld().start();
+    const topicId = await world.fill("topic", 2);
+    const refused = await world.upload(world.broker.makeObjectKey({ insteadOf: await world.upload() }));
+    await expect(world.drive(world.broker.commitObject(objectCommit(refused, 1, [commitRange(topicId, 0, 7, 8)])))).rejects.toThrow(
+      "rejected",
+    );
+    const { createOnce } = world.store;
+    world.store.createOnce = (key) => Promise.reject(unavailable(key));
+    await expect(world.broker.pageOut({ topicId, partition: 0 }, world.getRanges(topicId), NEVER)).rejects.toThrow("unavailable");
+    world.store.createOnce = createOnce;
+    await world.pass(10 * MINUTE_MS);
+    expect([getCount(), (await world.listKeys()).length]).toEqual([6, 2]);
+  });
+});
+
+describe("the orphan sweep", () => {
+  test("D2: keeps the members of pages, deletes orphans from the count on, and skips the settled keys in its listing", async () => {
+    world = await new PagedWorld().start();
+    await world.pageOut(await world.fill("topic", 1_200), 100);
+    await world.pass(MINUTE_MS);
+    const live = await world.listKeys();
+    expect(parseWriterKey(await world.upload())?.count).toBe(getCount()!);
+    await world.start();
+    await world.pass(2 * MINUTE_MS);
+    expect(world.store.listedCount).toBe(1_000 + 1);
+    expect(await world.listKeys()).toEqual(live);
+  });
+
+  test("removes the count together with the note, after which the epoch's last objects are settled", async () => {
+    world = await new PagedWorld().start();
+    const epoch = world.broker.brokerEpoch;
+    const [last] = world.getRanges(await world.fill("topic", 1));
+    await world.start();
+    const seen = new Set<string>();
+    const look = (): unknown =>
+      seen.add(`${getCount(epoch)} ${readEndedEpochs(world.broker.image)} ${isSettled(world.broker.image, last!.object.key)}`);
+    look();
+    world.broker.onChange(look);
+    await world.pass(2 * HOUR_MS);
+    expect([...seen]).toEqual([`0 ${epoch} false`, "undefined  true"]);
+  });
+
+  test("goes on with an epoch that ended before the format was raised", async () => {
+    world = await new PagedWorld().start({}, { firstFormat: FORMAT_LEVELS.pages - 1 });
+    const epoch = world.broker.brokerEpoch;
+    const topicId = await world.fill("topic", 4);
+    await world.upload();
+    await world.start();
+    await world.drive(world.broker.raiseFormat(FORMAT_LEVELS.pages, HOUR_MS));
+    await world.pass(2 * HOUR_MS);
+    expect([(await world.listKeys()).length, SETTLED_COUNTS.get(world.broker.image, epoch)]).toEqual([4, undefined]);
+    await world.pageOut(topicId, 4);
+  });
+});
