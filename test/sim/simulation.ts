@@ -4,9 +4,11 @@
  */
 import { assert } from "../../src/base/assert.ts";
 import { readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
+import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";
 import { type Finding, History } from "./checkers/history.ts";
+import { ObjectWatch } from "./checkers/object-watch.ts";
 import { checkRest } from "./checkers/rest-check.ts";
 import { checkRot } from "./checkers/rot-check.ts";
 import { Disasters } from "./faults/disasters.ts";
@@ -27,12 +29,13 @@ import type { Workload, WorkloadContext } from "./workloads/workload.ts";
 import { pickNaming } from "./workloads/zones/sim-zones.ts";
 import { CALM, Faults, STORMY } from "./world/faults.ts";
 import { Pace } from "./world/pace.ts";
-import type { SimProcess } from "./world/process.ts";
+import { type SimProcess, WALL_BASE_MS } from "./world/process.ts";
 import { Scheduler } from "./world/scheduler.ts";
 import { type SimBrokers, SimCluster } from "./world/sim-cluster.ts";
 import { SimHosts } from "./world/sim-hosts.ts";
 import { SimNetwork } from "./world/sim-network.ts";
 import { SimNodes } from "./world/sim-nodes.ts";
+import { getReplacedRetentionMs } from "./world/sim-world.ts";
 
 export interface SimOptions {
   readonly seed: number;
@@ -86,6 +89,8 @@ const MAX_AUDITS = 20;
 const LATE_REQUEST_MS = 21_000;
 /** After a start: the longest grace period of a scenario, and the sweep. */
 const SWEEP_MS = 15_000;
+/** A broker's clock may be ahead by the tolerance and the resolution of the bucket's time. */
+const CLOCK_SLACK_MS = CLOCK_TOLERANCE_MS + 1_000;
 /** Of 100 runs, so many end with a bit flipped on the volume. */
 const ROT_PERCENT = 60;
 const PAIRED: ReadonlySet<string> = new Set(["producer", "consumer", "member"]);
@@ -109,6 +114,7 @@ class Simulation {
   readonly #hosts: SimHosts | undefined;
   readonly #pool: HostPool | undefined;
   readonly #nemesis: Nemesis | NodeNemesis | HostNemesis;
+  readonly #objects: ObjectWatch;
   readonly #audit: BucketAudit;
   /** The first of the workloads. Every scenario has it. */
   readonly #logs: SimLogs;
@@ -179,9 +185,13 @@ class Simulation {
     }
     const auditor = this.#brokers.makeProcess("auditor", "auditor");
     // What an auditor finds is no client's finding.
-    this.#audit = new BucketAudit(this.#brokers.bucket, auditor, (anomaly, detail) => {
+    const find = (anomaly: string, detail: string): void => {
       if (options.crashesAreFindings ?? true) this.#history.find(anomaly, detail);
-    });
+    };
+    const { bucket } = this.#brokers;
+    const replacedKeptMs = getReplacedRetentionMs(launcherOptions.sizes) - CLOCK_SLACK_MS;
+    this.#objects = new ObjectWatch({ bucket, replacedKeptMs, wallMs: () => WALL_BASE_MS + this.#scheduler.nowMs, find });
+    this.#audit = new BucketAudit(bucket, this.#objects, auditor, find);
   }
 
   #makeContext(): WorkloadContext {
@@ -338,7 +348,7 @@ class Simulation {
       for (const name of this.#brokers.listLeftovers()) this.#history.find("stuck", `${name} was replaced and has not stopped`);
     }
     if (this.#hosts !== undefined && (this.#options.crashesAreFindings ?? true)) await this.#awaitSweeps(this.#hosts, sleep);
-    await this.#audit.run(true, this.#hosts?.lateKeys);
+    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...(this.#hosts?.lateKeys ?? [])]));
     await this.#nodes?.audit();
     const cluster = this.#cluster;
     const logs = [...this.#history.logs.values()].filter((log) => TOPICS.includes(log.topic));

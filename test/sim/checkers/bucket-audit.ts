@@ -4,7 +4,7 @@
  *   metadata-damaged    the metadata log cannot be followed
  *   metadata-diverged   the newest snapshot and the log give another image than the snapshot before it and the log
  *   metadata-regressed  something that only rises has fallen: slot, terms, committed ends, log starts, WAL positions, producer ids
- *   metadata-hole       a partition's committed ranges do not follow each other
+ *   metadata-hole       a partition's committed ranges do not follow each other, through all pages
  *   missing-object      the image names an object that is not there
  *   stray-object        an object of an epoch that never was
  *
@@ -34,6 +34,7 @@ import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { SimProcess } from "../world/process.ts";
 import { SimJobs } from "../world/sim-world.ts";
+import type { ObjectWatch } from "./object-watch.ts";
 
 type Find = (anomaly: string, detail: string) => void;
 type Image = MetadataLog["image"];
@@ -42,12 +43,14 @@ export class BucketAudit {
   /** How often the bucket was read. */
   count = 0;
   private readonly bucket: MemoryStore;
+  private readonly objects: ObjectWatch;
   private readonly auditor: SimProcess;
   private readonly find: Find;
   /** What only rises, by name, as last seen. */
   private readonly seen = new Map<string, number>();
 
-  constructor(bucket: MemoryStore, auditor: SimProcess, find: Find) {
+  constructor(bucket: MemoryStore, objects: ObjectWatch, auditor: SimProcess, find: Find) {
+    this.objects = objects;
     this.bucket = bucket;
     this.auditor = auditor;
     this.find = find;
@@ -73,6 +76,7 @@ export class BucketAudit {
     }
     this.checkRisen(image);
     this.checkRanges(image);
+    this.objects.checkInvariant(image);
     await this.checkObjects(store, image);
     if (isFinal) await this.runCommand(excusedOrphans);
   }
@@ -127,11 +131,11 @@ export class BucketAudit {
     this.seen.set(name, value);
   }
 
-  private checkRanges({ parts }: Image): void {
-    for (const { name, partitions } of parts.topicsById.values()) {
+  private checkRanges(image: Image): void {
+    for (const { name, partitions } of image.topicsAndHidden()) {
       for (const [index, { ranges, committedEndOffset }] of partitions.entries()) {
         let end: number | undefined;
-        for (const range of ranges) {
+        for (const range of this.objects.pages.listLeaves(ranges)) {
           if (end !== undefined && range.baseOffset !== end)
             this.find("metadata-hole", `${name}-${index}: a range from ${range.baseOffset} after one to ${end}`);
           end = range.endOffset;

@@ -8,10 +8,7 @@ import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
 import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
 import { isRunning } from "../../../src/metadata/broker-status.ts";
 import type { PartitionState } from "../../../src/metadata/entities.ts";
-import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
-import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
-import type { PutResult } from "../../../src/objectstore/object-store.ts";
-import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
+import type { ClusterImage } from "../../../src/metadata/image.ts";
 import type { Lsn } from "../../../src/storage/types.ts";
 import { readHeader } from "../../../src/storage/wal/header-store.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
@@ -19,16 +16,14 @@ import { WalScanner } from "../../../src/storage/wal/scan.ts";
 import type { RecoveredEntry } from "../../../src/storage/wal/wal.ts";
 import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
-import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { Target } from "../workloads/sim-routes.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { SimDisk } from "../world/sim-disk.ts";
-import { PARCEL_FOLDER } from "../world/store-rules.ts";
+import type { WatchedBucket } from "../world/watched-bucket.ts";
 import type { LogModel } from "./history.ts";
 
 type Find = (anomaly: string, detail: string) => void;
-type Image = MetadataLog["image"];
 
 interface WatchedPartition extends PartitionState {
   readonly name: string;
@@ -44,47 +39,22 @@ export interface Tenure {
   readonly sinceSlot: number;
 }
 
-const LOG_FOLDER = "/meta/log/";
-
-/** Tells when an object was created, and when that is a slot of the metadata log. */
-export class WatchedBucket extends MemoryStore {
-  onSlot: (clusterId: string) => void = () => {};
-  /** `key`: in the cluster's folder. */
-  onCreated: (key: string) => void = () => {};
-
-  override async createOnce(key: string, bytes: Uint8Array): Promise<PutResult> {
-    const result = await super.createOnce(key, bytes);
-    if (result.outcome === "created") this.onCreated(key.slice(key.indexOf("/") + 1));
-    const folder = key.indexOf(LOG_FOLDER);
-    if (result.outcome === "created" && folder > 0) this.onSlot(key.slice(0, folder));
-    return result;
-  }
-
-  override async put(key: string, bytes: Uint8Array): Promise<void> {
-    await super.put(key, bytes);
-    if (key.includes(PARCEL_FOLDER)) this.onCreated(key.slice(key.indexOf("/") + 1));
-  }
-}
-
 export class OwnershipWatch {
   /** Of the newest slot. */
-  image: Image | undefined;
-  onImage: (image: Image) => void = () => {};
-  private readonly bucket: WatchedBucket;
+  image: ClusterImage | undefined;
+  onImage: (image: ClusterImage) => void = () => {};
   private readonly observer: SimProcess;
   private readonly find: Find;
   /** A partition has changed hands. */
   private readonly onMove: () => void;
-  private log: Promise<MetadataLog> | undefined;
   /** Owner of each partition under its newest term. */
   private readonly owners = new Map<string, Tenure>();
 
   constructor(bucket: WatchedBucket, observer: SimProcess, find: Find, onMove: () => void) {
-    this.bucket = bucket;
     this.observer = observer;
     this.find = find;
     this.onMove = onMove;
-    bucket.onSlot = (clusterId) => void this.follow(clusterId);
+    bucket.watchers.push({ onSlot: ({ after }) => this.follow(after) });
   }
 
   /** The node that the log names as the owner of a partition, or of the one that a group or a transactional id belongs to. */
@@ -149,7 +119,7 @@ export class OwnershipWatch {
   /** What a recovery of this volume would find now. */
   private async readTail(
     disk: SimDisk,
-    image: Image,
+    image: ClusterImage,
   ): Promise<{ readonly walId: string; readonly entries: readonly RecoveredEntry[] } | undefined> {
     const device = new MemoryWalDevice(disk.bytes.length, disk.bytes);
     const read = await readHeader(device, simCrc);
@@ -165,20 +135,13 @@ export class OwnershipWatch {
     return { walId: header.walId, entries };
   }
 
-  private async follow(clusterId: string): Promise<void> {
-    const store = new ScopedStore(this.bucket, clusterId);
-    const { clock } = this.observer;
-    const parts = { store, clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc };
-    this.log ??= MetadataLog.open(clusterId, false, parts);
-    const log = await this.log;
-    await log.readToEnd();
-    if (log.image === this.image) return;
-    this.image = log.image;
-    this.checkTerms(log.image);
-    this.onImage(log.image);
+  private follow(image: ClusterImage): void {
+    this.image = image;
+    this.checkTerms(image);
+    this.onImage(image);
   }
 
-  private checkTerms({ parts }: Image): void {
+  private checkTerms({ parts }: ClusterImage): void {
     for (const { name, topicId, partitions } of parts.topicsById.values()) {
       for (const [index, { term, ownerNodeId: nodeId }] of partitions.entries()) {
         const key = `${topicId}-${index}`;

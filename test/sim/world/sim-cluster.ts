@@ -2,19 +2,19 @@
  * The broker of a run and who keeps it alive: one node id, one volume, one bucket. A supervisor starts the process again after each death, now on the same
  * machine, now on an empty one; a takeover starts a second one while the first is paused, which then wakes as a zombie.
  */
-import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
 import type { SimProcess } from "./process.ts";
 import { SimDisk } from "./sim-disk.ts";
+import { WatchedBucket } from "./watched-bucket.ts";
 
 const NODE_ID = 1;
 
 /** Who serves in a run, as the clients and the run itself see them. `sim-nodes.ts` has several. */
 export interface SimBrokers {
-  readonly bucket: MemoryStore;
+  readonly bucket: WatchedBucket;
   makeProcess(name: string, host: string): SimProcess;
   /** Where clients go that know no better. */
   pickHost(random: SeededRandom): HostAndPort;
@@ -29,7 +29,7 @@ export interface SimBrokers {
 }
 
 export class SimCluster implements SimBrokers {
-  readonly bucket: MemoryStore;
+  readonly bucket: WatchedBucket;
   readonly disk: SimDisk;
   readonly launcher: BrokerLauncher;
   current: Incarnation | undefined;
@@ -45,7 +45,7 @@ export class SimCluster implements SimBrokers {
     this.options = options;
     this.launcher = new BrokerLauncher(options);
     this.random = this.launcher.random;
-    this.bucket = new MemoryStore(this.makeProcess("bucket", "bucket").clock);
+    this.bucket = new WatchedBucket(this.makeProcess("bucket", "bucket").clock);
     this.disk = new SimDisk(options.sizes.diskBytes);
   }
 

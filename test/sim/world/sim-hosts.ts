@@ -11,7 +11,7 @@ import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/custody.ts";
 import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
-import { OwnershipWatch, WatchedBucket } from "../checkers/ownership-watch.ts";
+import { OwnershipWatch } from "../checkers/ownership-watch.ts";
 import { isBornDead, SideAudit } from "../checkers/side-audit.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
@@ -22,6 +22,7 @@ import { SimDisk } from "./sim-disk.ts";
 import { type Boot, SimMachines } from "./sim-machines.ts";
 import { makeSimConfig } from "./sim-world.ts";
 import { readOwnHeader } from "./volume-content.ts";
+import { WatchedBucket } from "./watched-bucket.ts";
 
 export const WAL_PATH = "/var/lib/weir/wal";
 /** Of a volume that an operator has attached for a command. */
@@ -116,9 +117,10 @@ export class SimHosts implements SimBrokers {
     const { clock } = this.makeProcess("bucket", "bucket");
     this.bucket = new WatchedBucket(clock);
     this.secondBucket = this.launcher.secondBucket = new WatchedBucket(clock);
-    this.bucket.onCreated = this.secondBucket.onCreated = (key) => {
+    const onCreated = (key: string): void => {
       if (this.image !== undefined && isBornDead(key, this.image)) this.lateKeys.add(key);
     };
+    for (const { watchers } of [this.bucket, this.secondBucket]) watchers.push({ onCreated });
     this.machines = new SimMachines({ ...options, launcher: this.launcher, bucket: this.bucket, hasStandby, endsWithParent: true });
     const find = (anomaly: string, detail: string): void => {
       if (crashesAreFindings) history.find(anomaly, detail);

@@ -7,7 +7,7 @@ import type { World } from "../../../src/broker/world.ts";
 import { FIRST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
-import { OwnershipWatch, WatchedBucket } from "../checkers/ownership-watch.ts";
+import { OwnershipWatch } from "../checkers/ownership-watch.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
 import type { SimProcess } from "./process.ts";
@@ -16,6 +16,7 @@ import { SimDisk } from "./sim-disk.ts";
 import { type Boot, SimMachines } from "./sim-machines.ts";
 import { EarlierReleases } from "./sim-releases.ts";
 import { makeSimConfig } from "./sim-world.ts";
+import { WatchedBucket } from "./watched-bucket.ts";
 
 /** Of 100 runs, so many have a broker that is alone on its machine: nobody takes over from it, and it from nobody. */
 const APART_PERCENT = 25;

@@ -228,6 +228,10 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
   };
 }
 
+export function getReplacedRetentionMs({ garbageGraceMs }: Sizes): number {
+  return 2 * garbageGraceMs;
+}
+
 /** `settings`: of this broker alone. */
 export function makeSimConfig(
   host: string,
@@ -251,8 +255,8 @@ export function makeSimConfig(
     `upload.interval.ms=${sizes.uploadIntervalMs}`,
     // With a look sixty times in each interval, and two small objects are enough at one of them.
     `merge.interval.ms=${2 * sizes.uploadIntervalMs}`,
-    `replaced.object.retention.ms=${2 * sizes.garbageGraceMs}`,
     "deleted.topic.retention.ms=0",
+    `replaced.object.retention.ms=${getReplacedRetentionMs(sizes)}`,
     "group.initial.rebalance.delay.ms=200",
     "offsets.topic.num.partitions=2",
     ...(sizes.settings ?? []),
