@@ -2,7 +2,7 @@
  * Many fresh seeds of the simulator, resumable:
  *
  *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit]
- *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues] [--scenario NAME] [--state FILE] [--short] [--report]
+ *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages] [--scenario NAME] [--state FILE] [--short] [--report]
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
@@ -24,10 +24,12 @@
  *
  * `--queues` does the same for share groups (`soak-queues-COMMIT.jsonl`). Its report adds how records ended, and why they were delivered again.
  *
+ * `--pages` does the same for tiny pages (`soak-pages-COMMIT.jsonl`). A run counts only if it wrote a page. Its report adds the states of pages that were reached.
+ *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
  * once per virtual minute. Clients that come and go are not counted, nor is what they do. Exit code 1: a finding, hours that are not there yet, or a kind
- * of fault or a crash point with fewer than 100 strikes. With --short only a finding fails, and with --zones and --queues also that no run counts.
+ * of fault or a crash point with fewer than 100 strikes. With --short only a finding fails, and with --zones, --queues and --pages also that no run counts.
  *
  * Each worker is a process (`--worker`, over IPC) that runs one seed after the other; CPU seconds are what all of them used, their start included.
  */
@@ -35,6 +37,7 @@ import { execFileSync, fork } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
+import { PageTally } from "../test/sim/checkers/page-tallies.ts";
 import { SHARE_TALLIES } from "../test/sim/checkers/share-verdict.ts";
 import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
 import { describeStrike, MACHINE_STRIKES } from "../test/sim/faults/hosts/host-nemesis.ts";
@@ -90,6 +93,7 @@ const { values } = parseArgs({
     machines: { type: "boolean", default: false },
     zones: { type: "boolean", default: false },
     queues: { type: "boolean", default: false },
+    pages: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
     report: { type: "boolean", default: false },
     worker: { type: "boolean", default: false },
@@ -109,6 +113,8 @@ interface SoakKind {
   readonly ways?: readonly string[];
   /** What the checkers must have counted often. */
   readonly tallies?: readonly string[];
+  /** What they have counted in each run that counts. */
+  readonly reached?: string;
 }
 
 /** Several brokers mostly die at rest. Where one dies is what a soak of one broker is about. */
@@ -157,8 +163,18 @@ const KINDS = {
     crashPoints: ["fenced", "host lost"],
     tallies: SHARE_TALLIES,
   },
+  pages: {
+    prefix: "soak-pages",
+    shareOf: ({ pages }) => pages?.soakShare ?? 0,
+    minOperationsPerSecond: 0.5,
+    faults: ["process.takeover-of-paused", "store.outage", "store.delayed", "store.lost-reply"],
+    crashPoints: ["fenced"],
+    tallies: Object.values(PageTally),
+    reached: PageTally.WRITTEN,
+  },
 } satisfies Record<string, SoakKind>;
-const kind: SoakKind = KINDS[(["queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
+const kind: SoakKind =
+  KINDS[(["pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
 
 /** Which scenario the n-th seed runs: each as often as its share says. */
 const ROUND = ALL_SCENARIOS.flatMap((scenario) => Array.from({ length: kind.shareOf(scenario) }, () => scenario.name));
@@ -180,8 +196,9 @@ function readState(path: string): SoakLine[] {
     .map((line) => JSON.parse(line) as SoakLine);
 }
 
-const counts = ({ windowMs, leastOperations, faults, relayedBytes = {} }: SoakLine): boolean =>
+const counts = ({ windowMs, leastOperations, faults, relayedBytes = {}, tallies = {} }: SoakLine): boolean =>
   windowMs > 0 &&
+  (kind.reached === undefined || kind.reached in tallies) &&
   leastOperations >= (kind.minOperationsPerSecond * windowMs) / 1000 &&
   faults >= windowMs / 60_000 &&
   (kind.ways ?? []).every((way) => (relayedBytes[way] ?? 0) > 0);

@@ -1,5 +1,6 @@
 /** Every scenario by its name. */
 import { MACHINE_SCENARIOS, SINGLE_STRIKE_SCENARIOS } from "./machines/scenarios.ts";
+import { PAGE_SCENARIOS } from "./pages/scenarios.ts";
 import { QUEUE_SCENARIOS } from "./queues/scenarios.ts";
 import { SCENARIOS, type Scenario } from "./scenarios.ts";
 import { ZONE_SCENARIOS } from "./zones/scenarios.ts";
@@ -10,6 +11,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...SINGLE_STRIKE_SCENARIOS,
   ...ZONE_SCENARIOS,
   ...QUEUE_SCENARIOS,
+  ...PAGE_SCENARIOS,
 ];
 
 export function getScenario(name: string | undefined): Scenario {

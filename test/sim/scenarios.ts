@@ -16,6 +16,7 @@ import {
   pickTightSizes,
   pickTransactionSizes,
 } from "./scenario-sizes.ts";
+import type { PagesPlan } from "./workloads/archives/sim-archives.ts";
 import type { SharesPlan } from "./workloads/shares/sim-shares.ts";
 import type { RelaysPlan } from "./workloads/zones/sim-zones.ts";
 import { CALM, type FaultRates } from "./world/faults.ts";
@@ -59,6 +60,8 @@ export interface Scenario {
   readonly tableClients?: number;
   /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`table-keeper.ts`). Default: nobody. */
   readonly changesTables?: boolean;
+  /** The largest value of the compacted topic. Default: 900. */
+  readonly tableValueBytes?: number;
   /** By how much brokers' clocks differ at most: what depends on a time that one broker has noted and another one looks at. Default: two minutes. */
   readonly largestSkewMs?: number;
   /** Of one group of the consumer protocol (`sim-consumer-group.ts`). */
@@ -103,6 +106,8 @@ export interface Scenario {
      * time, and somebody starts the first release on the same bucket.
      */
     readonly earlierFormat?: number;
+    /** From this time on, the operator asks for the newest format. */
+    readonly raisesFormatAtMs?: number;
     /** Somebody who can read the bucket speaks as a broker (`sim-outsider.ts`). */
     readonly hasOutsider?: boolean;
     /** Volumes and machines are lost, and the recovery commands run (`disasters.ts`). The clients are those of `sim-recovery.ts`. */
@@ -116,6 +121,8 @@ export interface Scenario {
   readonly relays?: RelaysPlan;
   /** Share groups. `queues/scenarios.ts` has these scenarios. */
   readonly shares?: SharesPlan;
+  /** Tiny pages, and topics with a long past. `pages/scenarios.ts` has these scenarios. */
+  readonly pages?: PagesPlan;
   /** Of a round of soak.ts, so many seeds run this. 0: too much breaks for clients to keep their pace; for planted bugs and the tests. */
   readonly soakShare: number;
   /** Between two actions, on average. */
@@ -586,3 +593,4 @@ export const SCENARIOS: readonly Scenario[] = [
 
 /** What other lists of scenarios begin with. */
 export const MIXED_SCENARIO = mixed;
+export const CLUSTER_SCENARIO = cluster;

@@ -7,8 +7,10 @@ import { readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
 import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";
+import { BUCKET_REST_BOUND_MS, checkBucketRest } from "./checkers/bucket-rest.ts";
 import { type Finding, History } from "./checkers/history.ts";
 import { ObjectWatch } from "./checkers/object-watch.ts";
+import { PageTallies } from "./checkers/page-tallies.ts";
 import { checkRest } from "./checkers/rest-check.ts";
 import { checkRot } from "./checkers/rot-check.ts";
 import { Disasters } from "./faults/disasters.ts";
@@ -189,8 +191,15 @@ class Simulation {
       if (options.crashesAreFindings ?? true) this.#history.find(anomaly, detail);
     };
     const { bucket } = this.#brokers;
-    const replacedKeptMs = getReplacedRetentionMs(launcherOptions.sizes) - CLOCK_SLACK_MS;
-    this.#objects = new ObjectWatch({ bucket, replacedKeptMs, wallMs: () => WALL_BASE_MS + this.#scheduler.nowMs, find });
+    // Scenarios with pages have right clocks. They are about the bucket, so what it shows counts in a hunt too.
+    const hasPages = this.#scenario.pages !== undefined;
+    this.#objects = new ObjectWatch({
+      bucket,
+      replacedKeptMs: getReplacedRetentionMs(launcherOptions.sizes) - (hasPages ? 0 : CLOCK_SLACK_MS),
+      wallMs: () => WALL_BASE_MS + this.#scheduler.nowMs,
+      find: hasPages ? (anomaly, detail) => this.#history.find(anomaly, detail) : find,
+    });
+    if (hasPages) bucket.watchers.push(new PageTallies((name) => this.#history.tally(name)));
     this.#audit = new BucketAudit(bucket, this.#objects, auditor, find);
   }
 
@@ -204,6 +213,7 @@ class Simulation {
       place: (name, pauseMs, naming) => this.#place(name, pauseMs, naming),
       begin: (name, work) => this.#begin(name, work),
       isHealed: () => this.#nemesis.isOver,
+      readImage: () => this.#brokers.bucket.image!,
       restartBrokers: () => this.#brokers.restart("takeover"),
     };
   }
@@ -223,7 +233,7 @@ class Simulation {
   run(): SimResult {
     const rejections: unknown[] = [];
     this.#drive().catch((error: unknown) => rejections.push(error));
-    const deadlineMs = this.#minutes * 60_000 + 4 * LIVENESS_BOUND_MS;
+    const deadlineMs = this.#minutes * 60_000 + 4 * LIVENESS_BOUND_MS + (this.#scenario.pages === undefined ? 0 : BUCKET_REST_BOUND_MS);
     // A hunt for a planted bug needs only one.
     const enoughFindings = this.#options.crashesAreFindings === false ? 1 : 5;
     while (!this.#isOver && this.#history.findings.length < enoughFindings) {
@@ -340,6 +350,7 @@ class Simulation {
     await this.#operator?.settle();
     await sleep(Math.max(0, this.#healedMs + LATE_REQUEST_MS - this.#scheduler.nowMs));
     this.#brokers.restart("last restart");
+    if (this.#scenario.pages !== undefined) await checkBucketRest(this.#brokers.bucket, this.#objects, driver);
     for (const workload of this.#workloads) await workload.checkAfterRestart(driver);
     await sleep(SWEEP_MS);
     // No client sees them.
@@ -348,7 +359,9 @@ class Simulation {
       for (const name of this.#brokers.listLeftovers()) this.#history.find("stuck", `${name} was replaced and has not stopped`);
     }
     if (this.#hosts !== undefined && (this.#options.crashesAreFindings ?? true)) await this.#awaitSweeps(this.#hosts, sleep);
-    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...(this.#hosts?.lateKeys ?? [])]));
+    // Elsewhere the second sweep is an hour away, and the last restart repeats the first.
+    const lateKeys = this.#hosts?.lateKeys ?? (this.#scenario.pages === undefined ? [] : this.#objects.zombieKeys);
+    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...lateKeys]));
     await this.#nodes?.audit();
     const cluster = this.#cluster;
     const logs = [...this.#history.logs.values()].filter((log) => TOPICS.includes(log.topic));

@@ -56,9 +56,10 @@ interface Cluster {
 }
 
 export interface OperatorPlan {
-  /** These two as in `Scenario.nodes`. */
+  /** These three as in `Scenario.nodes`. */
   readonly commandEveryMs: number;
   readonly earlierFormat?: number;
+  readonly raisesFormatAtMs?: number;
   readonly highestNodeId: number;
   /** Most such operators move as `weir cluster` does, and set marks. Kafka's tools assign partitions, which the balancer then leaves alone. */
   readonly mayUseWeirCommands: boolean;
@@ -81,7 +82,7 @@ export class SimOperator {
     this.place = place;
     this.everyMs = commandEveryMs;
     this.#usesWeirCommands = plan.mayUseWeirCommands && place.process.random.chance(80);
-    this.raisesFormat = earlierFormat !== undefined;
+    this.raisesFormat = earlierFormat !== undefined || plan.raisesFormatAtMs !== undefined;
   }
 
   /** Gives no more commands; `run` ends when the last one was answered. */
@@ -96,7 +97,7 @@ export class SimOperator {
       if (this.isStopping) return;
       await insist(this.place, async (connection) => this.command(connection, this.plan(await this.look(connection))));
       if (this.#usesWeirCommands && random.chance(MARK_PERCENT)) await insist(this.place, (connection) => this.#mark(connection));
-      if (this.raisesFormat && this.place.history.nowMs > RAISE_FROM_MS)
+      if (this.raisesFormat && this.place.history.nowMs > (this.#plan.raisesFormatAtMs ?? RAISE_FROM_MS))
         await insist(this.place, (connection) => this.tryRaiseFormat(connection));
     }
   }

@@ -1,4 +1,5 @@
 /** The workloads that a scenario can add to the plain producers and consumers of `logs/`. */
+import { SimArchives } from "./archives/sim-archives.ts";
 import { SimConsumerGroups } from "./consumer-groups/sim-consumer-group.ts";
 import type { SimLogs } from "./logs/sim-logs.ts";
 import { SimRecovery } from "./recovery/sim-recovery.ts";
@@ -12,7 +13,7 @@ import { SimZones } from "./zones/sim-zones.ts";
 
 /** The order is part of what a seed does. Add a new workload at the end. */
 export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload[] {
-  const { transactionWorkers, tableClients = 0, subscribers, mixedSubscribers, nodes, hosts, relays, shares } = context.scenario;
+  const { transactionWorkers, tableClients = 0, subscribers, mixedSubscribers, nodes, hosts, relays, shares, pages } = context.scenario;
   const workloads: Workload[] = [];
   if (transactionWorkers > 0) workloads.push(new SimTransactions(context));
   if (tableClients > 0) workloads.push(new SimTables(context));
@@ -22,5 +23,6 @@ export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload
   if (relays !== undefined) workloads.push(new SimZones(context, logs, relays));
   if (shares !== undefined) workloads.push(new SimShares(context, shares));
   if (hosts?.strikes["wrong-clock"] !== undefined || nodes?.actions.wrongClock !== undefined) workloads.push(new SimRetention(context));
+  if (pages !== undefined && pages.archivists > 0) workloads.push(new SimArchives(context, pages));
   return workloads;
 }

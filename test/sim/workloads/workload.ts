@@ -2,6 +2,7 @@
  * A workload is one kind of client, with the checks of what those clients see. `simulation.ts` takes each workload through the steps below,
  * in the order in which they are declared. A new workload is a folder here, a line in `all.ts`, and a field of `Scenario`.
  */
+import type { ClusterImage } from "../../../src/metadata/image.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import type { History } from "../checkers/history.ts";
 import type { AnnouncedLoss } from "../faults/disasters.ts";
@@ -40,6 +41,8 @@ export interface WorkloadContext {
   /** Tracks a client's work. It is a finding if the work throws, or does not end after the faults have healed. */
   begin(name: string, work: Promise<void>): void;
   isHealed(): boolean;
+  /** What the bucket says now. No real client knows it. */
+  readImage(): ClusterImage;
   /** Kills the brokers and starts new ones. */
   restartBrokers(): void;
 }

@@ -54,6 +54,8 @@ export interface Sizes {
   readonly rewriteAboveBytes?: number;
   /** The format in which the cluster begins. Default: the newest. */
   readonly firstFormat?: number;
+  /** Members of each page. Default: the server's. */
+  readonly pageWidth?: number;
   /** More of the broker's configuration, `key=value`. */
   readonly settings?: readonly string[];
 }
@@ -225,6 +227,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     checkpointBatches: sizes.checkpointBatches,
     rewriteAboveBytes: sizes.rewriteAboveBytes,
     firstFormat: sizes.firstFormat,
+    pageWidth: sizes.pageWidth,
   };
 }
 

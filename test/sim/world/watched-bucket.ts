@@ -32,14 +32,15 @@ export class WatchedBucket extends MemoryStore {
     const result = await super.createOnce(key, bytes);
     if (result.outcome !== "created") return result;
     this.#tellCreated(key, bytes);
-    // A slot that is created for the second time lies below the floor.
-    if (inFolder(key) === slotKey((this.image?.slot ?? 0) + 1)) this.#follow(key, bytes);
+    this.#follow(key, bytes);
     return result;
   }
 
   override async put(key: string, bytes: Uint8Array): Promise<void> {
     await super.put(key, bytes);
     if (key.includes(PARCEL_FOLDER)) this.#tellCreated(key, bytes);
+    // A test may make the bucket ignore conditions.
+    this.#follow(key, bytes);
   }
 
   override delete(keys: readonly string[]): Promise<readonly KeptObject[]> {
@@ -52,6 +53,8 @@ export class WatchedBucket extends MemoryStore {
   }
 
   #follow(key: string, bytes: Uint8Array): void {
+    // A slot that is created for the second time lies below the floor.
+    if (inFolder(key) !== slotKey((this.image?.slot ?? 0) + 1)) return;
     const { clusterId, records } = decodeLogBatch(bytes, key, simCrc);
     const before = this.image ?? new ClusterImage(emptyParts(clusterId));
     const draft = new ImageDraft(before);

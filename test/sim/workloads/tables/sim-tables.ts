@@ -56,10 +56,10 @@ export class SimTables implements Workload {
 
   start(): void {
     const { scenario, lasting, begin } = this.#context;
-    const { tableClients = 0, changesTables = false } = scenario;
+    const { tableClients = 0, changesTables = false, tableValueBytes, leisure = 1 } = scenario;
     for (let index = 0; index < tableClients; index++) {
       const name = `table-writer-${index}`;
-      const writer = new TableWriter(lasting(name), this.#model, index % 2 === 0 ? name : null);
+      const writer = new TableWriter(lasting(name), this.#model, index % 2 === 0 ? name : null, tableValueBytes);
       const reader = new TableReader(lasting(`table-reader-${index}`), `reader ${index}`, this.#model, DELETE_RETENTION_MS / 2);
       this.#clients.push(writer, reader);
       begin(name, writer.run());
@@ -69,7 +69,7 @@ export class SimTables implements Workload {
     const place = this.#context.place("table-keeper");
     const keeper = new TableKeeper(place, this.#model, new TableReader(place, "the keeper", this.#model, DELETE_RETENTION_MS / 2));
     this.#clients.push(keeper);
-    begin("table-keeper", keeper.run());
+    begin("table-keeper", keeper.run(leisure));
   }
 
   stop(): void {

@@ -86,7 +86,7 @@ function decodeRecords(all: Buffer, at: number, baseOffset: number): ReadTableRe
     const value = take(valueBytes);
     if (next() !== 1 || take(next()).toString() !== ID_HEADER) throw new Error(`offset ${offset} has a header that no client wrote`);
     const id = take(next()).readUInt32BE();
-    if (value.some((byte) => byte !== (id & 0xff))) throw new Error(`offset ${offset} has a value that no client wrote`);
+    if (!value.equals(Buffer.alloc(value.length, id & 0xff))) throw new Error(`offset ${offset} has a value that no client wrote`);
     if (position !== end) throw new Error(`the record at offset ${offset} has a wrong length`);
     return { id, key, timestampMs, valueBytes, offset };
   });

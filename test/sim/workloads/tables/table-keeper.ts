@@ -68,10 +68,11 @@ export class TableKeeper {
     this.isStopping = true;
   }
 
-  async run(): Promise<void> {
+  /** `leisure`: as in `Scenario`. */
+  async run(leisure: number): Promise<void> {
     const { random, clock } = this.place.process;
     while (!this.isStopping) {
-      await clock.sleep(random.nextFloat() * LARGEST_PAUSE_MS);
+      await clock.sleep(random.nextFloat() * LARGEST_PAUSE_MS * leisure);
       const topic = random.pick(this.model.topics);
       switch (pickWeighted(random, ACTIONS)) {
         case "fork":

@@ -33,11 +33,13 @@ export class TableWriter {
   /** null: without transactions. */
   private readonly transactionalId: string | null;
   private readonly sequences = new Map<TableLog, number>();
+  private readonly largestValueBytes: number;
   private producerId = -1;
   private producerEpoch = -1;
   private isStopping = false;
 
-  constructor(place: ClientPlace, model: TableModel, transactionalId: string | null) {
+  constructor(place: ClientPlace, model: TableModel, transactionalId: string | null, largestValueBytes = LARGEST_VALUE_BYTES) {
+    this.largestValueBytes = largestValueBytes;
     this.place = place;
     this.model = model;
     this.transactionalId = transactionalId;
@@ -110,7 +112,7 @@ export class TableWriter {
       this.model.send(log, write, {
         key: random.nextInt(KEYS),
         timestampMs: nowMs - random.nextInt(OLDEST_MS),
-        valueBytes: random.chance(TOMBSTONE_PERCENT) ? -1 : random.nextInt(LARGEST_VALUE_BYTES),
+        valueBytes: random.chance(TOMBSTONE_PERCENT) ? -1 : random.nextInt(this.largestValueBytes),
       }),
     );
     const count = records.length;
