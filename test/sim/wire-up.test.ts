@@ -14,7 +14,15 @@ import { SimNetwork } from "./world/sim-network.ts";
 import { makeSimConfig, makeSimWorld } from "./world/sim-world.ts";
 
 /** Options that the wire-up hands on to the parts it builds; the real world leaves them at their defaults. */
-const TUNED = ["poisonReused", "snapshotEverySlots", "garbageGraceMs", "checkpointBatches", "rewriteAboveBytes", "firstFormat"];
+const TUNED = [
+  "poisonReused",
+  "snapshotEverySlots",
+  "garbageGraceMs",
+  "checkpointBatches",
+  "rewriteAboveBytes",
+  "firstFormat",
+  "pageWidth",
+];
 /** What the simulator asks its own world. */
 const OWN = ["getDevice", "getUsedWalBlocks", "readGauge"];
 
@@ -28,7 +36,7 @@ const sizes = {
   checkpointBatches: 100,
 };
 
-test.skipIf(!hasAddon)("the simulated world has what the real one has, and six options more", () => {
+test.skipIf(!hasAddon)("the simulated world has what the real one has, and seven options more", () => {
   const scheduler = new Scheduler(1);
   const process = new SimProcess({ number: 1, name: "broker", host: "machine", scheduler, seed: 1, onBug: () => {} });
   const faults = new Faults({ ...CALM });
