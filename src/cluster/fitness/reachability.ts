@@ -5,6 +5,8 @@
  * 2. The broker takes the mark `unproven`, and gives those partitions to other brokers.
  * 3. If the clients go on there, it takes the mark `unreachable` for a time that doubles. If they stay silent, the mark ends.
  *
+ * Each failed move is a doubt of its own, so clients that have stopped do not hide others that wait. One doubt is enough to convict.
+ *
  * A producer that waits for one broker soon stops sending to all. So a broker that clients have reached lately is not blamed while
  * another one is in trouble.
  *
@@ -25,7 +27,7 @@ import { SURVEY_EVERY_MS } from "../load/load-report.ts";
 import type { WorkMeter } from "../load/work-meter.ts";
 import { findExpected, findResumed, type OtherOwnersOptions } from "./other-owners.ts";
 import type { Shedding } from "./shedding.ts";
-import { type FailedTrials, getPatience, Trials, weigh } from "./trials.ts";
+import { type FailedTrials, findSteadyClients, getPatience, Trials, weigh } from "./trials.ts";
 
 export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "mark" | "unmark">;
@@ -48,6 +50,7 @@ interface Doubt extends FailedTrials {
   endMs: number;
   /** Not given away yet. One that comes back stays. */
   partitions: readonly StreamId[];
+  readonly wasIdle: boolean;
   readonly wasReached: boolean;
   hasOtherCause: boolean;
   /** Its producers may have been busy with other partitions, and none has shown yet that it has waited. */
@@ -76,7 +79,7 @@ export class Reachability {
   readonly #options: ReachabilityOptions;
   readonly #trials = new Trials();
   readonly #outcomes: ReadonlyMap<(typeof OUTCOMES)[number], Counter>;
-  #doubt: Doubt | undefined;
+  readonly #doubts = new Set<Doubt>();
   /** Both in a row. */
   #unreachableCount = 0;
   #quietCount = 0;
@@ -85,6 +88,8 @@ export class Reachability {
   /** The samples since the last request, or since the last comparison with other brokers. */
   #desertedSamples = 0;
   #compareFromMs = 0;
+  /** The partitions that had steady clients until this broker fell silent. */
+  #abandoned: readonly StreamId[] = [];
 
   constructor(options: ReachabilityOptions) {
     const { metadata, meter, ownership, metrics } = options;
@@ -111,14 +116,14 @@ export class Reachability {
       const text = `clients do not reach this broker at ${this.#describeAddresses()}; they went on when it gave their partitions back`;
       return this.#isIdle ? { problems: [text], warnings: [] } : { problems: [], warnings: [`some ${text}`] };
     }
-    const isMissing = this.#doubt !== undefined || this.#trials.findFailed() !== undefined;
+    const isMissing = this.#doubts.size > 0 || this.#trials.findFailed() !== undefined;
     return { problems: [], warnings: isMissing ? ["clients have not followed partitions to this broker; they may have stopped"] : [] };
   }
 
   /** Call it every second. Rejects with a Trouble. The next step tries again. */
   async step(): Promise<void> {
     const { metadata } = this.#options;
-    if (this.#doubt !== undefined) return this.#pursue(this.#doubt);
+    if (this.#doubts.size > 0) return this.#pursueAll();
     if (this.#has("unproven")) await metadata.unmark(this.#own, "unproven", MARK_WITHIN_MS);
     else if (this.#has("unreachable")) await this.#stayEmpty();
     else if (this.#options.shedding.isPossible) await this.#beginIfMissing();
@@ -150,46 +155,78 @@ export class Reachability {
     const getActivity = (id: StreamId) => (ownership.termOf(id.topicId, id.partition) === undefined ? undefined : meter.getActivity(id));
     const provenCount = this.#trials.advance(getActivity, counts);
     this.#outcomes.get("proven")?.add(provenCount);
-    if (provenCount > 0 && !this.#trials.isLate && this.#doubt === undefined) this.#unreachableCount = 0;
+    if (provenCount > 0 && !this.#trials.isLate && this.#doubts.size === 0) this.#unreachableCount = 0;
     const before = this.#requestCount;
     this.#requestCount = countRequests();
     if (this.#requestCount !== before) this.#requestedMs = this.#options.clock.monotonicMs();
     this.#desertedSamples = counts && this.#requestCount === before && meter.silentSamples > 0 ? this.#desertedSamples + 1 : 0;
+    if (meter.silentSamples === 0) this.#abandoned = [];
+    else if (meter.silentSamples === DESERTED_SAMPLES) this.#abandoned = this.#listAbandoned();
+  }
+
+  #listAbandoned(): readonly StreamId[] {
+    const { meter, ownership } = this.#options;
+    const beforeSilence = Array.from(ownership.list(), ({ topicId, partition }) => {
+      const { writes, reads } = meter.getActivity({ topicId, partition });
+      return { topicId, partition, writes: writes >>> meter.silentSamples, reads: reads >>> meter.silentSamples };
+    });
+    const steady = new Set(findSteadyClients(beforeSilence).flatMap(({ partitions }) => partitions.map(streamKey)));
+    return beforeSilence.filter((id) => steady.has(streamKey(id)));
   }
 
   async #beginIfMissing(): Promise<void> {
-    const { metadata, logger } = this.#options;
     const ofMoves = this.#trials.findFailed();
     const failed = ofMoves ?? (await this.#findDeserted());
-    if (failed === undefined || (await metadata.mark(this.#own, "unproven", MARK_WITHIN_MS)) !== undefined) return;
-    this.#trials.clear();
+    if (failed === undefined || (await this.#options.metadata.mark(this.#own, "unproven", MARK_WITHIN_MS)) !== undefined) return;
+    await this.#pursue(this.#addDoubt(failed, ofMoves !== undefined));
+  }
+
+  #addDoubt(failed: FailedTrials, isOfMoves: boolean): Doubt {
+    const { logger, clock } = this.#options;
+    this.#trials.close(failed);
+    const wasIdle = this.#isIdle;
     // Clients may need a coordinator that is here before they can go on.
-    const partitions = this.#isIdle ? [...failed.partitions, ...this.#listMovable()] : failed.partitions;
+    const partitions = wasIdle ? [...failed.partitions, ...this.#listMovable()] : failed.partitions;
     const message =
       "steady clients have not come to this broker; it gives their partitions to other brokers, to see whether they go on there";
     logger.warn("broker.misses-clients", message, { topics: this.#nameTopics(failed), addresses: this.#describeAddresses() });
-    const wasReached = this.#options.clock.monotonicMs() - this.#requestedMs < REACHED_WITHIN_MS;
-    const mayBeChance = (wasReached || ofMoves === undefined) && failed.missing.some(({ direction }) => direction === "writes");
-    this.#doubt = { ...failed, partitions, wasReached, mayBeChance, hasOtherCause: false, endMs: this.#findEndMs(failed) };
-    await this.#pursue(this.#doubt);
+    const wasReached = clock.monotonicMs() - this.#requestedMs < REACHED_WITHIN_MS;
+    const mayBeChance = (wasReached || !isOfMoves) && failed.missing.some(({ direction }) => direction === "writes");
+    const doubt = { ...failed, partitions, wasIdle, wasReached, mayBeChance, hasOtherCause: false, endMs: this.#findEndMs(failed) };
+    this.#doubts.add(doubt);
+    return doubt;
   }
 
-  /** No move leads to new topics, to a takeover or to a listener that breaks later. That evidence is weaker, so it respects pins. */
+  /**
+   * No move leads to new topics, to a takeover or to a listener that breaks later. That evidence is weaker, so a pinned partition counts
+   * only if it has lost steady clients. Even then, a movable one that has lost them too is tried instead.
+   */
   async #findDeserted(): Promise<FailedTrials | undefined> {
     const { isBalanced, ownership, clock } = this.#options;
     if (!isBalanced || this.#desertedSamples < DESERTED_SAMPLES || clock.monotonicMs() < this.#compareFromMs) return undefined;
     this.#desertedSamples = 0;
     if (ownership.list().next().done === true) return undefined;
-    const missing = await findExpected(
-      this.#options,
-      this.#listMovable().filter((id) => !this.#isInternal(id)),
-    );
-    return missing.length > 0 && this.#isIdle ? { missing, partitions: missing.flatMap(({ partitions }) => partitions) } : undefined;
+    const abandoned = this.#abandoned.filter((id) => ownership.termOf(id.topicId, id.partition) !== undefined);
+    const movable = this.#listMovable();
+    const abandonedKeys = new Set(abandoned.map(streamKey));
+    const isMovableAbandoned = movable.some((id) => abandonedKeys.has(streamKey(id)) && !this.#isInternal(id));
+    for (const candidates of isMovableAbandoned ? [movable, abandoned] : [abandoned, movable]) {
+      const ordinary = candidates.filter((id) => !this.#isInternal(id));
+      const missing = await findExpected(this.#options, ordinary);
+      if (missing.length > 0 && this.#isIdle) return { missing, partitions: missing.flatMap(({ partitions }) => partitions) };
+    }
+    return undefined;
+  }
+
+  async #pursueAll(): Promise<void> {
+    const failed = this.#trials.findFailed();
+    if (failed !== undefined && this.#has("unproven") && this.#options.shedding.isPossible) this.#addDoubt(failed, true);
+    for (const doubt of this.#doubts) await this.#pursue(doubt);
   }
 
   async #pursue(doubt: Doubt): Promise<void> {
     const { metadata, shedding, clock, logger } = this.#options;
-    if (!this.#has("unproven") || clock.monotonicMs() >= doubt.endMs) return this.#acquit();
+    if (!this.#has("unproven") || clock.monotonicMs() >= doubt.endMs) return this.#acquit(doubt);
     doubt.hasOtherCause ||= this.#isOtherInTrouble();
     const moved = new Set((await shedding.shed(doubt.partitions, WHY)).map(streamKey));
     doubt.partitions = doubt.partitions.filter((id) => !moved.has(streamKey(id)));
@@ -197,14 +234,14 @@ export class Reachability {
     const resumed = await findResumed(this.#options, doubt.missing);
     doubt.mayBeChance &&= !resumed.hasWaited;
     if (2 * weigh(resumed.clients) < weigh(doubt.missing)) return;
-    if (doubt.wasReached && (doubt.hasOtherCause || this.#isOtherInTrouble())) return this.#endUnclear();
+    if (doubt.wasReached && (doubt.hasOtherCause || this.#isOtherInTrouble())) return this.#endUnclear(doubt);
     if (doubt.mayBeChance) return;
     const holdMs = longestPauseMs(HOLD, this.#unreachableCount + 1);
     await Promise.all([
       metadata.mark(this.#own, "unreachable", MARK_WITHIN_MS, clock.wallMs() + holdMs),
       metadata.unmark(this.#own, "unproven", MARK_WITHIN_MS),
     ]);
-    this.#doubt = undefined;
+    this.#doubts.clear();
     this.#unreachableCount++;
     this.#quietCount = 0;
     this.#outcomes.get("unreachable")?.add(1);
@@ -212,17 +249,18 @@ export class Reachability {
     logger.error("broker.unreachable", message, { addresses: this.#describeAddresses(), topics: this.#nameTopics(doubt), remedy: REMEDY });
   }
 
-  #acquit(): void {
-    this.#doubt = undefined;
+  #acquit(doubt: Doubt): void {
+    this.#doubts.delete(doubt);
     // An operator has ended the doubt, or the mark `unreachable` was written after its deadline.
     if (!this.#has("unproven")) return;
-    this.#postpone(longestPauseMs(AFTER_QUIET, ++this.#quietCount));
+    // A doubt that began while clients came says nothing about a later silence.
+    if (doubt.wasIdle) this.#postpone(longestPauseMs(AFTER_QUIET, ++this.#quietCount));
     this.#outcomes.get("quiet")?.add(1);
     this.#options.logger.info("broker.clients-quiet", "the missing clients have not waited for this broker, so it is not at fault");
   }
 
-  #endUnclear(): void {
-    this.#doubt = undefined;
+  #endUnclear(doubt: Doubt): void {
+    this.#doubts.delete(doubt);
     this.#outcomes.get("unclear")?.add(1);
     this.#options.logger.info("broker.clients-returned", "the missing clients go on; they may have waited for another broker");
   }

@@ -22,7 +22,7 @@ interface Trial {
 }
 
 export interface FailedTrials {
-  /** All that this broker has got with the trials that are open. */
+  /** All that this broker has got with those trials. */
   readonly partitions: readonly StreamId[];
   readonly missing: readonly Clients[];
 }
@@ -41,8 +41,8 @@ export function weigh(clients: readonly Clients[]): number {
 }
 
 /** By topic. If no topic is steady by itself, all of them together may be. */
-export function findSteadyClients(measured: readonly PartitionWork[]): readonly Clients[] {
-  const inGroups = (groups: readonly (readonly PartitionWork[])[]): Clients[] =>
+export function findSteadyClients(measured: readonly (StreamId & Partial<Activity>)[]): readonly Clients[] {
+  const inGroups = (groups: readonly (typeof measured)[]): Clients[] =>
     DIRECTIONS.flatMap((direction) =>
       groups.flatMap((group) => {
         const used = group.filter((work) => (work[direction] ?? 0) !== 0);
@@ -88,12 +88,15 @@ export class Trials {
   }
 
   findFailed(): FailedTrials | undefined {
-    const missing = this.#open.flatMap((trial) => (isFailing(trial, getPatience) ? listOverdue(trial, getPatience) : []));
-    return missing.length === 0 ? undefined : { missing, partitions: this.#open.flatMap(({ partitions }) => partitions) };
+    const failed = this.#open.filter((trial) => isFailing(trial, getPatience));
+    const missing = failed.flatMap((trial) => listOverdue(trial, getPatience));
+    return missing.length === 0 ? undefined : { missing, partitions: failed.flatMap(({ partitions }) => partitions) };
   }
 
-  clear(): void {
-    this.#open = [];
+  /** The other trials go on. The clients of the failed ones may only have stopped, and then the others are all the evidence. */
+  close({ missing }: FailedTrials): void {
+    const closed = new Set(missing);
+    this.#open = this.#open.filter((trial) => !trial.missing.some((clients) => closed.has(clients)));
   }
 }
 

@@ -166,6 +166,63 @@ test(
   TIMEOUT_MS,
 );
 
+/** Broker 2 gets a partition whose producer stops at that moment. It also has a busy partition of TOPIC. */
+function moveStopped(isBalanced: boolean) {
+  const cluster = start(2, 2, isBalanced);
+  cluster.createTopic(1, "stopped", 2);
+  const partition = cluster.listOwners("stopped").indexOf(1);
+  const producer = new SteadyProducer(cluster, TOPIC);
+  const stopped = new SteadyProducer(cluster, "stopped", { partitions: [partition] });
+  cluster.run(12_000);
+  stopped.isPaused = true;
+  cluster.reassign(1, "stopped", partition, 2);
+  return { cluster, producer, victim: cluster.hosts[1]! };
+}
+
+test(
+  "a move just before a doubt about clients that have stopped still shows an unreachable broker",
+  () => {
+    const { cluster, producer, victim } = moveStopped(false);
+    cluster.run(7_000);
+    cluster.network.shutOutClients(victim.address, "refuse");
+    expect(cluster.reassign(1, TOPIC, cluster.listOwners(TOPIC).indexOf(1), 2)).toBe(ErrorCodes.NONE);
+    awaitVerdict(cluster, victim, 20_000);
+    expect([countOwned(cluster, 2), producer.listUnserved()]).toEqual([0, []]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a listener that breaks during a doubt about clients that have stopped is found",
+  () => {
+    const { cluster, producer, victim } = moveStopped(true);
+    cluster.runUntil("it is in doubt", () => marksOf(cluster, victim).includes("unproven"), 15_000);
+    cluster.network.shutOutClients(victim.address, "refuse");
+    awaitVerdict(cluster, victim, 150_000);
+    expect([countOwned(cluster, 2), producer.listUnserved()]).toEqual([0, []]);
+  },
+  TIMEOUT_MS,
+);
+
+test.each([
+  ["leaves a broker whose listener breaks", true],
+  ["stays with a healthy broker if it gets no keys", false],
+])(
+  "a pinned partition %s",
+  (_, isBroken) => {
+    const cluster = start(2, 2);
+    const victim = cluster.hosts[1]!;
+    const owners = cluster.createTopic(1, "pinned", 2, { "weir.balance": "false" });
+    const producer = new SteadyProducer(cluster, "pinned", isBroken ? {} : { partitions: [owners.indexOf(1)] });
+    cluster.run(15_000);
+    if (isBroken) cluster.network.shutOutClients(victim.address, "refuse");
+    cluster.run(45_000);
+    expect([countOwned(cluster, 2, "pinned"), marksOf(cluster, victim)]).toEqual(isBroken ? [0, ["unreachable"]] : [1, []]);
+    expect(producer.listUnserved()).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
 test.each([2, 3])(
   "among %d brokers, a healthy one is not blamed for clients that wait for an unreachable one",
   (brokerCount) => {

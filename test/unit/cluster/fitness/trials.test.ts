@@ -83,3 +83,20 @@ test("a trial is late after two samples, and counts once when its clients come",
     [0, false],
   ]);
 });
+
+test("a younger trial keeps its partitions and goes on when an older one has failed", () => {
+  const trials = new Trials();
+  const advance = (samples: number): void => {
+    for (let count = 0; count < samples; count++) trials.advance(() => SILENT, true);
+  };
+  trials.begin([arrive("older", STEADY)]);
+  advance(4);
+  trials.begin([arrive("younger", STEADY)]);
+  advance(1);
+  const failed = trials.findFailed()!;
+  expect(failed.partitions).toEqual([{ topicId: "older", partition: 0 }]);
+  trials.close(failed);
+  expect(trials.findFailed()).toBeUndefined();
+  advance(4);
+  expect(trials.findFailed()?.partitions).toEqual([{ topicId: "younger", partition: 0 }]);
+});
