@@ -2,12 +2,13 @@
  * What a command prints is its result, so it is written completely or the command fails. Only a reader that has closed its pipe ends the
  * output quietly. After the first failure nothing more is written, and `program.ts` reports it when the command ends.
  */
-import { fstatSync, writeSync } from "node:fs";
+import { fstatSync, readFileSync, readlinkSync, writeSync } from "node:fs";
 import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
 
 const STDOUT = 1;
 const READER_IS_GONE = ["EPIPE", "ECONNRESET"];
 const FULL_PIPE_PAUSE_MS = 5;
+const O_CLOEXEC = 0o2000000;
 
 let failure: { readonly error: unknown } | undefined;
 let isPipe: boolean | undefined;
@@ -45,6 +46,19 @@ export function printAll(data: string | Uint8Array): Promise<boolean> {
       resolve(failure === undefined);
     });
   });
+}
+
+/**
+ * Whether the program was started without a stdout, as by `>&-`. The runtime then opens /dev/null in its place, so writes succeed. That
+ * descriptor closes on exec, which an inherited one never does. False without /proc.
+ */
+export function isStdoutClosed(): boolean {
+  try {
+    const flags = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${STDOUT}`, "utf8"))?.[1] ?? "0";
+    return (Number.parseInt(flags, 8) & O_CLOEXEC) !== 0 && readlinkSync(`/proc/self/fd/${STDOUT}`) === "/dev/null";
+  } catch {
+    return false;
+  }
 }
 
 /** Why the output is incomplete, unless its reader has only gone. */

@@ -1,7 +1,9 @@
 /** The verbs that talk to a broker: their options and help. What they do is loaded when one is run. */
+
 import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
 import { ROLES } from "../../security/roles.ts";
+import { isStdoutClosed } from "../stdout.ts";
 import { warn } from "../terminal.ts";
 import type { AclWords } from "./acl-command.ts";
 import type { BrokerFlags } from "./broker-session.ts";
@@ -191,6 +193,8 @@ function checkShareFlags({ shareGroup, acknowledge, partition, untilEnd }: Consu
     );
   if (partition.length > 0) throw usage("a share group assigns the partitions, so --partition has no use", "leave it out");
   if (untilEnd) throw usage("a share group has no end, because records can be delivered again", "use --timeout-ms instead of --until-end");
+  if (isStdoutClosed())
+    throw usage("stdout is closed, so records would be acknowledged that nobody has seen", "to discard them, redirect stdout to /dev/null");
 }
 
 /** Programs that read the output get the bytes of the records, unless they ask for JSON. */

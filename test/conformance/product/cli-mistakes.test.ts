@@ -57,6 +57,13 @@ testWeir("a share consumer that cannot print fails, and uses up a delivery of on
   expect((await succeed(consume)).match(/(?<="deliveryCount":)\d/g)).toEqual(["2", "1", "1"]);
 });
 
+testWeir("a share consumer with a closed stdout takes no record, and one that writes to /dev/null does", async () => {
+  await succeed("seq 2 | weir produce unseen; weir config set group blind share.auto.offset.reset=earliest");
+  const consume = "weir consume unseen --share-group blind --max-messages 1 --format json";
+  expect(await shell(`${consume} >&-`)).toMatchObject(ending(2, "stdout is closed"));
+  expect(JSON.parse(await succeed(`${consume} >/dev/null; ${consume}`))).toMatchObject({ value: "2" });
+});
+
 testWeir("bytes that are not UTF-8 are printed raw, and as base64 in JSON", async () => {
   await succeed(String.raw`printf '\xff\xfe:\x80\x00x\nk:text\n' >bytes; weir produce bytes --key-separator : <bytes`);
   await succeed(`${readAll("bytes")} --format key-value --key-separator : | cmp - bytes`);
