@@ -1,13 +1,12 @@
 /** The cluster in the object store, for processes that act in the name of a broker that does not run (`evacuation.ts`, `abandonment.ts`). */
 import { mistake } from "../base/trouble.ts";
+import { confirmAskedId } from "../broker/start/asked-id-check.ts";
 import { StartRetry } from "../broker/start/start-retry.ts";
 import type { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type OpenedCluster, openClusterMetadata } from "../controller/open-cluster-metadata.ts";
-import { otherIdTrouble, tryReadAskedId } from "../metadata/log/asked-id.ts";
 import { findClusterId } from "../metadata/log/cluster-id.ts";
-import { ScopedStore } from "../objectstore/scoped-store.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 
 /** One for each process, because a store that has answered once is no mistake in the configuration when it is opened again. */
@@ -28,11 +27,8 @@ export async function findCluster(world: World, undo: Undo, askedId?: string): P
   const startRetry = getStartRetry(world);
   const found = await startRetry.run("reading the cluster's id", () => findClusterId({ ...world, store }));
   if (!found.exists) throw mistake("cluster-missing", `${store.description} holds no cluster`, "check object.store");
-  if (askedId !== undefined && askedId !== found.clusterId) {
-    const folder = new ScopedStore(store, found.clusterId);
-    const recorded = await startRetry.run("reading the cluster's id", () => tryReadAskedId(folder, world.crc32c));
-    if (recorded !== undefined && recorded.text !== askedId) throw otherIdTrouble(store, found.clusterId, recorded, askedId);
-  }
+  if (askedId !== undefined)
+    await startRetry.run("reading the cluster's id", () => confirmAskedId(store, found.clusterId, askedId, world.crc32c));
   // This process may not have the brokers' replaced.object.retention.ms, so it leaves all replaced objects to them.
   const replacedRetentionMs = Number.POSITIVE_INFINITY;
   const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };

@@ -1,8 +1,12 @@
 /** Refuses a broker whose `cluster.id` is not that of the cluster, before its registration could fence a broker there. */
+
+import type { Crc32c } from "../../base/crc32c.ts";
 import type { Config } from "../../config/config.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
 import type { BrokerView } from "../../metadata/cluster-metadata.ts";
-import { otherIdTrouble, recordAskedId } from "../../metadata/log/asked-id.ts";
+import { otherIdTrouble, recordAskedId, tryReadAskedId } from "../../metadata/log/asked-id.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { getPeerHost } from "../../peer/open-peers.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { World } from "../world.ts";
@@ -10,6 +14,17 @@ import type { World } from "../world.ts";
 /** Undefined: the setting is absent or empty. */
 export function getAskedId(config: Pick<Config, "get" | "isSet">): string | undefined {
   return (config.isSet("cluster.id") && config.get("cluster.id").trim()) || undefined;
+}
+
+/**
+ * Records nothing. `store`: the whole prefix. False: the bucket has no id to compare with. Rejects with Trouble "cluster-id-mismatch", or
+ * the store's.
+ */
+export async function confirmAskedId(store: ObjectStore, clusterId: string, text: string, crc32c: Crc32c): Promise<boolean> {
+  if (text === clusterId) return true;
+  const recorded = await tryReadAskedId(new ScopedStore(store, clusterId), crc32c);
+  if (recorded !== undefined && recorded.text !== text) throw otherIdTrouble(store, clusterId, recorded, text);
+  return recorded !== undefined;
 }
 
 /** Rejects with Trouble "cluster-id-mismatch", or the store's. */

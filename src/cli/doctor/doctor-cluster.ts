@@ -1,15 +1,13 @@
 /** `weir doctor`: whether this broker fits the cluster in its bucket, by the metadata log. */
-import { getAskedId } from "../../broker/start/asked-id-check.ts";
+import { confirmAskedId, getAskedId } from "../../broker/start/asked-id-check.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { BrokerView } from "../../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { otherIdTrouble, tryReadAskedId } from "../../metadata/log/asked-id.ts";
 import { findClusterId } from "../../metadata/log/cluster-id.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
@@ -58,10 +56,8 @@ export async function checkAskedId(config: Config, store: ObjectStore, world: Wo
   if (text === undefined) return [];
   try {
     const { clusterId } = await findClusterId({ ...world, store });
-    const recorded = await tryReadAskedId(new ScopedStore(store, clusterId), world.crc32c);
-    if (text === clusterId || text === recorded?.text) return [ok(check, "it is this cluster's")];
-    if (recorded === undefined) return [ok(check, "the bucket has none yet, and the next start records it")];
-    return [failedBy(check, otherIdTrouble(store, clusterId, recorded, text), "")];
+    const isConfirmed = await confirmAskedId(store, clusterId, text, world.crc32c);
+    return [ok(check, isConfirmed ? "it is this cluster's" : "the bucket has none yet, and the next start records it")];
   } catch (error) {
     return [failedBy(check, error, "check object.store")];
   }
