@@ -18,6 +18,7 @@ import { BUCKET_SIDE_RULES } from "./unit/bucket-sides.ts";
 import { CLUSTER_RULES } from "./unit/cluster.ts";
 import { COPY_RULES } from "./unit/copies.ts";
 import { JSON_SCHEMA_RULES } from "./unit/json-schema.ts";
+import { PAGE_RULES } from "./unit/pages.ts";
 import { PAGING_RULES } from "./unit/paging.ts";
 import { PROTOBUF_RULES } from "./unit/protobuf.ts";
 import { REGISTRY_RULES } from "./unit/registry.ts";
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...AVRO_RULES,
   ...REGISTRY_RULES,
   ...JSON_SCHEMA_RULES,
+  ...PAGE_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,

@@ -1,0 +1,95 @@
+/** Planted bugs in the rules of pages that the controller checks or obeys (src/metadata/pages/README.md). */
+import type { Mutant } from "../mutant.ts";
+
+const RULES = ["test/unit/controller/pages/page-rules.test.ts"];
+
+export const PAGE_RULES: readonly Mutant[] = [
+  {
+    name: "page-p1-list-not-compared",
+    harm: "a page lists an object that was replaced and is deleted, and the object that replaced it leaks",
+    file: "src/controller/page-rules.ts",
+    find: "  if (note.hash !== hash) return CHANGED;\n  const verdict",
+    replace: "  const verdict",
+    tests: RULES,
+  },
+  {
+    name: "page-p2-other-references-ignored",
+    harm: "an object leaves the image while another log refers to it",
+    file: "src/metadata/pages/page-users.ts",
+    find: "references !== users.length",
+    replace: "references < users.length",
+    tests: RULES,
+  },
+  {
+    name: "page-p4-steps-ignored",
+    harm: "log compaction cannot be undone",
+    file: "src/metadata/pages/page-users.ts",
+    find: "if (isUndoable)",
+    replace: "if (false)",
+    tests: RULES,
+  },
+  {
+    name: "page-p5-unsettled-member",
+    harm: "the orphan sweep deletes a member",
+    file: "src/metadata/pages/page-users.ts",
+    find: "!isSettled(source, object.key)",
+    replace: "false",
+    tests: RULES,
+  },
+  {
+    name: "page-i1-any-list-paged-in",
+    harm: "a wrong list loses members, or turns live objects into garbage",
+    file: "src/controller/page-rules.ts",
+    find: "if (state.object.page.hash !== hashMembers(members))",
+    replace: "if (false)",
+    tests: RULES,
+  },
+  {
+    name: "page-i2-hidden-fork-forgotten",
+    harm: "a hidden fork loses its page",
+    file: "src/controller/page-rules.ts",
+    find: '"paged-in", objectKey, topicIds: users.map(',
+    replace: '"paged-in", objectKey, topicIds: users.filter(({ hidden }) => !hidden).map(',
+    tests: RULES,
+  },
+  {
+    name: "page-i3-cut-ignored",
+    harm: "a fork gains later records of its source",
+    file: "src/metadata/edits/page-edits.ts",
+    find: "cutMembers(members, range.endOffset)",
+    replace: "members",
+    tests: RULES,
+  },
+  {
+    name: "page-d1-deleted-unread",
+    harm: "the members of a page stay in the bucket for ever",
+    file: "src/controller/gc/due-objects.ts",
+    find: "if (object.page === undefined) this.#keys.push(key);",
+    replace: "if (true) this.#keys.push(key);",
+    tests: ["test/unit/controller/gc/dead-pages.test.ts"],
+  },
+  {
+    name: "page-d2-settled-keys-swept",
+    harm: "the paged records of a restarted broker are deleted",
+    file: "src/controller/gc/orphan-sweep.ts",
+    find: "  if (isBelowSettled(image, key)) return false;\n",
+    replace: "",
+    tests: ["test/unit/controller/pages/settled-counts.test.ts"],
+  },
+  {
+    name: "page-d3-swept-without-count",
+    harm: "a slow second sweeper deletes paged records",
+    file: "src/controller/gc/orphan-sweep.ts",
+    find: '  if (allows(image, "pages") && findSettledCount(image, key) === undefined) return false;\n',
+    replace: "",
+    tests: RULES,
+  },
+  {
+    name: "page-count-shared-by-epoch",
+    harm: "a broker's uploads are refused because another one has registered in the same slot",
+    file: "src/metadata/tables/settled-counts.ts",
+    find: 'counts.get(parseWriterKey(key)?.walPart ?? "") ?? 0',
+    replace: "Math.max(0, ...counts.values())",
+    tests: RULES,
+  },
+];
