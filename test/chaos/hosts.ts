@@ -4,6 +4,7 @@
  *   bun test/chaos/hosts.ts SCENARIO... [--wal s3,peer,mirror-s3] [--rounds 3] [--seconds 15] [--lasts 20]
  *                           [--partitions 60] [--rate 2000] (records a second) [--seed 1] [--override KEY=VALUE]... [--logs] [--json FILE]
  *                           [--earlier FILE] (the executable of an earlier release, for the scenario `upgrade`)
+ *                           [--terabytes 0.1] (in the bucket, for the scenario `long-past`)
  *                           [--relay none|reads|all] (the clients are in three zones, and this is `zone.relay`)
  *
  * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device` is a kind too.
@@ -35,10 +36,11 @@ const { values, positionals } = parseArgs({
     json: { type: "string" },
     earlier: { type: "string" },
     relay: { type: "string" },
+    terabytes: text("0.1"),
   },
 });
 
-function getNumber(name: "rounds" | "seconds" | "lasts" | "partitions" | "rate" | "seed"): number {
+function getNumber(name: "rounds" | "seconds" | "lasts" | "partitions" | "rate" | "seed" | "terabytes"): number {
   const value = Number(values[name]);
   if (!(value >= 0)) throw new Error(`--${name} needs a number, not "${values[name]}"`);
   return value;
@@ -62,7 +64,13 @@ async function main(): Promise<number> {
   if (relay !== values.relay) throw new Error(`--relay needs one of ${RELAY_MODES.join(", ")}, not "${values.relay}"`);
   const options = {
     relay,
-    ...{ rounds: getNumber("rounds"), seconds: getNumber("seconds"), lasts: getNumber("lasts"), seed: getNumber("seed") },
+    ...{
+      rounds: getNumber("rounds"),
+      seconds: getNumber("seconds"),
+      lasts: getNumber("lasts"),
+      seed: getNumber("seed"),
+      terabytes: getNumber("terabytes"),
+    },
     ...{ partitions: getNumber("partitions"), recordsPerSecond: getNumber("rate"), logs: values.logs, earlier: values.earlier },
     settings: Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2))),
     say: (line: string) => console.log(line),

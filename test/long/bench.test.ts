@@ -131,10 +131,11 @@ testIf(hasWeir && hasTool("go") && hasTool("cc"), hasWeir ? "Go or a C compiler 
   },
 );
 
-testIf(hasWeir, weirMissing)("a broker serves a made-up past, whose size shows in the snapshot", async () => {
+testIf(hasWeir, weirMissing)("a broker serves a made-up past, most of which is in pages", async () => {
   const program = join(repositoryRoot, "test", "bench", "long-history.ts");
-  const figures = JSON.parse(await mustRunTool([process.execPath, program, "--terabytes", "0.01", "--partitions", "7"]));
-  expect(figures).toMatchObject({ objects: 150, ranges: 150 });
+  const figures = JSON.parse(await mustRunTool([process.execPath, program, "--terabytes", "0.1", "--partitions", "7"]));
+  // Each partition has 213 objects: 32 at the front, five pages, and the rest.
+  expect(figures).toMatchObject({ objects: 1491, pages: 35, ranges: 1491 - 35 * 31, pageGets: 1 });
   for (const name of ["readyMs", "peakMiB"]) expect(figures[name], name).toBeGreaterThan(0);
-  expect(figures.snapshotBytes).toBeGreaterThan(150 * 50);
+  expect(figures.snapshotBytes).toBeGreaterThan(400 * 50);
 });

@@ -145,7 +145,7 @@ function keysIn(body: Uint8Array): string[] {
   ].map((match) => match[1] ?? "");
 }
 
-function rangeOf(bytes: Uint8Array, range: string | null): Response {
+export function rangeOf(bytes: Uint8Array, range: string | null): Response {
   const match = /^bytes=(\d*)-(\d*)$/.exec(range ?? "");
   if (match === null) return new Response(bytes.slice());
   const [, first = "", last = ""] = match;

@@ -1,12 +1,11 @@
-/** Segment objects of 64 MiB that have a real index and checkpoint, and no records. Each is a sparse file that takes about 4 KiB. */
-import { closeSync, openSync, writeSync } from "node:fs";
+/** Segment objects of 64 MiB that have a real index and checkpoint, and no records. */
 import type { Crc32c } from "../../../src/base/crc32c.ts";
 import { CODEC_NONE } from "../../../src/storage/segment/segment-format.ts";
 import { SegmentWriter, type StreamSection, segmentBytes } from "../../../src/storage/segment/segment-writer.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
 
 export const OBJECT_BYTES = 64 * 1024 * 1024;
-/** A block stands for one batch of about 1 MB. With so many, the index fits one page of the file. */
+/** A block stands for one batch of about 1 MB. */
 const BLOCK_COUNT = 60;
 const RECORDS_PER_BLOCK = 1_100;
 export const RECORDS_PER_OBJECT = BLOCK_COUNT * RECORDS_PER_BLOCK;
@@ -32,8 +31,8 @@ export class HollowObjects {
         : ofZeros.getOrInsertComputed(end - start, (length) => crc32c(new Uint8Array(length), 0, length));
   }
 
-  /** Creates the file. The header is left out with the blocks, because only a scrub reads it. */
-  write(path: string, range: HollowRange, checkpoint: StreamSection["checkpoint"]): void {
+  /** The next call overwrites it. */
+  make(range: HollowRange, checkpoint: StreamSection["checkpoint"]): Uint8Array {
     const { topicId, partition, term, maxTimestampMs } = range;
     const writer = new SegmentWriter(this.#memory, this.#crc32c);
     writer.beginStream({ topicId, partition }, checkpoint);
@@ -45,13 +44,6 @@ export class HollowObjects {
       writer.takeBlock(writer.position, rawBytes, { ...offsets, codec: CODEC_NONE, rawBytes, term, maxTimestampMs, batchCount: 1 });
       leftBytes -= rawBytes;
     }
-    const tailPosition = writer.position;
-    const tail = writer.finish().subarray(tailPosition);
-    const file = openSync(path, "wx");
-    try {
-      if (writeSync(file, tail, 0, tail.length, tailPosition) !== tail.length) throw new Error(`the disk has no room for ${path}`);
-    } finally {
-      closeSync(file);
-    }
+    return writer.finish();
   }
 }

@@ -3,11 +3,13 @@
  *
  *   bun bucket-server.ts HOST PORT LATENCY_MS PUT_MS CONTROL_SOCKET
  */
+import type { Past } from "../../bench/long-history/past.ts";
 import { FakeS3, refusal, type SeenRequest } from "../../support/fake-s3.ts";
 
 const [hostname = "", port, latencyMs, putMs, socketPath = ""] = process.argv.slice(2);
 
 const counts: Record<string, number> = {};
+let past: Past | undefined;
 let refusedPrefix: string | undefined;
 let delay: { readonly ms: number; readonly walOf: string | null } = { ms: 0, walOf: null };
 
@@ -25,7 +27,7 @@ s3.intercept = (request) => {
   // A key is PREFIX/CLUSTER_ID/FOLDER/...
   const kind = `${verb} ${key.split("/")[2] ?? "other"}`;
   counts[kind] = (counts[kind] ?? 0) + 1;
-  return refusedPrefix !== undefined && key.startsWith(refusedPrefix) ? refusal(503, "ServiceUnavailable") : undefined;
+  return refusedPrefix !== undefined && key.startsWith(refusedPrefix) ? refusal(503, "ServiceUnavailable") : past?.answer(request);
 };
 s3.delayMs = (request) => (request.method === "PUT" ? Number(putMs) - Number(latencyMs) : 0) + getAddedMs(request);
 
@@ -43,6 +45,13 @@ Bun.serve({
     "/delay": (request) => {
       const query = new URL(request.url).searchParams;
       delay = { ms: Number(query.get("ms")), walOf: query.get("wal-of") };
+      return Response.json({});
+    },
+    "/past": async (request, server) => {
+      server.timeout(request, 0);
+      const { prefix = "", topic = "", terabytes } = Object.fromEntries(new URL(request.url).searchParams);
+      const { Past } = await import("../../bench/long-history/past.ts");
+      past = await Past.add(s3, { prefix, topic, terabytes: Number(terabytes) });
       return Response.json({});
     },
     "/refuse": (request) => {

@@ -55,8 +55,13 @@ export class Bucket {
     await this.#ask(`delay?ms=${ms}${walOf === undefined ? "" : `&wal-of=${walOf.name}`}`);
   }
 
+  /** As `Past.add`, for the cluster below `prefix`. */
+  async addPast(prefix: string, topic: string, terabytes: number): Promise<void> {
+    await this.#ask(`past?prefix=${prefix}&topic=${topic}&terabytes=${terabytes}`);
+  }
+
   async #ask(path: string): Promise<unknown> {
-    return await (await fetch(`http://bucket/${path}`, { unix: this.#socketPath })).json();
+    return await (await fetch(`http://bucket/${path}`, { unix: this.#socketPath, timeout: false })).json();
   }
 }
 

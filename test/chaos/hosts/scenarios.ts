@@ -4,6 +4,7 @@ import { balancing } from "./scenarios/balancing.ts";
 import { connectedClients } from "./scenarios/connected-clients.ts";
 import { disturbances } from "./scenarios/cuts.ts";
 import { leftovers } from "./scenarios/leftovers.ts";
+import { longPast } from "./scenarios/long-past.ts";
 import { losses } from "./scenarios/losses.ts";
 import { relayFaults } from "./scenarios/relay-faults.ts";
 import { restarts } from "./scenarios/restarts.ts";
@@ -18,6 +19,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   ...leftovers,
   ...balancing,
   ...spot,
+  ...longPast,
   autoscale,
   "relay-faults": relayFaults,
   clients: connectedClients(),

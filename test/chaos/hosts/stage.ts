@@ -32,6 +32,8 @@ export interface RunOptions {
   readonly earlier?: string | undefined;
   /** The hosts and the load's clients are in zones, and this is `zone.relay`. */
   readonly relay?: RelayMode | undefined;
+  /** In the bucket, for the scenario `long-past`. */
+  readonly terabytes?: number;
   readonly say: (line: string) => void;
 }
 
