@@ -196,6 +196,21 @@ groups:
           summary: "{{ $labels.instance }}: merging is {{ $value | humanizeDuration }} behind the uploads, so the metadata grows"
           runbook: docs/alerts.md#merging-behind
 
+      - alert: WeirManyRanges
+        expr: max by (job) (weir_metadata_ranges) > 5e6
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: every broker holds {{ $value | humanize }} ranges in memory"
+          runbook: docs/alerts.md#many-ranges
+
+      - alert: WeirPageUnreadable
+        expr: weir_pages_unreadable > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} pages are missing or damaged, so their records cannot be read"
+          runbook: docs/alerts.md#page-unreadable
+
       - alert: WeirRequestErrors
         expr: sum by (job, instance, reason) (rate(weir_connections_closed_by_broker_total{reason!="idle"}[5m])) > 0.1
         for: 5m

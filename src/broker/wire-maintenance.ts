@@ -25,7 +25,8 @@ export function wireMaintenance(parts: ServingParts): Service {
   const retention = new Retention(common);
   const trim: TrimBatch = (batch, offset) => trimBatch(batch, offset, { compress, decompress, crc32c });
   const merger = storage.createMerger(metadata, pacer, trim);
-  const wholeObjects = new WholeObjects();
+  const wholeObjects = new WholeObjects(crc32c);
+  storage.onObjectWritten((key, bytes) => wholeObjects.noteWritten(key, bytes));
   const opener = new PageOpener(common);
   const merging = new Merging({ ...common, merger, limit, onIndex: (object, index) => wholeObjects.note(object, index) });
   const compaction = new Compaction({

@@ -36,7 +36,7 @@ import type { StreamLog } from "./stream/stream-log.ts";
 import { type Lsn, type Reservation, type Stream, type StreamId, type StreamKey, streamKey, type WalPosition } from "./types.ts";
 import type { CutRoom } from "./upload/cut-delay.ts";
 import type { MakeObjectKey } from "./upload/object-keys.ts";
-import { ObjectWriter } from "./upload/object-writer.ts";
+import { ObjectWriter, type WrittenListener } from "./upload/object-writer.ts";
 import { PartBuilder } from "./upload/part-builder.ts";
 import { Uploader } from "./upload/uploader.ts";
 import type { DamageReport, RecoveredEntry, Wal } from "./wal/wal.ts";
@@ -420,6 +420,11 @@ export class LocalStorage implements Storage, MovableStorage {
 
   createRewriter(replacements: ObjectReplacementPort, pacer: Pacer): Rewriter {
     return new Rewriter({ ...this.#rewriting, replacements, pacer });
+  }
+
+  /** The one listener is shown each segment object that uploads, merging and log compaction write. */
+  onObjectWritten(listener: WrittenListener): void {
+    this.#writer.onWritten(listener);
   }
 
   get #rewriting() {

@@ -1,11 +1,15 @@
 /**
  * Rule P3: whether an object holds nothing but the records of one range. Nothing inside a page is surveyed, so other records would stay for ever.
- * An index is read at most once for this. What the survey has read is not read again.
+ * An index is read at most once for this, and not at all if this process has written or surveyed the object.
  */
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
 import { findSourceId } from "../../metadata/edits/topic-fork.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
-import type { SegmentIndex } from "../../storage/segment/segment-index.ts";
+import { SHORT_TAIL_BYTES } from "../../storage/segment/read-index.ts";
+import { FOOTER_BYTES } from "../../storage/segment/segment-format.ts";
+import { SegmentIndex } from "../../storage/segment/segment-index.ts";
 import type { StreamId } from "../../storage/types.ts";
 
 /** The offsets from an object's first block to its last one. */
@@ -14,9 +18,27 @@ interface Extent extends StreamId {
   readonly endOffset: number;
 }
 
+/** The unfinished pages of 1,000 partitions. */
+const WRITTEN_OBJECTS = 32_000;
+
 export class WholeObjects {
+  readonly #crc32c: Crc32c;
+  /** By key, because the image does not know these objects when they are noted. */
+  readonly #written = new BoundedMap<string, Extent>(WRITTEN_OBJECTS);
   /** Null: not exactly one stream has blocks. An entry goes when its object leaves the image. */
   readonly #extents = new WeakMap<SegmentObject, Extent | null>();
+
+  constructor(crc32c: Crc32c) {
+    this.#crc32c = crc32c;
+  }
+
+  /** A large index is mostly that of a shared object, and is not worth the time of an upload. */
+  noteWritten(key: string, bytes: Uint8Array): void {
+    const indexBytes = new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - FOOTER_BYTES + 8);
+    if (indexBytes > SHORT_TAIL_BYTES) return;
+    const extent = findExtent(SegmentIndex.open(key, bytes, bytes.length, this.#crc32c));
+    if (extent !== null) this.#written.set(key, extent);
+  }
 
   note(object: SegmentObject, index: SegmentIndex): void {
     this.#extents.set(object, findExtent(index));
@@ -24,7 +46,7 @@ export class WholeObjects {
 
   /** Undefined: the index was not noted. */
   isWhole(topic: TopicState, partition: number, { object, baseOffset, endOffset }: RangeEntry): boolean | undefined {
-    const extent = this.#extents.get(object);
+    const extent = this.#written.get(object.key) ?? this.#extents.get(object);
     if (extent === undefined) return undefined;
     if (extent?.topicId !== (findSourceId(topic, object) ?? topic.topicId) || extent.partition !== partition) return false;
     return extent.baseOffset >= baseOffset && extent.endOffset <= endOffset;

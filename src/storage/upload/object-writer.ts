@@ -15,11 +15,19 @@ export interface ObjectWriterOptions {
 
 const PUT_DEADLINE_MS = 60_000;
 
+/** The bytes are valid during the call. */
+export type WrittenListener = (key: string, bytes: Uint8Array) => void;
+
 export class ObjectWriter {
   readonly #options: ObjectWriterOptions;
+  #onWritten: WrittenListener | undefined;
 
   constructor(options: ObjectWriterOptions) {
     this.#options = options;
+  }
+
+  onWritten(listener: WrittenListener): void {
+    this.#onWritten = listener;
   }
 
   /** Answers the object's key. Waits out an object store that is unavailable. The caller commits the key or writes it off, unless `signal` aborts. */
@@ -27,19 +35,21 @@ export class ObjectWriter {
     const { store, retry, makeObjectKey } = this.#options;
     const options = { signal, deadlineMs: PUT_DEADLINE_MS };
     let key = makeObjectKey({ name, signal });
-    return await retry.run(
+    await retry.run(
       `writing segment objects to ${store.description}`,
       signal,
       () => true,
       async () => {
         for (;;) {
           const { outcome } = await store.createOnce(key, bytes, options);
-          if (outcome === "created") return key;
+          if (outcome === "created") return;
           const tail = await store.getTail(key, FOOTER_BYTES, { ...options, objectBytes: bytes.length });
-          if (tail?.sizeBytes === bytes.length && Buffer.compare(tail.bytes, bytes.subarray(-FOOTER_BYTES)) === 0) return key;
+          if (tail?.sizeBytes === bytes.length && Buffer.compare(tail.bytes, bytes.subarray(-FOOTER_BYTES)) === 0) return;
           key = makeObjectKey({ name, signal, insteadOf: key });
         }
       },
     );
+    this.#onWritten?.(key, bytes);
+    return key;
   }
 }

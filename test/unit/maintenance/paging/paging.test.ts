@@ -1,6 +1,7 @@
 // Slow: `npm run check` leaves this file out.
 /** Old ranges leave the image and return, judged by what the bucket holds and what clients read. */
-import { expect, spyOn, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
+import { CompressionBudget } from "../../../../src/storage/segment/compression-budget.ts";
 import { type AgingBroker, HOUR_MS, MINUTE_MS } from "../../../bench/storage-cost/aging-broker.ts";
 import { deleteRecordsRaw, deleteTopicRaw } from "../../../support/raw-client.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
@@ -61,11 +62,13 @@ test("a new process counts the members as live bytes, and reads none of their in
     expect(readGauge("weir_segment_live_bytes") + readGauge("weir_segment_dead_bytes")).toBe(await broker.countDataBytes());
   }));
 
-test("an index that the survey has read is not read again to page its object out", () =>
+test("paging out reads no index of an object that the process has surveyed or written", () =>
   runPaged([], async (broker) => {
     await broker.createTopic("log");
-    await fill(broker, "log", labelsOf("log", 0, 6));
-    await broker.clock.sleep(HOUR_MS);
+    await fill(broker, "log", labelsOf("log", 0, 5));
+    await broker.restart(SETTINGS);
+    await broker.clock.sleep(HOUR_MS + 5 * MINUTE_MS);
+    await fill(broker, "log", labelsOf("log", 5, 6));
     const tails = spyOn(broker.store, "getTail");
     await fill(broker, "log", labelsOf("log", 6, 7));
     expect(depthsOf(broker, "log")).toBe("00010");
@@ -94,11 +97,15 @@ test("an object whose index is damaged stays in the image, and its neighbours le
     await fill(broker, "log", labelsOf("log", 0, 6));
     const key = storeKeyOf(broker, stateOf(broker, "log").ranges.get(4).object.key);
     await broker.store.put(key, (await broker.store.get(key))!.slice().fill(0, -100));
+    // The next process must read the indexes. Another upload settles the last object.
+    await broker.createTopic("other");
+    await fill(broker, "other", ["other"]);
+    await broker.restart([...SETTINGS, ...NO_MERGING]);
     await fill(broker, "log", labelsOf("log", 6, 9));
     expect(depthsOf(broker, "log")).toBe("0000010");
   }));
 
-test.todo("I4: records that are deleted inside a deep page leave the bucket in time", () =>
+test("I4: records that are deleted inside a deep page leave the bucket in time", () =>
   runPaged([], async (broker) => {
     await fillDeep(broker);
     await deleteRecordsRaw(broker.connection, "log", 16);
@@ -116,7 +123,7 @@ test("I4 holds without merging and without retention", () =>
     expect(stateOf(broker, "log").ranges.get(0)).toMatchObject({ baseOffset: 16, endOffset: 17 });
   }));
 
-test.todo("I4: a fork that ends inside a page keeps nothing else of its deleted source", () =>
+test("I4: a fork that ends inside a page keeps nothing else of its deleted source", () =>
   runPaged([], async (broker) => {
     await fillDeep(broker);
     await broker.createTopic("fork", { "weir.fork.source": "log", "weir.fork.at": "17" });
@@ -139,7 +146,7 @@ test("forks with different starts share their pages, and come to rest", () =>
     expect(await read(broker, "log")).toEqual(labelsOf("log", 0, 32));
   }));
 
-test.todo("a shorter retention.bytes moves the start into a deep page in one pass", () =>
+test("a shorter retention.bytes moves the start into a deep page in one pass", () =>
   runPaged([], async (broker) => {
     await fillDeep(broker);
     await configure(broker, "log", "retention.bytes", String(15 * stateOf(broker, "log").ranges.get(0).sizeBytes));
@@ -182,3 +189,33 @@ test("a missing page at the front is reported now and then, delays no other log,
     await broker.clock.sleep(12 * MINUTE_MS);
     expect([readGauge("weir_pages_unreadable"), depthsOf(broker, "log")[0]]).toEqual([0, "0"]);
   }));
+
+test("what only a hidden fork has is paged out again, and comes back with an undelete", () =>
+  runPaged([`deleted.records.removal.ms=${72 * HOUR_MS}`], async (broker) => {
+    await fillDeep(broker);
+    await configure(broker, "log", "retention.bytes", String(28 * stateOf(broker, "log").ranges.get(0).sizeBytes));
+    await broker.clock.sleep(RETENTION_CHECK_MS);
+    for (let from = 32; from < 62; from += 2) await fill(broker, "log", labelsOf("log", from, from + 2));
+    const hidden = [...broker.running.metadata.image.topicsAndHidden()].filter(({ hidden }) => hidden !== undefined);
+    expect(hidden.map(({ partitions }) => partitions[0]!.ranges.count <= 12)).toEqual([true]);
+    await broker.createTopic("back", { "weir.undelete.source": "log" });
+    expect(await read(broker, "back")).toEqual(labelsOf("log", 0, 32));
+  }));
+
+test("objects that were left uncompressed are paged in and compressed when processors are spare", async () => {
+  const hasRoom = spyOn(CompressionBudget.prototype, "hasRoom").mockReturnValue(false);
+  const chooseLevel = spyOn(CompressionBudget.prototype, "chooseLevel").mockReturnValue(0);
+  await runPaged([], async (broker) => {
+    await broker.createTopic("log");
+    for (const label of labelsOf("log", 0, 14)) {
+      await broker.produce("log", { values: [`${label};`.padEnd(VALUE_BYTES)] });
+      await broker.clock.sleep(UPLOAD_MS);
+    }
+    await broker.clock.sleep(2 * HOUR_MS);
+    expect(pagesOf(broker, "log")[0]?.object.page?.hasYielded).toBe(true);
+    for (const spy of [hasRoom, chooseLevel]) spy.mockRestore();
+    await expectRest(broker);
+    expect(await broker.countDataBytes()).toBeLessThan(VALUE_BYTES);
+    expect(await read(broker, "log")).toEqual(labelsOf("log", 0, 14));
+  }).finally(() => mock.restore());
+});

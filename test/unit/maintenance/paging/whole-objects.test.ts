@@ -16,7 +16,7 @@ function isWhole(sections: readonly Section[], topic: Partial<TopicState> = {}):
   const index = { streamCount: streams.length, getStream: (at: number) => streams[at], getBlock: (at: number) => blocks[at] };
   const object = { number: 1, key: "object", sizeBytes: 1, nodeId: 1, walId: "wal" };
   const range = { object, baseOffset: 10, endOffset: 20, maxTimestampMs: 0, sizeBytes: 1 };
-  const wholeObjects = new WholeObjects();
+  const wholeObjects = new WholeObjects(() => 0);
   const ask = () => wholeObjects.isWhole({ topicId: "a", ...topic } as TopicState, 0, range);
   expect(ask()).toBeUndefined();
   wholeObjects.note(object, index as unknown as SegmentIndex);
