@@ -2,9 +2,10 @@
  * What the metadata of a very large cluster costs its controller and each other broker, after a day of load.
  *
  *   bun test/bench/many-brokers.ts [--brokers 100] [--partitions 100000] [--topics 100] [--gigabytes 10] [--seconds 300] [--retention]
- *                                  [--cut-ms N] [--merge-ms 300000] [--page-ranges N] [--kept-ranges N]
+ *                                  [--cut-ms N] [--merge-ms 300000] [--page-ranges N] [--kept-ranges N] [--keep FOLDER]
  *
  * `--gigabytes` are those of a second. With `--retention` records are kept for a day, so old pages are paged in all the time.
+ * `--keep` leaves the snapshot and the slots in a new folder, so that `many-brokers/follower.ts` can be profiled alone.
  *
  * - Modelled: when brokers cut, merge and page (`many-brokers/plan.ts`), and so the entries that a day leaves in the image.
  * - Real: for `--seconds` of virtual time, the controller decodes and evaluates all requests, writes the slots and encodes its answers.
@@ -44,6 +45,7 @@ const { values } = parseArgs({
     gigabytes: { type: "string", default: "10" },
     seconds: { type: "string", default: "300" },
     retention: { type: "boolean", default: false },
+    keep: { type: "string" },
     "cut-ms": { type: "string" },
     "merge-ms": { type: "string", default: "300000" },
     "page-ranges": { type: "string" },
@@ -64,7 +66,7 @@ const plan: Plan = {
 };
 
 using folder = new TemporaryFolder("many-brokers");
-const [storeFolder, slotsFile] = [join(folder.path, "store"), join(folder.path, "slots")];
+const [storeFolder, slotsFile] = [join(values.keep ?? folder.path, "store"), join(values.keep ?? folder.path, "slots")];
 const parts = await openParts(storeFolder);
 const brokers = Array.from({ length: brokerCount }, (_, index) => new ModelBroker(index + 1, plan));
 
