@@ -9,6 +9,7 @@ import type { LiveConfig } from "../config/live-config.ts";
 import type { StatedVolumeLimits } from "../config/volume-settings.ts";
 import { getWalKind, isMirror } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { CODEC_NONE } from "../partition/batch/batch-layout.ts";
 import { HandOver } from "../partition/hand-over.ts";
@@ -132,7 +133,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     catchUpMemoryBytes: config.catchUpMemoryBytes,
     uploadSizeBytes: config.uploadSizeBytes,
     keepsTailShort: hasClients && config.get("cluster.brokers") === "many" && !config.isSet("upload.size.bytes"),
-    cutRoom: hasClients ? findCutRoom(config, wal) : undefined,
+    cutRoom: hasClients ? findCutRoom(config, wal, metadata) : undefined,
     isUrgent: !hasClients,
     uploadIntervalMs: config.uploadIntervalMs,
     segmentZstdLevel: config.segmentZstdLevel,
@@ -148,12 +149,14 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
 const TAKEOVER_CUT_SHARE = 3;
 
 /** Undefined: who sets the size of a cut gets it. */
-function findCutRoom(config: Config, wal: Wal): CutRoom | undefined {
+function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
-  const takeoverBytes = config.get("cluster.brokers") === "many" ? TAKEOVER_CUT_SHARE * config.uploadSizeBytes : ringBytes;
   // The rest of the WAL is for what arrives during uploads and outages. With `wal=s3:` this is a third of the ring.
-  return { ringBytes, maxBytes: Math.min(ringBytes, takeoverBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4) };
+  const maxBytes = Math.min(ringBytes, (wal.capacityBlocks * WAL_BLOCK_BYTES) / 4);
+  if (config.get("cluster.brokers") !== "many") return { ringBytes, maxBytes };
+  const crowding = { maxBytes, getMsPerRange: () => getCutMsPerRange(metadata.image) };
+  return { ringBytes, maxBytes: Math.min(maxBytes, TAKEOVER_CUT_SHARE * config.uploadSizeBytes), crowding };
 }
 
 /** Who sets a level expects it, unless they say otherwise. */

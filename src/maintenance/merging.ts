@@ -1,7 +1,7 @@
 /**
  * When segment objects are merged, and how far (`storage/merge/merger.ts` does it). Every `merge.interval.ms` a broker does five things:
  *
- * 1. It merges the small objects of its uploads. That happens earlier when many have gathered.
+ * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, or the cluster is crowded.
  * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
  * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
  * 4. While processors are spare, it compresses what uploads left uncompressed for lack of them.
@@ -14,11 +14,12 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
 import { allows, formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
+import { CROWDED, isCrowded } from "../metadata/crowding.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRules } from "../partition/topic-rules.ts";
 import { findRuns, type RangeLimits, sizeOf } from "../storage/merge/merge-plan.ts";
 import type { MergeStream } from "../storage/merge/merger.ts";
-import { planTiers, SPARE_RANGES } from "../storage/merge/tier-plan.ts";
+import { planTiers, SPARE_RANGES, TIER_RANGES } from "../storage/merge/tier-plan.ts";
 import type { CommittedRange, ObjectReplacementPort } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { MergeLimit } from "./merge-limit.ts";
@@ -133,7 +134,8 @@ export class Merging {
     const isThorough = isDue || this.#isBehind;
     const stepBytes = (this.#options.limit.getBytesPerSecond() * STEP_SECONDS) / 2;
     const listStreams = (): readonly MergeStream[] => this.#listStreams(findTierLimits);
-    await this.#attempt(() => this.#mergeUploads(isDue ? 2 : MANY_INPUTS));
+    const isEarlyDue = this.#checks % (CHECKS_PER_INTERVAL / CROWDED.mergesPerInterval) === 0 && isCrowded(this.#options.metadata.image);
+    await this.#attempt(() => this.#mergeUploads(isDue || isEarlyDue ? 2 : MANY_INPUTS));
     const hasMoreTiers = await this.#attempt(() => this.#mergeTiers(isThorough, stepBytes));
     const hasMoreDead = isThorough && (await this.#attempt(() => this.#reclaimer.run(listStreams, stepBytes, signal)));
     const hasMoreYielded = isThorough && (await this.#attempt(() => this.#compressYielded(stepBytes)));
@@ -175,10 +177,11 @@ export class Merging {
   async #mergeTiers(isThorough: boolean, maxBytes: number): Promise<boolean> {
     const { metadata, logger } = this.#options;
     const { image } = metadata;
+    const spareCount = isCrowded(image) ? TIER_RANGES : SPARE_RANGES;
     // A thorough pass looks at unchanged partitions too, because a topic's settings may have changed.
     const isWorthALook = ({ topicId, partition }: StreamId): boolean => {
       const { ranges } = image.getPartitionState(topicId, partition)!;
-      if (!isThorough && (ranges.count <= SPARE_RANGES || this.#tiered.has(ranges))) return false;
+      if (!isThorough && (ranges.count <= spareCount || this.#tiered.has(ranges))) return false;
       this.#tiered.add(ranges);
       return true;
     };
@@ -255,9 +258,10 @@ export class Merging {
   }
 
   #planTiers({ stream, keepFrom = 0, ...limits }: MergeStream): readonly Run[] {
-    const { merger, ranges } = this.#options;
+    const { merger, ranges, metadata } = this.#options;
     return planTiers(ranges.getRanges(stream), {
       limits,
+      isCrowded: isCrowded(metadata.image),
       objectBytes: merger.objectBytes,
       isLarge: (range) => merger.isLarge(range),
       isPending: (range) => merger.isPending(range),

@@ -101,8 +101,8 @@ export interface ImageView {
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
   /**
-   * The partitions that records have changed, added or deleted since an earlier image, in rising order. A partition goes offline or online
-   * through its broker, which does not count. It is far cheaper than `getPartition` for each.
+   * The partitions that records may have changed, added or deleted since an earlier image, in rising order. After a slot of commits these
+   * are few. A partition goes offline or online through its broker, which does not count.
    */
   listChangedPartitions(before: ImageView, topicId: string): readonly number[];
   topics(): Iterable<TopicView>;

@@ -19,6 +19,7 @@ import {
   type TopicState,
   type WalState,
 } from "./entities.ts";
+import { ObjectTable } from "./object-table.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
 import { NO_TAKEOVERS, type Suspicion, type TakeoverState, type WalCustody } from "./takeovers/takeover-state.ts";
@@ -44,8 +45,10 @@ export interface ImageParts {
   readonly hiddenById: CowMap<TopicState>;
   /** Of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
   readonly rangeCount: number;
+  /** By topic id: the partitions that the image's own slot has changed. Empty after a snapshot. Not hashed. */
+  readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
   /** By object key. Without the members of pages. */
-  readonly objects: CowMap<ObjectState>;
+  readonly objects: ObjectTable;
   /** Those of `objects` that nothing refers to. Derived, not hashed. */
   readonly garbage: CowMap<ObjectState>;
   /** By WAL id: how many partitions depend on it. Without those that have none. Derived, not hashed. */
@@ -70,7 +73,8 @@ export function emptyParts(clusterId: string): ImageParts {
     topicIdsByName: CowMap.empty(),
     hiddenById: CowMap.empty(),
     rangeCount: 0,
-    objects: CowMap.empty(),
+    changedPartitions: new Map(),
+    objects: ObjectTable.EMPTY,
     garbage: CowMap.empty(),
     partitionCounts: new Map(),
   };
@@ -168,12 +172,11 @@ export class ClusterImage implements ImageView {
   }
 
   listChangedPartitions(before: ImageView, topicId: string): readonly number[] {
-    const now = this.parts.topicsById.get(topicId)?.partitions ?? [];
-    const earlier = (before as ClusterImage).parts.topicsById.get(topicId)?.partitions ?? [];
-    const changed: number[] = [];
-    const count = Math.max(now.length, earlier.length);
-    for (let index = 0; index < count; index++) if (now[index] !== earlier[index]) changed.push(index);
-    return changed;
+    const countIn = (image: ImageView): number => image.getTopicById(topicId)?.partitionCount ?? 0;
+    const changed = this.parts.changedPartitions.get(topicId);
+    const isKnown = changed !== undefined && before.slot + 1 === this.slot && countIn(before) === countIn(this);
+    if (isKnown) return [...changed].sort((left, right) => left - right);
+    return Array.from({ length: Math.max(countIn(before), countIn(this)) }, (_, index) => index);
   }
 
   /** With the uncleaned ones. */

@@ -16,7 +16,7 @@ export type Placement = ValueOf<typeof PLACEMENT>;
 export const WAL_POSITION = struct({ lsn: VARINT, predecessorChecksum: U32, walEpoch: VARINT });
 export type StoredWalPosition = ValueOf<typeof WAL_POSITION>;
 
-export const COMMITTED_RANGE = struct({
+const COMMITTED_FIELDS = struct({
   topicId: UUID,
   partition: VARINT,
   term: VARINT,
@@ -26,6 +26,21 @@ export const COMMITTED_RANGE = struct({
   sizeBytes: VARINT,
   hasCheckpoint: FLAG,
 });
+
+/** Read by hand, because every broker reads every range of the cluster. */
+export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
+  ...COMMITTED_FIELDS,
+  read: (r) => ({
+    topicId: r.uuid(),
+    partition: r.varint(),
+    term: r.varint(),
+    baseOffset: r.varint(),
+    endOffset: r.varint(),
+    maxTimestampMs: r.i64(),
+    sizeBytes: r.varint(),
+    hasCheckpoint: r.boolean(),
+  }),
+};
 export type CommittedRangeRecord = ValueOf<typeof COMMITTED_RANGE>;
 
 /**

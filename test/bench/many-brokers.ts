@@ -4,7 +4,8 @@
  *   bun test/bench/many-brokers.ts [--brokers 100] [--partitions 100000] [--topics 100] [--gigabytes 10] [--seconds 300] [--retention]
  *                                  [--cut-ms N] [--merge-ms 300000] [--page-ranges N] [--kept-ranges N] [--keep FOLDER]
  *
- * `--gigabytes` are those of a second. With `--retention` records are kept for a day, so old pages are paged in all the time.
+ * `--gigabytes` are those of a second. The rules default to those of a crowded cluster (`src/metadata/crowding.ts`).
+ * With `--retention` records are kept for a day, so old pages are paged in all the time.
  * `--keep` leaves the snapshot and the slots in a new folder, so that `many-brokers/follower.ts` can be profiled alone.
  *
  * - Modelled: when brokers cut, merge and page (`many-brokers/plan.ts`), and so the entries that a day leaves in the image.
@@ -20,6 +21,7 @@ import { parseArgs } from "node:util";
 import type { Request } from "../../src/controller/changes.ts";
 import { Controller } from "../../src/controller/controller.ts";
 import { NEWEST_FORMAT } from "../../src/metadata/cluster-format.ts";
+import { CROWDED } from "../../src/metadata/crowding.ts";
 import { Floor } from "../../src/metadata/log/floor.ts";
 import { slotKey } from "../../src/metadata/log/keys.ts";
 import { MetadataLog } from "../../src/metadata/log/metadata-log.ts";
@@ -58,10 +60,10 @@ const plan: Plan = {
   partitionsPerBroker: partitionCount / brokerCount,
   topicCount: Number(values.topics),
   partitionBytesPerSecond: (Number(values.gigabytes) * 1e9) / partitionCount,
-  cutMs: Number(values["cut-ms"] ?? 671),
+  cutMs: Number(values["cut-ms"] ?? (1000 * partitionCount) / CROWDED.rangesPerSecond),
   mergeMs: Number(values["merge-ms"]),
-  pageRanges: Number(values["page-ranges"] ?? 32),
-  keptRanges: Number(values["kept-ranges"] ?? 32),
+  pageRanges: Number(values["page-ranges"] ?? CROWDED.pageWidth),
+  keptRanges: Number(values["kept-ranges"] ?? CROWDED.keptCount),
   hasRetention: values.retention,
 };
 

@@ -19,6 +19,8 @@ const YIELDED_PAGES = 8;
 /** What the image does not tell. The functions are not asked about pages. */
 export interface PageRules {
   readonly width: number;
+  /** So many of the first ranges stay in the image. Default: `width`. */
+  readonly keptCount?: number;
   /** Merging is done with the range. Default: it is. */
   readonly isFinal?: (range: RangeEntry) => boolean;
   /** The object is damaged, or is known to break rule P3. Default: it is not. */
@@ -82,8 +84,8 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
 
 /** The answer is called for each range of the log, in order. */
 function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Standing {
-  const { width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
-  const own = toRelative(topic, partition, width);
+  const { width, keptCount = width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
+  const own = toRelative(topic, partition, keptCount);
   const { compactedEndOffset = 0 } = topic.partitions[partition]!;
   let family: readonly Relative[] | undefined;
   let yieldedCount = 0;
@@ -101,7 +103,7 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
     if (!isSettled(image, object.key)) return "waits";
     const { references } = image.getObject(object.key)!;
     if (references === 1) return `with ${topic.topicId}`;
-    family ??= listFamily(image, topic, partition).map((each) => toRelative(each, partition, width));
+    family ??= listFamily(image, topic, partition).map((each) => toRelative(each, partition, keptCount));
     const users = family.filter((each) => hasRange(each.topic, partition, range));
     if (users.some((user) => isNeeded(user, partition, range))) return "waits";
     if (users.length !== references || users[0]!.topic !== topic) return "stays";
@@ -109,10 +111,10 @@ function makeJudge(image: ClusterImage, topic: TopicState, partition: number, ru
   };
 }
 
-/** Retention works on the first `width` ranges. Whoever opens the log reads the newest range, and those above the checkpoint. */
-function toRelative(topic: TopicState, partition: number, width: number): Relative {
+/** Retention works on the first `keptCount` ranges. Whoever opens the log reads the newest range, and those above the checkpoint. */
+function toRelative(topic: TopicState, partition: number, keptCount: number): Relative {
   const { ranges } = topic.partitions[partition]!;
-  const first = findFront(topic, partition) + width;
+  const first = findFront(topic, partition) + keptCount;
   if (first >= ranges.count || topic.isInternal || topic.name === SCHEMAS_TOPIC) return { topic, fromOffset: 0, endOffset: 0 };
   const endOffset = Math.min(ranges.get(ranges.count - 1).baseOffset, findCheckpointEnd(topic, partition));
   return { topic, fromOffset: ranges.get(first).baseOffset, endOffset };

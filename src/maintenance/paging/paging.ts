@@ -9,6 +9,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Config } from "../../config/config.ts";
 import { allows } from "../../metadata/cluster-format.ts";
+import { CROWDED, isCrowded } from "../../metadata/crowding.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { hashMembers } from "../../metadata/pages/page-members.ts";
@@ -205,9 +206,9 @@ export class Paging {
   }
 
   #makeRules(topic: TopicState, stream: StreamId): PageRules {
-    const { merger, wholeObjects, topicRules, config, clock } = this.#options;
+    const { metadata, merger, wholeObjects, topicRules, config, clock } = this.#options;
     const rules: PageRules = {
-      width: this.#width,
+      ...(isCrowded(metadata.image) ? { width: CROWDED.pageWidth, keptCount: CROWDED.keptCount } : { width: this.#width }),
       isFinal: (range) => merger.isFinal(stream, { ...range, objectKey: range.object.key }),
       isUnfit: (range) => !merger.canCopy(stream, range.object.key) || wholeObjects.isWhole(topic, stream.partition, range) === false,
     };

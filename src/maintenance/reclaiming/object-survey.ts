@@ -162,12 +162,18 @@ export class ObjectSurvey {
   async #tally(image: ClusterImage): Promise<ReadonlyMap<SegmentObject, Tally>> {
     const { ownership, topicRules, merger } = this.#options;
     const tallies = new Map<SegmentObject, Tally>();
+    // A tally for each object of a large cluster would take as much memory as the image.
+    const ownObjects = new Set<SegmentObject>();
+    await this.#forEachPartition(image, (topic, partition) => {
+      if (ownership.termOf(topic.topicId, partition) !== undefined) forEachUse(topic, partition, ({ object }) => ownObjects.add(object));
+    });
     await this.#forEachPartition(image, (topic, partition) => {
       const { hidden } = topic;
       const isOwn = hidden === undefined && ownership.termOf(topic.topicId, partition) !== undefined;
       const { isDeleted, retentionMs } = topicRules.get(topic);
       const keptMs = isDeleted && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY;
       forEachUse(topic, partition, (use) => {
+        if (!ownObjects.has(use.object)) return;
         let tally = tallies.get(use.object);
         if (tally === undefined) {
           const flags = { isCounted: isOwn, isOwn, isPinned: false, isMovable: false };

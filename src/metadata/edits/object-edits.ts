@@ -4,11 +4,12 @@ import type { CowMapEdit } from "../cow-map.ts";
 import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
+import type { ObjectTableEdit } from "../object-table.ts";
 import type { SegmentObject } from "../range-run.ts";
 
 export class ObjectEdits {
   readonly #hash: ImageHash;
-  readonly #objects: CowMapEdit<ObjectState>;
+  readonly #objects: ObjectTableEdit;
   readonly #garbage: CowMapEdit<ObjectState>;
 
   constructor({ objects, garbage }: Pick<ImageParts, "objects" | "garbage">, hash: ImageHash) {
@@ -40,7 +41,7 @@ export class ObjectEdits {
 
   remove(key: string): void {
     const state = this.#objects.get(key);
-    assert(state !== undefined && state.references === 0, `object ${key} is removed with ${state?.references} references`);
+    assert(state !== undefined && state.references === 0, "an object is removed with references", key, state?.references);
     this.#hash.replace(ENTITY.object, state, undefined);
     this.#hash.replace(ENTITY.page, pageEntityOf(state.object), undefined);
     if (state.replacedAtMs !== undefined)
@@ -74,13 +75,13 @@ export class ObjectEdits {
     const state = this.#objects.get(object.key)!;
     if (state.references > 0) return;
     this.#hash.replace(ENTITY.replaced, undefined, { objectNumber: object.number, replacedAtMs });
-    this.#objects.set(object.key, { ...state, replacedAtMs });
+    this.#objects.set({ ...state, replacedAtMs });
     this.#garbage.set(object.key, { ...state, replacedAtMs });
   }
 
   #set(state: ObjectState, before: ObjectState | undefined): void {
     this.#hash.replace(ENTITY.object, before, state);
-    this.#objects.set(state.object.key, state);
+    this.#objects.set(state);
     if (state.references === 0) this.#garbage.set(state.object.key, state);
     else if (before?.references === 0) this.#garbage.delete(state.object.key);
   }

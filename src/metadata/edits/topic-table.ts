@@ -7,7 +7,7 @@ import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
 import type { RangeEntry } from "../range-run.ts";
 
-type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "hiddenById" | "rangeCount">;
+type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "hiddenById" | "rangeCount" | "changedPartitions">;
 
 export class TopicTable {
   /** Without hidden forks. */
@@ -18,6 +18,7 @@ export class TopicTable {
   readonly #hidden: CowMapEdit<TopicState>;
   /** Partition arrays that belong to this draft alone. */
   readonly #ownedPartitions = new Map<string, PartitionState[]>();
+  readonly #changedPartitions = new Map<string, Set<number>>();
   #rangeCount: number;
 
   constructor({ topicsById, topicIdsByName, hiddenById, rangeCount }: TopicParts, hash: ImageHash) {
@@ -34,6 +35,7 @@ export class TopicTable {
       topicIdsByName: this.#idsByName.done(),
       hiddenById: this.#hidden.done(),
       rangeCount: this.#rangeCount,
+      changedPartitions: this.#changedPartitions,
     };
   }
 
@@ -138,6 +140,7 @@ export class TopicTable {
     this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });
     this.#rangeCount += countRangesOf(partition) - countRangesOf(partitions[index]!);
     partitions[index] = partition;
+    this.#changedPartitions.getOrInsertComputed(topicId, () => new Set()).add(index);
   }
 
   rehashRanges(topicId: string, index: number, removed: Iterable<RangeEntry>, added: Iterable<RangeEntry>): void {

@@ -26,6 +26,7 @@ import {
   type WalState,
 } from "../entities.ts";
 import { ClusterImage, emptyParts } from "../image.ts";
+import { ObjectTable } from "../object-table.ts";
 import type { RangeRun, SegmentObject } from "../range-run.ts";
 import { UnknownRecord } from "../records.ts";
 import type { Suspicion, WalCustody } from "../takeovers/takeover-state.ts";
@@ -191,11 +192,11 @@ export class ImageLoader {
     this.#endRanges();
     const hash = BigInt.asUintN(64, this.#hash);
     if (hash !== expectedHash) throw new DamagedBytes(`image hash is ${hash.toString(16)}, stated ${expectedHash.toString(16)}`);
-    const objects = CowMap.empty<ObjectState>().edit();
+    const objects = ObjectTable.EMPTY.edit();
     const garbage = CowMap.empty<ObjectState>().edit();
     for (const { state, counted } of this.#objects.values()) {
       if (counted !== state.references) throw new DamagedBytes(`${state.object.key} has ${counted} references, stated ${state.references}`);
-      objects.set(state.object.key, state);
+      objects.set(state);
       if (counted === 0) garbage.set(state.object.key, state);
     }
     const topicsById = CowMap.empty<TopicState>().edit();
@@ -225,6 +226,7 @@ export class ImageLoader {
       topicIdsByName: topicIdsByName.done(),
       hiddenById: hiddenById.done(),
       rangeCount,
+      changedPartitions: new Map(),
       objects: objects.done(),
       garbage: garbage.done(),
       partitionCounts: this.#partitionCounts,

@@ -18,12 +18,14 @@ export const SPARE_RANGES = 600;
 const SLACK_RANGES = 16;
 const FULL_RANGE_BYTES = 64 * 1024 * 1024;
 const TINY_SHARE = 1 / 256;
-const TIER_RANGES = 16;
+export const TIER_RANGES = 16;
 const TIER_GROWTH = 8;
 
 export interface TierOptions {
   readonly limits: MergeLimits;
   readonly objectBytes: number;
+  /** All ranges that are not large count as tiny. Default: false. */
+  readonly isCrowded?: boolean;
   readonly isLarge: (range: CommittedRange) => boolean;
   /** The range waits for its first merge. */
   readonly isPending: (range: CommittedRange) => boolean;
@@ -37,7 +39,7 @@ export function planTiers(ranges: Run, options: TierOptions): readonly Run[] {
   const fullBytes = Math.min(options.objectBytes, FULL_RANGE_BYTES);
   const isBelow = (bytes: number) => (range: CommittedRange) =>
     range.sizeBytes < bytes && !isLarge(range) && !isPending(range) && canCopy(range);
-  const tiny = findRuns(ranges, isBelow(TINY_SHARE * fullBytes), limits).flatMap(selectSimilar);
+  const tiny = findRuns(ranges, isBelow(options.isCrowded === true ? fullBytes : TINY_SHARE * fullBytes), limits).flatMap(selectSimilar);
   if (tiny.length > 0) return tiny;
 
   const settled = ranges.filter((range) => !isPending(range));

@@ -1,5 +1,6 @@
 /**
- * Whether a cut that is due by size waits, so that its ranges become large and are written only once (decision 0028). Pure.
+ * Whether a cut that is due by size waits, so that its ranges become large and are written only once (decision 0028), or so that a crowded
+ * cluster has fewer ranges (decision 0029). Pure.
  *
  * The WAL is reused in order. So a partition's range can only grow if the whole cut does, and all partitions wait together.
  */
@@ -10,6 +11,15 @@ export interface CutRoom {
   readonly maxBytes: number;
   /** An upload reads what has left the ring from the device, in small pieces. */
   readonly ringBytes: number;
+  /** Only among several brokers. */
+  readonly crowding?: Crowding | undefined;
+}
+
+export interface Crowding {
+  /** In the place of `CutRoom.maxBytes`. */
+  readonly maxBytes: number;
+  /** A cut waits so long for each of its ranges. 0: the cluster is not crowded. */
+  getMsPerRange(): number;
 }
 
 export interface DueCut {
@@ -36,7 +46,11 @@ const MIN_GAIN_SHARE = 1 / 16;
 /** The cut may have about `largeBytes` more when this is asked again. */
 export function shouldDelayCut({ logs, walBytes, ageMs }: DueCut, { room, intervalMs, largeBytes }: CutLimits): boolean {
   const bytesPerMs = walBytes / Math.max(ageMs, 1);
-  const maxBytes = Math.min(room.maxBytes, room.ringBytes - bytesPerMs * UPLOAD_MS);
+  const { crowding } = room;
+  const inRingBytes = room.ringBytes - bytesPerMs * UPLOAD_MS;
+  const isTooEarly = crowding !== undefined && ageMs < logs.length * crowding.getMsPerRange();
+  if (isTooEarly && walBytes + largeBytes <= Math.min(crowding.maxBytes, inRingBytes)) return true;
+  const maxBytes = Math.min(room.maxBytes, inRingBytes);
   if (walBytes + largeBytes > maxBytes) return false;
   const growth = Math.min(maxBytes / walBytes, intervalMs / Math.max(ageMs, 1));
   let totalBytes = 0;

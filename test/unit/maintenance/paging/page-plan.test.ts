@@ -4,6 +4,7 @@ import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { CowMap } from "../../../../src/metadata/cow-map.ts";
 import type { ObjectState, PartitionState, TopicState } from "../../../../src/metadata/entities.ts";
 import { ClusterImage } from "../../../../src/metadata/image.ts";
+import { ObjectTable } from "../../../../src/metadata/object-table.ts";
 import { type RangeEntry, RangeRun } from "../../../../src/metadata/range-run.ts";
 import { MAX_EMPTY_OFFSETS } from "../../../../src/partition/batch/empty-batch.ts";
 import { yieldedKey } from "../../../../src/storage/upload/object-keys.ts";
@@ -47,8 +48,8 @@ function imageOf(topics: readonly TopicState[], formatLevel = NEWEST_FORMAT): Cl
       objects.set(object.key, { object, references });
     }
   }
-  const table = CowMap.empty<ObjectState>().edit();
-  for (const [key, state] of objects) table.set(key, state);
+  const table = ObjectTable.EMPTY.edit();
+  for (const state of objects.values()) table.set(state);
   const { parts } = makeImage({ brokers: [], formatLevel });
   return new ClusterImage({ ...parts, topicsById: live.done(), hiddenById: hidden.done(), objects: table.done() });
 }
@@ -133,4 +134,9 @@ test("I4: a page returns if it is first, contains the log start, or ends a fork'
   expect(due(logOf("a", "0110", { logStartOffset: SPAN + 1 }))).toEqual([1]);
   expect(due(logOf("b", "0110", {}, forkedAt(3)))).toEqual([2]);
   expect(due(logOf("b", "1110", {}, { ...forkedAt(3), hidden: HIDDEN }))).toEqual([]);
+});
+
+test("fewer of the first ranges stay if the rules say so, and a page that was paged in does not leave again", () => {
+  expect(plan([logOf("a", "00000")], "a", { keptCount: 1 })).toEqual(["1-3"]);
+  expect(plan([logOf("a", "000110")], "a", { keptCount: 1 })).toEqual([]);
 });

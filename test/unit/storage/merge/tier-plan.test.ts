@@ -18,12 +18,13 @@ interface Life {
   readonly sizeOf: (hour: number) => number;
   readonly timeOf?: (hour: number) => number;
   readonly limits?: MergeLimits;
+  readonly isCrowded?: boolean;
 }
 
 /** A range an hour, whose offset is the hour. Checks the limit on ranges after each. */
-function live({ hours, sizeOf: sizeAt, timeOf = (hour) => hour * HOUR_MS, limits = UNLIMITED }: Life) {
+function live({ hours, sizeOf: sizeAt, timeOf = (hour) => hour * HOUR_MS, limits = UNLIMITED, isCrowded = false }: Life) {
   const ranges: CommittedRange[] = [];
-  const options = { limits, objectBytes: OBJECT_BYTES, isLarge, isPending: () => false, canCopy: () => true };
+  const options = { limits, isCrowded, objectBytes: OBJECT_BYTES, isLarge, isPending: () => false, canCopy: () => true };
   let copiedBytes = 0;
   for (let hour = 0; hour < hours; hour++) {
     const added = { baseOffset: hour, endOffset: hour + 1, maxTimestampMs: timeOf(hour), sizeBytes: sizeAt(hour) };
@@ -73,4 +74,10 @@ test("a range that is merged again and again spans no more than its limit, and d
   expect(Math.max(...ranges.map(({ baseOffset, endOffset }) => endOffset - baseOffset))).toBeLessThanOrEqual(168);
   expect(ranges.some(({ endOffset }) => endOffset === 1_003)).toBe(true);
   expect(ranges.length).toBeLessThan(200);
+});
+
+test.each([10_000, 300_000, 3_600_000])("in a crowded cluster a few dozen small ranges stay of those with %d bytes", (sizeBytes) => {
+  const { ranges, copies } = live({ hours: 590, sizeOf: () => sizeBytes, isCrowded: true });
+  expect(ranges.filter((range) => !isLarge(range)).length).toBeLessThan(40);
+  expect(copies).toBeLessThan(Math.ceil(Math.log(OBJECT_BYTES / 8 / sizeBytes) / Math.log(8)));
 });

@@ -1,12 +1,18 @@
 /** Which cuts wait for large ranges. */
 import { expect, test } from "bun:test";
-import { shouldDelayCut } from "../../../../src/storage/upload/cut-delay.ts";
+import { type Crowding, shouldDelayCut } from "../../../../src/storage/upload/cut-delay.ts";
 
 const MIB = 2 ** 20;
 
 /** `rates`: MB/s of each partition. Answers the MiB of the cut that is due at 64 MiB, and how many of its ranges are large. */
-function cut(rates: readonly number[], ringMib = 512, maxMib = ringMib, intervalMs = 10_000): readonly [number, number] {
-  const limits = { room: { ringBytes: ringMib * MIB, maxBytes: maxMib * MIB }, intervalMs, largeBytes: 8 * MIB };
+function cut(
+  rates: readonly number[],
+  ringMib = 512,
+  maxMib = ringMib,
+  intervalMs = 10_000,
+  crowding?: Crowding,
+): readonly [number, number] {
+  const limits = { room: { ringBytes: ringMib * MIB, maxBytes: maxMib * MIB, crowding }, intervalMs, largeBytes: 8 * MIB };
   const bytesPerMs = 1_000 * rates.reduce((sum, rate) => sum + rate, 0);
   for (let dueBytes = 64 * MIB; ; dueBytes += 8 * MIB) {
     const ageMs = Math.min(dueBytes / bytesPerMs, intervalMs);
@@ -18,7 +24,17 @@ function cut(rates: readonly number[], ringMib = 512, maxMib = ringMib, interval
 
 const times = (count: number, rate: number): number[] => Array<number>(count).fill(rate);
 
+/** 1,000 partitions of 100 kB/s, on a broker whose takeover allows 192 MiB. */
+function cutAmongMany(msPerRange: number, ringMib: number, walMib: number): readonly [number, number] {
+  return cut(times(1_000, 0.1), ringMib, 192, 10_000, { maxBytes: walMib * MIB, getMsPerRange: () => msPerRange });
+}
+
 test.each([
+  ["a cluster that is not crowded", cutAmongMany(0, 2_048, 2_048), 64, 0],
+  ["a crowded cluster, until the broker keeps its share", cutAmongMany(2, 2_048, 2_048), 192, 0],
+  ["a crowded cluster, until the interval ends", cutAmongMany(20, 2_048, 2_048), 954, 0],
+  ["a crowded cluster, within the ring", cutAmongMany(10, 512, 2_048), 416, 0],
+  ["a crowded cluster, within the WAL", cutAmongMany(10, 2_048, 256), 256, 0],
   ["ranges that are large already", cut([50, 50]), 64, 2],
   ["until ranges have twice the least size", cut(times(10, 10)), 160, 10],
   ["until the interval ends", cut(times(10, 1)), 95, 10],
