@@ -3,8 +3,8 @@
  *
  *   bun test/bench/long-history.ts --terabytes N [--partitions 1000] [--latency] [--starts 1] [--executable FILE]...
  *
- * The bucket is a stand-in in this process. Its old objects have real indexes and no records (`long-history/past.ts`). Each terabyte takes
- * about 2 MB of memory and half a second to build. With --latency, requests take as long as S3's. Prints one line of JSON for each start:
+ * The bucket is a stand-in in this process. Its old objects have real indexes and no records (`long-history/past.ts`). A petabyte takes
+ * about a minute to build. With --latency, requests take as long as S3's. Prints one line of JSON for each start:
  *
  * - `readyMs`: from the start of the process until /readyz answers with 200.
  * - `peakMiB`: the highest resident memory until every partition has accepted a record.
@@ -93,8 +93,8 @@ async function measureStart(options: WeirOptions, s3: FakeS3, past: Past) {
   return { ranges, readyMs: Math.round(weir.startMs), peakMiB, snapshotBytes: past.snapshotBytes, pageGets };
 }
 
-function showProgress(done: number, objectCount: number): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r${done} of ${objectCount} objects${done === objectCount ? "\n" : ""}`);
+function showProgress(done: number): void {
+  if (process.stderr.isTTY) process.stderr.write(`\r${done} of ${partitions} partitions${done === partitions ? "\n" : ""}`);
 }
 
 await using s3 = new FakeS3();
@@ -103,7 +103,7 @@ const settings = { "object.store": `s3://bucket/${PREFIX}?region=us-east-1&endpo
   using folder = new TemporaryFolder("long-history");
   await createCluster({ folder: folder.path, settings, environment: BUCKET_ENVIRONMENT });
 }
-const past = await Past.add(s3, { prefix: PREFIX, topic: TOPIC, terabytes, onRound: showProgress });
+const past = await Past.add(s3, { prefix: PREFIX, topic: TOPIC, terabytes, onPartition: showProgress });
 s3.intercept = (request) => past.answer(request);
 if (values.latency) s3.delayMs = (request) => drawLatencyMs(request, request.body.length + (s3.objects.get(request.key)?.length ?? 0));
 const built = new Map(s3.objects);

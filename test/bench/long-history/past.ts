@@ -1,32 +1,36 @@
 /**
  * Gives an empty topic of a stopped cluster the past of a week, in objects of 64 MiB.
  *
- * The past grows in rounds, from the oldest object on. After each round the broker's own planner chooses what is paged out, and each step is
- * a slot of the metadata log that the broker's own code has checked. So the builder never holds a larger image than a broker does.
+ * Every partition gets the pages that the broker's own planner has made of one (`log-shape.ts`), with objects of its own. They enter the
+ * image as in the repair of a page, because committing nine million objects one by one takes too long.
  *
- * The old objects are not stored: the stand-in for S3 makes one when it is read. Listings show neither them nor their pages.
+ * Old objects and pages are not stored: the stand-in for S3 makes one when it is read. Listings do not show them.
  */
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
-import { PAGE_WIDTH, planPageOuts } from "../../../src/maintenance/paging/page-plan.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
 import { findClusterId } from "../../../src/metadata/log/cluster-id.ts";
 import { parseWriterKey } from "../../../src/metadata/log/keys.ts";
 import { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { encodePage } from "../../../src/metadata/pages/page-format.ts";
 import { describePage } from "../../../src/metadata/pages/page-members.ts";
+import type { RangeEntry, SegmentObject } from "../../../src/metadata/range-run.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
 import { encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
-import { keyPrefixAt, mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
+import { isPageKey, keyPrefixAt, mergedKey, pageKey } from "../../../src/storage/upload/object-keys.ts";
 import { type FakeS3, rangeOf, type SeenRequest } from "../../support/fake-s3.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { HollowObjects, type HollowRange, OBJECT_BYTES, RECORDS_PER_OBJECT } from "./hollow-object.ts";
+import { findLogShape, type LogShape, toPagedRecord } from "./log-shape.ts";
 
 export const WEEK_MS = 7 * 86_400_000;
-const ROUNDS_PER_SNAPSHOT = 50;
+/** The numbers of old objects begin here, where the log never comes. */
+const FIRST_NUMBER = 2 ** 27;
+/** About. Nothing reads a page by its size. */
+const MEMBER_BYTES = 130;
 /** No broker has this epoch, so nobody sweeps its keys. */
 const EPOCH = 0;
 const PAST_KEY = /\/(data\/0-.*)$/;
@@ -39,7 +43,7 @@ export interface PastOptions {
   /** It has all its partitions on one broker. */
   readonly topic: string;
   readonly terabytes: number;
-  readonly onRound?: (done: number, objectCount: number) => void;
+  readonly onPartition?: (done: number) => void;
 }
 
 export class Past {
@@ -50,16 +54,20 @@ export class Past {
   readonly #partitionCount: number;
   readonly #owner: { readonly nodeId: number; readonly walId: string; readonly term: number };
   readonly #hollow = new HollowObjects(crc32c);
-  readonly #pages = new Map<string, Uint8Array>();
+  readonly #shape: LogShape;
+  /** By number. */
+  readonly #pages = new Map<number, SegmentObject>();
 
   private constructor(log: MetadataLog, { topic, terabytes }: PastOptions) {
     const { topicId, partitionCount } = log.image.getTopic(topic)!;
     const { ownerNodeId: nodeId, ownerWalId: walId, term } = log.image.getPartitionState(topicId, 0)!;
-    this.objectCount = Math.ceil((terabytes * 1e12) / OBJECT_BYTES);
+    this.objectCount = Math.ceil((terabytes * 1e12) / OBJECT_BYTES / partitionCount) * partitionCount;
     this.#log = log;
     this.#topicId = topicId;
     this.#partitionCount = partitionCount;
     this.#owner = { nodeId, walId, term };
+    const commit = (index: number): MetadataRecord => this.#toCommit(`object-${index}`, this.#describe(index * partitionCount), true);
+    this.#shape = findLogShape(log.image, { topicId, partition: 0 }, this.objectCount / partitionCount, commit);
   }
 
   /** The caller passes the bucket's requests to `answer`. */
@@ -74,7 +82,7 @@ export class Past {
       await MetadataLog.open(clusterId, false, { store, clock, random, logger: new RecordingLogger(), crc32c }),
       options,
     );
-    await past.#grow(options.onRound);
+    await past.#commit(options.onPartition);
     s3.objects.clear();
     for (let after: string | undefined, isDone = false; !isDone; isDone = after === undefined) {
       const page = await memory.list("", after);
@@ -100,7 +108,8 @@ export class Past {
   answer({ method, key, headers }: SeenRequest): Response | undefined {
     const own = method === "GET" ? PAST_KEY.exec(key)?.[1] : undefined;
     if (own === undefined) return undefined;
-    return rangeOf(this.#pages.get(own) ?? this.#makeObject(parseWriterKey(own)!.count), headers.get("range"));
+    const { count } = parseWriterKey(own)!;
+    return rangeOf(isPageKey(own) ? encodePage(this.#listMembers(count), crc32c) : this.#makeObject(count), headers.get("range"));
   }
 
   #makeObject(number: number): Uint8Array {
@@ -122,50 +131,59 @@ export class Past {
     };
   }
 
-  async #grow(onRound: PastOptions["onRound"]): Promise<void> {
-    const { nodeId, walId } = this.#owner;
-    for (let [done, round] = [0, 1]; done < this.objectCount; round++) {
-      const end = Math.min(this.objectCount, done + PAGE_WIDTH * this.#partitionCount);
-      const records: MetadataRecord[] = [];
-      for (; done < end; done++) {
-        const ranges = [{ ...this.#describe(done), sizeBytes: OBJECT_BYTES, hasCheckpoint: done + this.#partitionCount >= end }];
-        const objectKey = mergedKey(makeKey("old", done));
-        records.push({ type: "object-committed", objectKey, sizeBytes: OBJECT_BYTES, nodeId, walId, walCommitted: undefined, ranges });
-      }
-      await this.#commit(records);
-      for (let pages = this.#writePages(); pages.length > 0; pages = this.#writePages()) await this.#commit(pages);
-      // A snapshot deletes old slots.
-      if (round % ROUNDS_PER_SNAPSHOT === 0 || done === this.objectCount) await this.#log.takeSnapshot();
-      onRound?.(done, this.objectCount);
+  /** The range of the shape in that partition. */
+  #place(range: RangeEntry, partition: number): RangeEntry {
+    const count = (range.object.number - this.#shape.firstNumber) * this.#partitionCount + partition;
+    const { nodeId, walId, sizeBytes } = range.object;
+    const number = FIRST_NUMBER + count;
+    if (range.object.page === undefined) {
+      const key = mergedKey(makeKey("old", (range.baseOffset / RECORDS_PER_OBJECT) * this.#partitionCount + partition));
+      return { ...range, object: { number, key, sizeBytes, nodeId, walId } };
     }
+    const object = this.#pages.getOrInsertComputed(number, () => {
+      const members = this.#listMembers(count);
+      const key = pageKey(makeKey("list", count));
+      return { number, key, sizeBytes: members.length * MEMBER_BYTES, nodeId, walId, page: describePage(members) };
+    });
+    return { ...range, object };
   }
 
-  #writePages(): readonly MetadataRecord[] {
+  #listMembers(count: number): readonly RangeEntry[] {
+    const members = this.#shape.members.get(this.#shape.firstNumber + Math.floor(count / this.#partitionCount))!;
+    return members.map((member) => this.#place(member, count % this.#partitionCount));
+  }
+
+  #toCommit(objectKey: string, range: HollowRange, hasCheckpoint: boolean): MetadataRecord {
     const { nodeId, walId } = this.#owner;
-    const topicId = this.#topicId;
-    return Array.from({ length: this.#partitionCount }).flatMap((_, partition) =>
-      planPageOuts(this.#log.image, { topicId, partition }, { width: PAGE_WIDTH }).map((run): MetadataRecord => {
-        const [objectKey, bytes] = [pageKey(makeKey("list", this.#pages.size)), encodePage(run, crc32c)];
-        this.#pages.set(objectKey, bytes);
-        const page = { objectKey, sizeBytes: bytes.length, nodeId, walId, note: describePage(run) };
-        return {
-          type: "ranges-paged",
-          ...page,
-          topicIds: [topicId],
-          partition,
-          baseOffset: run[0]!.baseOffset,
-          endOffset: run.at(-1)!.endOffset,
-        };
-      }),
-    );
+    const ranges = [{ ...range, sizeBytes: OBJECT_BYTES, hasCheckpoint }];
+    return { type: "object-committed", objectKey, sizeBytes: OBJECT_BYTES, nodeId, walId, walCommitted: undefined, ranges };
   }
 
-  async #commit(records: readonly MetadataRecord[]): Promise<void> {
+  async #commit(onPartition: PastOptions["onPartition"]): Promise<void> {
     const { image } = this.#log;
+    const topicId = this.#topicId;
     const draft = new ImageDraft(image);
-    for (const record of records) draft.apply(record);
+    const records: MetadataRecord[] = [];
+    const add = (record: MetadataRecord): void => {
+      draft.apply(record);
+      records.push(record);
+    };
+    for (let partition = 0; partition < this.#partitionCount && this.objectCount > 0; partition++) {
+      const members = this.#shape.ranges.map((range) => this.#place(range, partition));
+      const { key } = members.pop()!.object;
+      const newest = this.#describe(this.objectCount - this.#partitionCount + partition);
+      if (members.length > 0) {
+        add(this.#toCommit("stand-in", { ...newest, baseOffset: 0, endOffset: newest.baseOffset }, false));
+        add(toPagedRecord({ topicId, partition }, "lost", [...draft.getTopic(topicId)!.partitions[partition]!.ranges]));
+        add({ type: "page-repaired", objectKey: "lost", topicIds: [topicId], partition, baseOffset: 0, members });
+        add({ type: "objects-removed", objectKeys: ["lost"] });
+      }
+      add(this.#toCommit(key, newest, true));
+      onPartition?.(partition + 1);
+    }
     const outcome = await this.#log.propose({ draft, records, nodeId: image.controllerNodeId }, new AbortController().signal);
     if (outcome !== "won") throw new Error("another process has written to the metadata log");
+    await this.#log.takeSnapshot();
   }
 }
 
