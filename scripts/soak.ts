@@ -41,7 +41,7 @@ import { PageTally } from "../test/sim/checkers/page-tallies.ts";
 import { SHARE_TALLIES } from "../test/sim/checkers/share-verdict.ts";
 import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
 import { describeStrike, MACHINE_STRIKES } from "../test/sim/faults/hosts/host-nemesis.ts";
-import { ALL_SCENARIOS } from "../test/sim/find-scenario.ts";
+import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
 import { freshSeed, seedOfCommit } from "../test/sim/fresh-seeds.ts";
 import type { Scenario } from "../test/sim/scenarios.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
@@ -115,6 +115,8 @@ interface SoakKind {
   readonly tallies?: readonly string[];
   /** What they have counted in each run that counts. */
   readonly reached?: string;
+  /** What "often" is. Default: `MIN_STRIKES`. */
+  readonly minStrikes?: number;
 }
 
 /** Several brokers mostly die at rest. Where one dies is what a soak of one broker is about. */
@@ -166,15 +168,19 @@ const KINDS = {
   pages: {
     prefix: "soak-pages",
     shareOf: ({ pages }) => pages?.soakShare ?? 0,
-    minOperationsPerSecond: 0.5,
+    minOperationsPerSecond: 0.25,
     faults: ["process.takeover-of-paused", "store.outage", "store.delayed", "store.lost-reply"],
     crashPoints: ["fenced"],
     tallies: Object.values(PageTally),
     reached: PageTally.WRITTEN,
+    // For 30 hours, where the others have 200.
+    minStrikes: 25,
   },
 } satisfies Record<string, SoakKind>;
 const kind: SoakKind =
   KINDS[(["pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
+
+const { minStrikes = MIN_STRIKES } = kind;
 
 /** Which scenario the n-th seed runs: each as often as its share says. */
 const ROUND = ALL_SCENARIOS.flatMap((scenario) => Array.from({ length: kind.shareOf(scenario) }, () => scenario.name));
@@ -219,7 +225,7 @@ const COMPARES_ALL = /compaction|forks/;
 const MAX_COMPARED_MINUTES = 5;
 
 function minutesOf(scenario: string): number {
-  const minutes = Number(values.minutes);
+  const minutes = Math.min(Number(values.minutes), getScenario(scenario).pages?.soakMinutes ?? Number.POSITIVE_INFINITY);
   return COMPARES_ALL.test(scenario) ? Math.min(minutes, MAX_COMPARED_MINUTES) : minutes;
 }
 
@@ -300,7 +306,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
         // The runtime's last compiler costs a quarter of the CPU time at first. Only workers of several brokers live long enough to gain from it.
-        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: kind === KINDS.all ? "0" : "1" },
+        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: kind === KINDS.all || kind === KINDS.pages ? "0" : "1" },
       });
       let seed = 0;
       let left = SEEDS_PER_WORKER;
@@ -354,7 +360,7 @@ function report(lines: readonly SoakLine[]): string[] {
       const note = names.includes(name) ? "" : "  (not required)";
       console.log(`  ${name.padEnd(24)} ${String(count).padStart(8)} ${((count * wanted) / counted).toFixed(0).padStart(8)}${note}`);
     }
-    return names.filter((name) => (sums.get(name) ?? 0) < MIN_STRIKES);
+    return names.filter((name) => (sums.get(name) ?? 0) < minStrikes);
   };
   const rare = [...show("fault", kind.faults, strikes), ...show("crash point", kind.crashPoints, crashPoints)];
   if (kind.tallies !== undefined)
@@ -388,7 +394,7 @@ function report(lines: readonly SoakLine[]): string[] {
   if ((kind.ways ?? kind.tallies) !== undefined && counted === 0) verdict.push("no run counts");
   if (values.short) return verdict;
   if (counted < wanted) verdict.push(`${counted.toFixed(2)} of ${wanted} hours`);
-  if (rare.length > 0) verdict.push(`under ${MIN_STRIKES} strikes: ${rare.join(", ")}`);
+  if (rare.length > 0) verdict.push(`under ${minStrikes} strikes: ${rare.join(", ")}`);
   return verdict;
 }
 

@@ -7,7 +7,7 @@ import { readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
 import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";
-import { BUCKET_REST_BOUND_MS, checkBucketRest } from "./checkers/bucket-rest.ts";
+import { checkBucketRest, getBucketRestBoundMs } from "./checkers/bucket-rest.ts";
 import { type Finding, History } from "./checkers/history.ts";
 import { ObjectWatch } from "./checkers/object-watch.ts";
 import { PageTallies } from "./checkers/page-tallies.ts";
@@ -233,7 +233,7 @@ class Simulation {
   run(): SimResult {
     const rejections: unknown[] = [];
     this.#drive().catch((error: unknown) => rejections.push(error));
-    const deadlineMs = this.#minutes * 60_000 + 4 * LIVENESS_BOUND_MS + (this.#scenario.pages === undefined ? 0 : BUCKET_REST_BOUND_MS);
+    const deadlineMs = this.#minutes * 60_000 + 4 * LIVENESS_BOUND_MS + getBucketRestBoundMs(this.#scenario);
     // A hunt for a planted bug needs only one.
     const enoughFindings = this.#options.crashesAreFindings === false ? 1 : 5;
     while (!this.#isOver && this.#history.findings.length < enoughFindings) {
@@ -350,7 +350,8 @@ class Simulation {
     await this.#operator?.settle();
     await sleep(Math.max(0, this.#healedMs + LATE_REQUEST_MS - this.#scheduler.nowMs));
     this.#brokers.restart("last restart");
-    if (this.#scenario.pages !== undefined) await checkBucketRest(this.#brokers.bucket, this.#objects, driver);
+    if (this.#scenario.pages !== undefined)
+      await checkBucketRest(this.#brokers.bucket, this.#objects, driver, getBucketRestBoundMs(this.#scenario));
     for (const workload of this.#workloads) await workload.checkAfterRestart(driver);
     await sleep(SWEEP_MS);
     // No client sees them.

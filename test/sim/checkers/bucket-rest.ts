@@ -14,6 +14,7 @@ import { hasEnded } from "../../../src/metadata/tables/ended-epochs.ts";
 import { SETTLED_COUNTS } from "../../../src/metadata/tables/settled-counts.ts";
 import { SegmentIndex } from "../../../src/storage/segment/segment-index.ts";
 import type { StreamId } from "../../../src/storage/types.ts";
+import type { Scenario } from "../scenarios.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { ClientPlace } from "../workloads/sim-clients.ts";
 import type { WatchedBucket } from "../world/watched-bucket.ts";
@@ -21,18 +22,26 @@ import type { Finding } from "./history.ts";
 import type { ObjectWatch } from "./object-watch.ts";
 import { describeLog, listLogs } from "./page-tree.ts";
 
-/** The longest retention, a hidden fork's time, `deleted.records.removal.ms`, and the collector's way through a deep page. */
-export const BUCKET_REST_BOUND_MS = 240_000;
+/** The longest retention, a hidden fork's time, `deleted.records.removal.ms`, and the collector's way through a deep page. Without slowness. */
+const REST_BOUND_MS = 240_000;
 const LOOK_EVERY_MS = 3_000;
 
-export async function checkBucketRest(bucket: WatchedBucket, objects: ObjectWatch, { history, process }: ClientPlace): Promise<void> {
-  const endMs = history.nowMs + BUCKET_REST_BOUND_MS;
+export function getBucketRestBoundMs({ pages }: Scenario): number {
+  return REST_BOUND_MS * (pages?.slowness ?? 0);
+}
+
+export async function checkBucketRest(
+  bucket: WatchedBucket,
+  objects: ObjectWatch,
+  { history, process }: ClientPlace,
+  boundMs: number,
+): Promise<void> {
+  const endMs = history.nowMs + boundMs;
   for (;;) {
     const left = await listLeft(bucket, objects, process.clock.wallMs());
     if (left.length === 0) return;
     if (history.nowMs >= endMs) {
-      for (const { anomaly, detail } of left)
-        history.find(anomaly, `${detail}, ${BUCKET_REST_BOUND_MS} ms after the last client has ended`);
+      for (const { anomaly, detail } of left) history.find(anomaly, `${detail}, ${boundMs} ms after the last client has ended`);
       return;
     }
     await process.clock.sleep(LOOK_EVERY_MS);

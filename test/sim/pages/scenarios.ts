@@ -5,36 +5,43 @@ import { ALL_KINDS, onHosts, pickHostSizes } from "../machines/scenarios.ts";
 import { pickTransactionSizes } from "../scenario-sizes.ts";
 import { CLUSTER_SCENARIO, MIXED_SCENARIO, type Scenario } from "../scenarios.ts";
 import { UNDELETE_MS } from "../workloads/archives/archivist.ts";
+import type { PagesPlan } from "../workloads/archives/sim-archives.ts";
 import { ZONES } from "../workloads/zones/sim-zones.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
 const KIBIBYTE = 1024;
 
-/** They win over those of the scenario that it is made from. */
-const SHORT_TIMES = [
-  "merge.interval.ms=6000",
-  "log.retention.check.interval.ms=3000",
-  "log.cleaner.backoff.ms=3000",
-  "sweep.interval.ms=5000",
-  `deleted.topic.retention.ms=${UNDELETE_MS}`,
-  "deleted.records.removal.ms=55000",
-];
+/** They win over the settings of the scenario that it is made from. */
+const SHORT_TIMES_MS = {
+  "merge.interval.ms": 6_000,
+  "log.retention.check.interval.ms": 3_000,
+  "log.cleaner.backoff.ms": 3_000,
+  "sweep.interval.ms": 5_000,
+  "deleted.topic.retention.ms": UNDELETE_MS,
+  "deleted.records.removal.ms": 55_000,
+};
+const SLOWNESS = 4;
 
-function withPages(pickBase: (random: SeededRandom) => Sizes, changes: Partial<Sizes> = {}): Scenario["pickSizes"] {
+function withPages(pickBase: (random: SeededRandom) => Sizes, changes: Partial<Sizes> = {}, slowness = 1): Scenario["pickSizes"] {
+  const times = Object.entries(SHORT_TIMES_MS).map(([name, ms]) => `${name}=${ms * slowness}`);
   return (random) => {
     const sizes = pickBase(random);
     return {
       ...sizes,
       pageWidth: random.pick([2, 2, 3]),
       uploadSizeBytes: 64 * KIBIBYTE,
-      uploadIntervalMs: random.pick([1_000, 2_000]),
+      uploadIntervalMs: random.pick([1_000, 2_000]) * slowness,
       snapshotEverySlots: random.pick([50, 200]),
-      garbageGraceMs: random.pick([2_000, 5_000]),
+      garbageGraceMs: random.pick([2_000, 5_000]) * slowness,
       checkpointBatches: random.pick([1, 5]),
       ...changes,
-      settings: [...(sizes.settings ?? []), ...SHORT_TIMES, ...(changes.settings ?? [])],
+      settings: [...(sizes.settings ?? []), ...times, ...(changes.settings ?? [])],
     };
   };
+}
+
+function plan(soakShare: number, soakMinutes: number, changes: Partial<PagesPlan> = {}): PagesPlan {
+  return { archivists: 1, slowness: 1, soakShare, soakMinutes, ...changes };
 }
 
 /** Clocks agree, so that the checkers know when a record may expire. */
@@ -55,38 +62,41 @@ const ARCHIVES = {
 /** Compacted topics whose batches are large, and which are left alone long enough to be paged out. */
 const TABLES = { tableClients: 2, changesTables: true, tableValueBytes: 12_000, leisure: 4, pauseMs: 400 } satisfies Partial<Scenario>;
 
-function onOneBroker(name: string, pages: NonNullable<Scenario["pages"]>, changes: Partial<Scenario> = {}): Scenario {
+function onOneBroker(name: string, pages: PagesPlan, changes: Partial<Scenario> = {}): Scenario {
   const actions = { ...MIXED_SCENARIO.actions, clockJump: 0 };
   return { ...MIXED_SCENARIO, ...ARCHIVES, name: `pages-${name}`, pages, actions, everyMs: 30_000, ...changes };
 }
 
-function onNodes(name: string, soakShare: number, nodes: Partial<Scenario["nodes"]>, changes: Partial<Scenario> = {}): Scenario {
-  const plan = { ...CLUSTER_SCENARIO.nodes, commandEveryMs: 10_000, ...nodes, soakShare: 0 };
-  const pages = { archivists: 1, soakShare };
-  return { ...CLUSTER_SCENARIO, ...ARCHIVES, name: `pages-${name}`, pages, nodes: plan, everyMs: 20_000, ...changes };
+function onNodes(name: string, pages: PagesPlan, nodes: Partial<Scenario["nodes"]>, changes: Partial<Scenario> = {}): Scenario {
+  const own = { ...CLUSTER_SCENARIO.nodes, commandEveryMs: 10_000, ...nodes, soakShare: 0 };
+  return { ...CLUSTER_SCENARIO, ...ARCHIVES, name: `pages-${name}`, pages, nodes: own, everyMs: 20_000, ...changes };
 }
 
-function onPageHosts(name: string, soakShare: number, zones: number, changes: Partial<Scenario> = {}): Scenario {
-  const own = { ...ARCHIVES, name: `pages-${name}`, pages: { archivists: 1, soakShare }, pickSizes: withPages(pickHostSizes) };
+function onPageHosts(name: string, pages: PagesPlan, zones: number, changes: Partial<Scenario> = {}): Scenario {
+  const own = { ...ARCHIVES, name: `pages-${name}`, pages, pickSizes: withPages(pickHostSizes) };
   return onHosts(name, { ...ALL_KINDS, zones, commandEveryMs: 15_000, soakShare: 0 }, { ...own, ...changes });
 }
 
 export const PAGE_SCENARIOS: readonly Scenario[] = [
-  onOneBroker("long", { archivists: 1, soakShare: 6 }),
+  onOneBroker("long", plan(16, 20, { slowness: SLOWNESS }), {
+    pauseMs: 500 * SLOWNESS,
+    everyMs: 60_000,
+    pickSizes: withPages(pickTransactionSizes, {}, SLOWNESS),
+  }),
   // Topics share the objects of small uploads, and the broker dies every few seconds.
-  onOneBroker("crashes", { archivists: 2, soakShare: 1 }, { pauseMs: 250, everyMs: 8_000 }),
-  onOneBroker("compaction", { archivists: 0, soakShare: 4 }, TABLES),
-  onNodes("cluster", 2, {}),
-  onNodes("cluster-compaction", 1, {}, TABLES),
+  onOneBroker("crashes", plan(1, 5, { archivists: 2 }), { pauseMs: 250, everyMs: 8_000 }),
+  onOneBroker("compaction", plan(3, 5, { archivists: 0 }), TABLES),
+  onNodes("cluster", plan(1, 10), {}),
+  onNodes("cluster-compaction", plan(1, 5), {}, TABLES),
   // The cluster has a past without pages, and an operator raises its format under load.
   onNodes(
     "upgrade",
-    1,
+    plan(1, 5),
     { raisesFormatAtMs: 40_000 },
     { pickSizes: withPages(pickTransactionSizes, { firstFormat: FORMAT_LEVELS.pages - 1 }) },
   ),
-  onPageHosts("hosts", 2, 3),
-  onPageHosts("relays", 2, ZONES, {
+  onPageHosts("hosts", plan(2, 10), 3),
+  onPageHosts("relays", plan(1, 10), ZONES, {
     relays: { clients: 0, soakShare: 0 },
     pickSizes: withPages(pickHostSizes, { settings: ["zone.relay=all"] }),
   }),

@@ -12,7 +12,7 @@ import { encodeSimBatch } from "../sim-batch.ts";
 import { type ClientPlace, createSimTopic } from "../sim-clients.ts";
 import { ArchiveRequests, EARLIEST, LATEST, type Settings, UNKNOWN_TOPIC } from "./archive-requests.ts";
 
-/** `deleted.topic.retention.ms` of the brokers. */
+/** `deleted.topic.retention.ms` of the brokers, without slowness. */
 export const UNDELETE_MS = 20_000;
 
 const MAX_TOPICS = 3;
@@ -22,7 +22,7 @@ const VALUE_BYTES = [300, 5_000, 5_000, 9_000];
 const TOPIC_EXISTS = 36;
 const INVALID_REQUEST = 42;
 /** Of 100 operations, so many are no write. */
-const CHANGE_PERCENT = 6;
+const CHANGE_PERCENT = 8;
 /** A longer log is shortened, so that a run's cost does not grow with its length. */
 const MAX_RECORDS = 1_000;
 const SHORT_LIMITS: readonly Limits[] = [
@@ -31,7 +31,7 @@ const SHORT_LIMITS: readonly Limits[] = [
   { retentionMs: -1, retentionBytes: 100_000 },
   { retentionMs: -1, retentionBytes: 500_000 },
 ];
-const ACTIONS = { fork: 5, deleteRecords: 3, shorten: 2, deleteTopic: 3, purge: 1, undelete: 5 };
+const ACTIONS = { fork: 6, deleteRecords: 3, shorten: 3, deleteTopic: 2, purge: 1, undelete: 6 };
 
 /** What `weir topic undelete` can bring back. */
 interface Undoable {
@@ -55,13 +55,16 @@ export class Archivist {
   readonly #name: string;
   readonly #requests: ArchiveRequests;
   readonly #readImage: () => ClusterImage;
+  /** As in `PagesPlan`. */
+  readonly #slowness: number;
   readonly #producers = new WeakMap<ArchiveLog, Producer>();
   /** By the name of the source. The newest counts. */
   readonly #undoable = new Map<string, Undoable>();
   #topicCount = 0;
   #isStopping = false;
 
-  constructor(place: ClientPlace, name: string, readImage: () => ClusterImage) {
+  constructor(place: ClientPlace, name: string, readImage: () => ClusterImage, slowness: number) {
+    this.#slowness = slowness;
     this.#place = place;
     this.#name = name;
     this.#requests = new ArchiveRequests(place);
@@ -89,10 +92,11 @@ export class Archivist {
 
   async #change(archive: Archive, log: ArchiveLog): Promise<void> {
     const { length } = this.archives;
+    const longest = this.archives.toSorted((left, right) => countRecords(right) - countRecords(left))[0]!;
     const { random } = this.#place.process;
     switch (pickWeighted(random, ACTIONS)) {
       case "fork":
-        return length < MAX_TOPICS ? this.#fork(archive) : undefined;
+        return length < MAX_TOPICS ? this.#fork(random.pick([archive, longest])) : undefined;
       case "deleteRecords":
         return this.#deleteRecords(log);
       case "shorten":
@@ -156,10 +160,7 @@ export class Archivist {
   }
 
   async #fork(source: Archive): Promise<void> {
-    const { random } = this.#place.process;
-    const cuts = source.logs.map(({ startOffset, acknowledgedEnd }) =>
-      random.chance(30) ? acknowledgedEnd : acknowledgedEnd - Math.floor(random.nextFloat() ** 2 * (acknowledgedEnd - startOffset)),
-    );
+    const cuts = source.logs.map((log) => this.#pickCut(log));
     const name = this.#nextName();
     const settings = { [FORK_SOURCE]: source.name, [FORK_AT]: cuts.join(","), ...toSettings(NO_LIMITS) };
     const { errorCode, errorMessage } = await this.#requests.deriveTopic(name, settings);
@@ -173,9 +174,20 @@ export class Archivist {
     await this.#requests.deleteTopic(name, true);
   }
 
+  /** Mostly inside the last page, so that the fork keeps its source's depth. */
+  #pickCut({ topic, partition, startOffset, acknowledgedEnd }: ArchiveLog): number {
+    const { random } = this.#place.process;
+    const image = this.#readImage();
+    const { ranges } = image.getPartitionState(image.getTopic(topic)!.topicId, partition)!;
+    const page = [...ranges].findLast(({ object, baseOffset }) => object.page !== undefined && baseOffset >= startOffset);
+    if (page !== undefined && random.chance(60)) return page.endOffset - random.nextInt(page.endOffset - page.baseOffset);
+    return random.chance(60) ? acknowledgedEnd : acknowledgedEnd - random.nextInt(acknowledgedEnd - startOffset + 1);
+  }
+
   async #shorten(archive: Archive): Promise<void> {
     this.#noteUndoable(archive);
-    archive.limits = this.#place.process.random.pick(SHORT_LIMITS);
+    const { retentionMs, retentionBytes } = this.#place.process.random.pick(SHORT_LIMITS);
+    archive.limits = { retentionMs: Math.max(-1, retentionMs * this.#slowness), retentionBytes };
     const { errorCode } = await this.#requests.alter(archive.name, toSettings(archive.limits));
     if (errorCode !== 0) archive.logs[0]!.find("unexpected-error", `a shorter retention was answered with error ${errorCode}`);
   }
@@ -222,7 +234,7 @@ export class Archivist {
       const ends = source.logs.map(({ acknowledgedEnd }) => acknowledgedEnd);
       return this.#adopt(name, source, limits, committedEnds, ends);
     }
-    if (isKept && this.#nowMs - sinceMs < UNDELETE_MS)
+    if (isKept && this.#nowMs - sinceMs < UNDELETE_MS * this.#slowness)
       source.logs[0]!.find(
         "lost-write",
         `an undeletion after ${this.#nowMs - sinceMs} ms was answered with ${errorCode} (${errorMessage})`,
@@ -250,6 +262,10 @@ export class Archivist {
     }
     this.archives.push(archive);
   }
+}
+
+function countRecords({ logs }: Archive): number {
+  return logs.reduce((sum, { startOffset, acknowledgedEnd }) => sum + acknowledgedEnd - startOffset, 0);
 }
 
 function toSettings({ retentionMs, retentionBytes }: Limits): Settings {

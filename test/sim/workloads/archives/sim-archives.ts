@@ -8,8 +8,11 @@ import { Archivist } from "./archivist.ts";
 export interface PagesPlan {
   /** Each has topics of its own. */
   readonly archivists: number;
-  /** Of a round of `soak.ts --pages`, so many seeds run this. */
+  /** All times that keep a record or an object are so many times longer than the shortest. A slow hour is cheap. */
+  readonly slowness: number;
+  /** Of a round of `soak.ts --pages`, so many seeds run this, each for so many minutes at most. */
   readonly soakShare: number;
+  readonly soakMinutes: number;
 }
 
 export class SimArchives implements Workload {
@@ -28,7 +31,7 @@ export class SimArchives implements Workload {
   start(): void {
     const { scenario, lasting, place, begin, readImage } = this.#context;
     for (let index = 0; index < this.#plan.archivists; index++) {
-      const archivist = new Archivist(lasting("archivist", index), `archive-${index}`, readImage);
+      const archivist = new Archivist(lasting("archivist", index), `archive-${index}`, readImage, this.#plan.slowness);
       this.#archivists.push(archivist);
       begin(`archivist-${index}`, archivist.run());
     }
