@@ -55,7 +55,9 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      const keepFrom = Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index));
+      // A restored topic may begin with ranges below its log start, and no hole may follow them.
+      const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
+      const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);
       this.#splice(topicId, index, [range], kept);
     }

@@ -157,6 +157,18 @@ describe("paging in", () => {
     expect([bordersOf(topic), bordersOf(cut)]).toEqual(["0-2 2-4 4-6 6-8", "0-2 2-3 3-5"]);
   });
 
+  test("leaves no hole behind a range that is still in the log", () => {
+    cluster.replace(cluster.makeKey(), topic, cluster.getRanges(topic), true);
+    cluster.commit(cluster.makeKey(), [topic], true);
+    cluster.trim(topic, 5);
+    const sourceTopicId = topic;
+    topic = cluster.create({ sourceTopicId, endOffsets: [10], isUncleaned: true })!;
+    cluster.ask({ kind: "delete-topic", topicId: sourceTopicId });
+    const { key, members } = pageOut(cluster.getRanges(topic).slice(1, 4));
+    cluster.pageIn(key, topic, members);
+    expect(bordersOf(topic)).toBe("0-2 2-4 4-6 6-8 8-10");
+  });
+
   test("drops the members below the log start that a checkpoint covers", () => {
     const { key, members } = pageOut();
     cluster.commit(cluster.makeKey(), [topic], true);

@@ -1,13 +1,18 @@
 /** How a broker settles its object keys, and what the orphan sweep makes of its count. */
 import { afterEach, describe, expect, test } from "bun:test";
+import { ignoreTrouble, Trouble } from "../../../../src/base/trouble.ts";
+import type { Change, ChangeOutcome } from "../../../../src/controller/changes.ts";
+import { KeyLedger } from "../../../../src/controller/key-ledger.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { parseWriterKey } from "../../../../src/metadata/log/keys.ts";
-import { readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
+import { noteEpochSweeps, readEndedEpochs } from "../../../../src/metadata/tables/ended-epochs.ts";
 import { isSettled, SETTLED_COUNTS } from "../../../../src/metadata/tables/settled-counts.ts";
 import { EndlessRetry } from "../../../../src/objectstore/endless-retry.ts";
 import { ScopedStore } from "../../../../src/objectstore/scoped-store.ts";
 import { mergedKey } from "../../../../src/storage/upload/object-keys.ts";
 import { ObjectWriter } from "../../../../src/storage/upload/object-writer.ts";
+import { onBug } from "../../support/on-bug.ts";
+import { NO_METRICS } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { commitRange, createTopic, objectCommit } from "../cluster-harness.ts";
 import { HOUR_MS, MINUTE_MS, NEVER, PagedWorld, unavailable } from "./paged-world.ts";
@@ -92,6 +97,35 @@ describe("a writer's count", () => {
   });
 });
 
+test("a key that has met a full queue is written off, unless its job sends it again", async () => {
+  world = await new PagedWorld().start();
+  const { clock, logger, broker } = world;
+  const writtenOff: string[] = [];
+  let isBusy = true;
+  const submit = async (change: Change): Promise<ChangeOutcome> => {
+    if (isBusy) throw new Trouble({ code: "metadata-busy", message: "busy", retryable: true });
+    if (change.kind === "write-off-object") writtenOff.push(change.objectKey);
+    return { kind: "done" };
+  };
+  const log = { image: broker.image, onImage: () => {} };
+  const writer = { brokerEpoch: broker.brokerEpoch, walId: "wal-1" };
+  const keys = new KeyLedger({ log, channel: { submit }, writer, clock, logger, random: new SeededRandom(1), metrics: NO_METRICS, onBug });
+  const send = (objectKey: string) =>
+    keys.submit({ kind: "page-replaced", objectKey, sizeBytes: 1, hash: "", memberKeys: [] }).catch(ignoreTrouble);
+  const [dropped, retried] = [keys.make(), keys.make()];
+  await send(dropped);
+  for (let minute = 0; minute < 12; minute++) {
+    await send(retried);
+    await world.pass(MINUTE_MS);
+  }
+  isBusy = false;
+  await world.pass(2 * MINUTE_MS);
+  await send(retried);
+  await world.pass(HOUR_MS);
+  expect(writtenOff).toEqual([dropped]);
+  keys.close();
+});
+
 describe("the orphan sweep", () => {
   test("D2: keeps the members of pages, deletes orphans from the count on, and skips the settled keys in its listing", async () => {
     world = await new PagedWorld().start();
@@ -117,6 +151,20 @@ describe("the orphan sweep", () => {
     world.broker.onChange(look);
     await world.pass(2 * HOUR_MS);
     expect([...seen]).toEqual([`0 ${epoch} false`, "undefined  true"]);
+  });
+
+  test("removes a count whose note went while the format was raised", async () => {
+    world = await new PagedWorld().start({}, { firstFormat: FORMAT_LEVELS.pages - 1 });
+    const epoch = world.broker.brokerEpoch;
+    const { broker } = await world.start();
+    const forgetting = noteEpochSweeps(broker.image, [epoch], [], 0);
+    await world.drive(Promise.all([broker.raiseFormat(FORMAT_LEVELS.pages, HOUR_MS), broker.alterConfigs([forgetting], HOUR_MS)]));
+    expect([readEndedEpochs(broker.image), SETTLED_COUNTS.get(broker.image, epoch)]).toEqual([[], new Map()]);
+    await world.pass(2 * HOUR_MS);
+    expect(SETTLED_COUNTS.get(broker.image, epoch)).toBeUndefined();
+    const { slot } = broker.image;
+    await world.pass(3 * HOUR_MS);
+    expect(broker.image.slot).toBe(slot);
   });
 
   test("goes on with an epoch that ended before the format was raised", async () => {
