@@ -1,12 +1,12 @@
 /**
  * Makes a shortened retention undoable. Before a pass of retention deletes a record that the topic's noted retention would keep, the topic gets a
- * hidden fork (`metadata/topic-retention.ts`). If that fails, the pass deletes nothing.
+ * hidden fork (`metadata/undelete/topic-retention.ts`). If that fails, the pass deletes nothing.
  */
 import type { Config } from "../config/config.ts";
-import { getUndeleteMs } from "../config/undelete-time.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterMetadata, RetentionUse, TopicView } from "../metadata/cluster-metadata.ts";
-import { getRetention, isSameRetention, isShorter, toLimits, widen } from "../metadata/topic-retention.ts";
+import { getRetention, isSameRetention, isShorter, toLimits, widen } from "../metadata/undelete/topic-retention.ts";
+import { getUndeleteMs } from "../metadata/undelete/undelete-time.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 

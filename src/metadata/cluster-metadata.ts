@@ -13,7 +13,7 @@ export interface TopicView {
   /** Explicitly set topic configurations only. */
   readonly configs: ReadonlyMap<string, string>;
   readonly isInternal: boolean;
-  /** See `topic-retention.ts`. */
+  /** See `undelete/topic-retention.ts`. */
   readonly retention?: TopicRetention;
 }
 

@@ -1,5 +1,5 @@
 /** What can be undeleted, for `weir topic list --deleted`. Like Metadata, it shows a topic to those who may describe its name. */
-import { getUndeleteMs } from "../../config/undelete-time.ts";
+import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/deleted-topics.ts";
 import { findUndeleteObstacle, listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";

@@ -6,10 +6,10 @@
  * other settings.
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
-import { getUndeleteMs } from "../../config/undelete-time.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { HiddenTopic, ImageView } from "../../metadata/cluster-metadata.ts";
-import { getRetention, toLimits } from "../../metadata/topic-retention.ts";
+import { getRetention, toLimits } from "../../metadata/undelete/topic-retention.ts";
+import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";

@@ -2,12 +2,12 @@
 
 import { mistake } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
-import { getUndeleteMs } from "../../config/undelete-time.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../../controller/open-cluster-metadata.ts";
 import type { WalState } from "../../metadata/entities.ts";
 import { type FoundClusterId, findClusterId } from "../../metadata/log/cluster-id.ts";
-import { getRetention } from "../../metadata/topic-retention.ts";
+import { getRetention } from "../../metadata/undelete/topic-retention.ts";
+import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { probeAndRace } from "../../objectstore/race-probe.ts";

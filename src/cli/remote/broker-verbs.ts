@@ -12,6 +12,7 @@ import type { RoleWords } from "./role-command.ts";
 import { type RecordSchemaFlags, readRecordSchemas, withRecordSchemaOptions, withRegistryOption } from "./schemas/schema-options.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
 import type { TokenWish } from "./token-command.ts";
+import type { DeleteOptions } from "./topic-command.ts";
 import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "./verb-options.ts";
 
 const TOPIC_EXAMPLES = `
@@ -22,6 +23,7 @@ Examples:
   weir topic add-partitions orders --total 8
   weir topic fork orders orders-test --at 2026-05-01T12:00:00Z
   weir topic delete orders --bootstrap-server broker1:9092,broker2:9092
+  weir topic undelete orders
 
 The flags of kafka-topics.sh work too: weir topic --create --topic orders --partitions 4`;
 
@@ -41,11 +43,19 @@ interface ForkFlags extends BrokerFlags {
 
 function addTopicVerbs(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
-  const topic = program.command("topic").description("list, create, describe, fork, delete topics").addHelpText("after", TOPIC_EXAMPLES);
+  const topic = program
+    .command("topic")
+    .description("list, create, describe, fork, delete, undelete topics")
+    .addHelpText("after", TOPIC_EXAMPLES);
   withBrokerOptions(topic.command("list").description("list topics with partitions and ids"))
     .option("--internal", "include internal topics", false)
-    .action((flags: BrokerFlags & { readonly internal: boolean }) =>
-      run(flags, async (session) => (await import("./topic-command.ts")).listTopics(session, flags.internal)),
+    .addOption(new Option("--deleted", "list what can be undeleted instead, the newest first").default(false).conflicts("internal"))
+    .action((flags: BrokerFlags & { readonly internal: boolean; readonly deleted: boolean }) =>
+      run(flags, async (session) =>
+        flags.deleted
+          ? (await import("./undelete-command.ts")).listDeletedTopics(session)
+          : (await import("./topic-command.ts")).listTopics(session, flags.internal),
+      ),
     );
   withBrokerOptions(topic.command("create <name>").description("create a topic"))
     .option("--partitions <count>", "number of partitions (default: num.partitions of the broker)", parseCount("--partitions"))
@@ -98,15 +108,45 @@ function addTopicVerbs(program: Command, finish: Finish): void {
         return (await import("./fork-command.ts")).forkTopic(session, { source, name, at: "latest", groups, configs, isUncleaned: true });
       }),
     );
-  withBrokerOptions(topic.command("delete <names...>").description("delete topics and all their records"))
-    .option("--if-exists", "do not fail if a topic does not exist", false)
-    .action((names: readonly string[], flags: BrokerFlags & { readonly ifExists: boolean }) =>
-      run(flags, async (session) => (await import("./topic-command.ts")).deleteTopics(session, names, flags.ifExists)),
-    );
+  addDeletionVerbs(topic, finish);
   withBrokerOptions(topic.command("add-partitions <name>").description("increase the number of partitions"))
     .requiredOption("--total <count>", "new number of partitions", parseCount("--total"))
     .action((name: string, flags: BrokerFlags & { readonly total: number }) =>
       run(flags, async (session) => (await import("./topic-command.ts")).addPartitions(session, name, flags.total)),
+    );
+}
+
+interface DeleteFlags extends BrokerFlags, DeleteOptions {
+  readonly id?: string;
+}
+
+interface UndeleteFlags extends BrokerFlags {
+  readonly as?: string;
+  readonly id?: string;
+  readonly config: readonly string[];
+}
+
+function addDeletionVerbs(topic: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  withBrokerOptions(topic.command("delete <names...>").description("delete topics and all their records"))
+    .option("--if-exists", "do not fail if a topic does not exist", false)
+    .option("--purge", "keep nothing for undelete: remove the topic, if it exists, and all deleted ones of its name", false)
+    .addOption(new Option("--id <id>", "with --purge: remove only this deleted topic, and no live one").conflicts("ifExists"))
+    .action((names: readonly string[], flags: DeleteFlags) => {
+      const { id, purge } = flags;
+      if (id === undefined) return run(flags, async (session) => (await import("./topic-command.ts")).deleteTopics(session, names, flags));
+      if (!purge || names.length > 1) throw usage("--id needs --purge and one name", "write `weir topic delete NAME --purge --id ID`");
+      return run(flags, async (session) => (await import("./undelete-command.ts")).purgeOne(session, names[0]!, id));
+    });
+  withBrokerOptions(topic.command("undelete <name>").description("bring back a deleted topic, or what a shortened retention has deleted"))
+    .option("--as <name>", "name of the new topic (default: the old name)")
+    .option("--id <id>", "which of `weir topic list --deleted` (default: the newest of that name)")
+    .option("--config <key=value>", "a setting of the new topic, instead of the old one's; can be repeated", collect, [])
+    .action((source: string, flags: UndeleteFlags) =>
+      run(flags, async (session) => {
+        const { as: name = source, id: topicId, config: configs } = flags;
+        return (await import("./undelete-command.ts")).undelete(session, { source, name, topicId, configs });
+      }),
     );
 }
 

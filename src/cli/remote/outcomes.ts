@@ -10,9 +10,10 @@ export async function reportDeletions(
   noun: string,
   deleted: readonly string[],
   failures: ReadonlyMap<string, Trouble>,
+  verb = "deleted",
 ): Promise<number> {
   const failed = [...failures].map(([name, { code, message }]) => ({ name, code, message }));
-  if (output === "table") await print(deleted.map((name) => `deleted ${noun} ${name}\n`).join(""));
+  if (output === "table") await print(deleted.map((name) => `${verb} ${noun} ${name}\n`).join(""));
   else await print(renderJson({ deleted, ...(failed.length > 0 && { failed }) }));
   for (const trouble of failures.values()) writeLine(2, renderTrouble(trouble));
   return failures.size === 0 ? 0 : 1;

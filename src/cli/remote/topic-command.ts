@@ -106,13 +106,18 @@ export async function describeTopics(session: BrokerSession, names: readonly str
   return exitCode;
 }
 
-/** `ifExists`: a topic that does not exist is left out instead of a failure. */
-export async function deleteTopics(session: BrokerSession, names: readonly string[], ifExists: boolean): Promise<number> {
+export interface DeleteOptions {
+  /** A topic that does not exist is left out instead of a failure. */
+  readonly ifExists: boolean;
+  readonly purge: boolean;
+}
+
+export async function deleteTopics(session: BrokerSession, names: readonly string[], { ifExists, purge }: DeleteOptions): Promise<number> {
   const { client } = session;
   const [deleted, failures] = [[] as string[], new Map<string, Trouble>()];
   let open = [...new Set(names)];
   const tryOpen = async (): Promise<void> => {
-    const troubles = await changes.deleteTopics(client, open);
+    const troubles = await changes.deleteTopics(client, open, purge);
     deleted.push(...open.filter((name) => !troubles.has(name)));
     for (const name of open) failures.delete(name);
     for (const [name, trouble] of troubles) if (!ifExists || trouble.code !== "unknown-topic-or-partition") failures.set(name, trouble);
@@ -123,7 +128,7 @@ export async function deleteTopics(session: BrokerSession, names: readonly strin
     // After the first answer, each topic that is still open has a failure of its own.
     if (!(error instanceof Trouble) || failures.size === 0) throw error;
   });
-  return reportDeletions(session, "topic", deleted, failures);
+  return reportDeletions(session, "topic", deleted, failures, purge ? "purged" : "deleted");
 }
 
 /** `total`: the new number of partitions, as in Kafka's tool. */

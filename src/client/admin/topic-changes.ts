@@ -1,5 +1,6 @@
 /** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
 import { Trouble } from "../../base/trouble.ts";
+import { PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
 import {
@@ -26,6 +27,7 @@ const TIMEOUT_MS = 30_000;
 const CREATE_TOPICS_MIN_VERSION = 2;
 /** This version names topics as objects. */
 const DELETE_TOPICS_NAMED_STATES = 6;
+const PURGING = { unknownTaggedFields: PURGE.write(null) };
 
 /** The client is above its quota for created and deleted partitions. */
 export class MutationsThrottled extends Trouble {
@@ -89,13 +91,13 @@ export async function createTopic(client: KafkaClient, wanted: WantedTopic): Pro
   return { topicId, partitions: numPartitions > 0 ? numPartitions : (wanted.partitions ?? null) };
 }
 
-/** Each topic is deleted or not on its own. Resolves with the Trouble of each that was not. */
-export async function deleteTopics(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, Trouble>> {
+/** Each topic is deleted or not on its own. Resolves with the Trouble of each that was not. A purge also removes the deleted topics of these names. */
+export async function deleteTopics(client: KafkaClient, names: readonly string[], isPurged = false): Promise<ReadonlyMap<string, Trouble>> {
   const controller = await client.controller();
   const answer = await controller.request(deleteTopicsApi, (version) =>
     newDeleteTopicsRequest(
       version >= DELETE_TOPICS_NAMED_STATES
-        ? { topics: names.map((name) => newDeleteTopicState({ name })), timeoutMs: TIMEOUT_MS }
+        ? { topics: names.map((name) => newDeleteTopicState({ name })), timeoutMs: TIMEOUT_MS, ...(isPurged && PURGING) }
         : { topicNames: [...names], timeoutMs: TIMEOUT_MS },
     ),
   );
@@ -108,9 +110,17 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
   return failures;
 }
 
-export async function deleteTopic(client: KafkaClient, name: string): Promise<void> {
-  const [trouble] = (await deleteTopics(client, [name])).values();
+export async function deleteTopic(client: KafkaClient, name: string, isPurged = false): Promise<void> {
+  const [trouble] = (await deleteTopics(client, [name], isPurged)).values();
   if (trouble !== undefined) throw trouble;
+}
+
+/** `failure`: how the message of a Trouble begins. */
+export async function purgeById(client: KafkaClient, topicId: string, failure: string): Promise<void> {
+  const request = newDeleteTopicsRequest({ topics: [newDeleteTopicState({ name: null, topicId })], timeoutMs: TIMEOUT_MS, ...PURGING });
+  const answer = await (await client.controller()).request(deleteTopicsApi, request, { min: DELETE_TOPICS_NAMED_STATES });
+  // The id is unknown after an attempt whose answer was lost.
+  if (answer.responses[0]?.errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) expectDone(answer.responses[0], failure, answer.throttleTimeMs);
 }
 
 /** `total`: the new number of partitions, as in Kafka's tool. */

@@ -8,9 +8,9 @@
  * Neighbours: `object-survey.ts` measures, `reclaim-plan.ts` chooses, `restating.ts` frees what producer state holds, `../merging.ts` calls.
  */
 import type { Config } from "../../config/config.ts";
-import { getRemovalWaitMs } from "../../config/undelete-time.ts";
 import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
+import { getRemovalWaitMs } from "../../metadata/undelete/undelete-time.ts";
 import type { Merger, MergeStream } from "../../storage/merge/merger.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";

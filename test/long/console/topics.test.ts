@@ -175,6 +175,7 @@ check("a topic grows, loses records, is forked, and is deleted only after its na
   await button(page, "Delete").click();
   expect(await button(page, "Delete topic").isDisabled()).toBe(true);
   await page.getByText("4 partitions with 2 records").waitFor();
+  await page.getByText("It can be undeleted for 1 d.").waitFor();
   await inspect(tab, "topics-delete");
   await page.getByLabel("Type replay to confirm").fill("replay");
   await button(page, "Delete topic").click();
@@ -182,4 +183,26 @@ check("a topic grows, loses records, is forked, and is deleted only after its na
   await inspect(tab, "topics-list-narrow");
   await page.goto("/topics/replay");
   await page.getByText("Not found").waitFor();
+});
+
+check("a deleted topic is undeleted under another name, and another one is purged", async () => {
+  await using tab = await openTab({ expectedStatuses: [409] });
+  const { page } = tab;
+  await page.goto("/topics");
+  await page.getByRole("link", { name: "Deleted topics" }).click();
+  await button(page, "Undelete replay").waitFor();
+  await inspect(tab, "topics-deleted");
+  await page.getByRole("button", { name: "Purge kept" }).first().click();
+  await page.getByLabel("Type kept to confirm").fill("kept");
+  await button(page, "Purge").click();
+  await page.getByText("Purged kept").waitFor();
+  await button(page, "Undelete replay").click();
+  await page.getByLabel("Name", { exact: true }).fill("orders");
+  await page.keyboard.press("Enter");
+  await page.getByText("already exists").waitFor();
+  await inspect(tab, "topics-undelete");
+  await page.getByLabel("Name", { exact: true }).fill("back");
+  await page.keyboard.press("Enter");
+  await page.getByRole("row", { name: /^0 Broker 1 1 3 2/ }).waitFor();
+  await weir("topic delete back --purge");
 });

@@ -37,6 +37,7 @@ export interface HarnessOptions {
   readonly snapshotEverySlots?: number;
   readonly garbageGraceMs?: number;
   readonly openSideStore?: OpenClusterOptions["openSideStore"];
+  readonly undelete?: OpenClusterOptions["undelete"];
   readonly logger?: RecordingLogger;
   /** Default true: these tests are of what several brokers will share. */
   readonly allowSeveralBrokers?: boolean;
@@ -61,6 +62,7 @@ export function openCluster(options: HarnessOptions): Promise<OpenedCluster> {
     allowSeveralBrokers,
     checkPresence: options.checkPresence ?? (async (broker) => options.isAbsent?.(broker) !== true),
     ...(options.openSideStore === undefined ? {} : { openSideStore: options.openSideStore }),
+    ...(options.undelete === undefined ? {} : { undelete: options.undelete }),
     ...(firstFormat === undefined ? {} : { firstFormat }),
     ...(snapshotEverySlots === undefined ? {} : { snapshotEverySlots }),
     ...(garbageGraceMs === undefined ? {} : { garbageGraceMs }),

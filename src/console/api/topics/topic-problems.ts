@@ -11,6 +11,8 @@ export interface Inputs {
   readonly settings?: readonly string[];
 }
 
+export const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
+
 /** Kafka names the setting only in its message, which may also quote a value that looks like another setting. */
 export function findFaultySetting(message: string, names: readonly string[]): string | undefined {
   const words = new Set(message.split(/[\s:,()]+/));

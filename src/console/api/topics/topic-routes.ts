@@ -8,13 +8,15 @@ import { LATEST } from "../../../client/consumer.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
+import { addDeletedRoutes } from "./deleted-routes.ts";
 import { addPartitionRoutes, readTopic } from "./partition-routes.ts";
 import { addSettingRoutes } from "./setting-routes.ts";
 import { listTopics, quietRights } from "./topic-list.ts";
-import { change } from "./topic-problems.ts";
+import { change, NAME_FIELDS } from "./topic-problems.ts";
 import {
   CreatedFork,
   CreatedTopic,
+  DeletionQuery,
   NewFork,
   NewTopic,
   TopicDetail,
@@ -25,13 +27,13 @@ import {
 } from "./topic-schemas.ts";
 
 const tags = ["Topics"];
-const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
 
 export function addTopicRoutes(api: ApiRouter): void {
   addReads(api);
   addChanges(api);
   addPartitionRoutes(api);
   addSettingRoutes(api);
+  addDeletedRoutes(api);
 }
 
 function addReads(api: ApiRouter): void {
@@ -161,11 +163,15 @@ function addChanges(api: ApiRouter): void {
       operationId: "deleteTopic",
       summary: "Delete a topic with its records",
       tags,
-      request: { params: TopicPath },
-      responses: { 204: { description: "The topic is gone. Its forks stay." }, ...PROBLEMS },
+      request: { params: TopicPath, query: DeletionQuery },
+      responses: {
+        204: { description: "The topic is gone. Its forks stay. `/deleted-topics` shows whether it can be undeleted." },
+        ...PROBLEMS,
+      },
     }),
     async (context) => {
-      await change(context.var, {}, () => deleteTopic(context.var.kafka, context.req.valid("param").topic));
+      const isPurged = context.req.valid("query").purge === "true";
+      await change(context.var, {}, () => deleteTopic(context.var.kafka, context.req.valid("param").topic, isPurged));
       return context.body(null, 204);
     },
   );

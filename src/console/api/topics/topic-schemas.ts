@@ -184,3 +184,49 @@ export const CreatedFork = z
   })
   .openapi("CreatedFork");
 export type CreatedFork = z.infer<typeof CreatedFork>;
+
+export const DeletionQuery = z.object({
+  purge: z
+    .enum(["true", "false"])
+    .default("false")
+    .openapi({ description: "Keep nothing, and remove the deleted topics of this name too." }),
+});
+
+export const DeletedTopicPath = z.object({
+  id: z
+    .string()
+    .regex(/^[\w-]{22}$/, "an id has 22 of the characters a-z, A-Z, 0-9, '_' and '-'")
+    .openapi({ example: "b3JkZXJzLWV4YW1wbGUtMQ" }),
+});
+
+export const DeletedTopicRow = z
+  .object({
+    name: TopicName,
+    id: z.string(),
+    cause: z.string().openapi({ description: "deletion, or retention for a copy from before a shorter retention.", example: "deletion" }),
+    partitions: z.number().int(),
+    sizeBytes: z.number().openapi({ description: "Before Weir's compression." }),
+    deletedAtMs: z.number(),
+    expiresAtMs: z.number(),
+    allowed: z
+      .object({ undelete: z.boolean(), purge: z.boolean() })
+      .openapi({ description: "An undeletion also needs CREATE for its name." }),
+  })
+  .openapi("DeletedTopicRow");
+export type DeletedTopicRow = z.infer<typeof DeletedTopicRow>;
+
+export const DeletedTopicList = pageOf(DeletedTopicRow)
+  .extend({
+    undeleteMs: z.number().openapi({ description: "How long a topic that is deleted now can be undeleted." }),
+    obstacle: z.string().nullable().openapi({ description: "Why that time is 0." }),
+  })
+  .openapi("DeletedTopicList");
+export type DeletedTopicList = z.infer<typeof DeletedTopicList>;
+
+export const Undeletion = z
+  .strictObject({
+    name: TopicName.optional().openapi({ description: "Without it, the name that the topic had." }),
+    settings: settingsOf(SettingValue).optional(),
+  })
+  .openapi("Undeletion");
+export type Undeletion = z.infer<typeof Undeletion>;

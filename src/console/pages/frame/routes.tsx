@@ -11,6 +11,7 @@ import { OverviewPage } from "../overview/overview-page.tsx";
 import { SchemaIdPage } from "../schemas/schema-id-page.tsx";
 import { SubjectPage } from "../schemas/subject-page.tsx";
 import { SubjectsPage } from "../schemas/subjects-page.tsx";
+import { DeletedTopicsPage } from "../topics/deleted-topics-page.tsx";
 import { TopicPage } from "../topics/topic-page.tsx";
 import { TopicSettingsPage } from "../topics/topic-settings-page.tsx";
 import { TopicsPage } from "../topics/topics-page.tsx";
@@ -31,6 +32,8 @@ export function Routes() {
     <Router>
       <Route path="/" component={OverviewPage} />
       <Route path="/topics" component={TopicsPage} />
+      {/* No topic has a tilde in its name. */}
+      <Route path="/topics/~deleted" component={DeletedTopicsPage} />
       <Route path="/topics/:topic" component={TopicPage} />
       <Route path="/topics/:topic/settings" component={TopicSettingsPage} />
       <Route path="/topics/:topic/messages" component={MessagesPage} />

@@ -3,9 +3,11 @@ import { useState } from "preact/hooks";
 import type { CreatedFork, NewFork, PartitionList, PartitionRow, PartitionStart, TopicDetail } from "../../api/topics/topic-schemas.ts";
 import {
   api,
+  Checkbox,
   ConfirmDialog,
   FormDialog,
   formatCount,
+  formatDuration,
   formatInteger,
   formatTime,
   Notice,
@@ -16,6 +18,7 @@ import {
   useLoad,
   useNavigate,
 } from "../kit/kit.ts";
+import { useUndeleteMs } from "./deleted-topics-page.tsx";
 import { useFieldErrors } from "./field-errors.ts";
 import { reportDone } from "./notices.tsx";
 
@@ -86,8 +89,12 @@ async function countRecords(topic: string, partitions: number, signal: AbortSign
 
 export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onClose }: Props) {
   const navigate = useNavigate();
+  const [isPurged, setPurged] = useState(false);
+  const undeleteMs = useUndeleteMs();
+  const isKept = !isInternal && undeleteMs !== 0;
+  const undo = isKept && !isPurged ? undeleteMs && `It can be undeleted for ${formatDuration(undeleteMs)}.` : "It cannot be undone.";
   const remove = async () => {
-    await api(topicUrl(name), { method: "DELETE" });
+    await api(topicUrl(name), { method: "DELETE", query: { purge: String(isPurged) } });
     toast(`Deleted topic ${name}`);
     navigate("/topics", true);
   };
@@ -96,8 +103,9 @@ export function DeleteTopicDialog({ topic: { name, partitions, isInternal }, onC
   return (
     <ConfirmDialog title={`Delete ${name}`} confirmLabel="Delete topic" typeToConfirm={name} onConfirm={remove} onClose={onClose}>
       <p>
-        This deletes {formatCount(partitions, "partition")} with {contents}. It cannot be undone. Forks of the topic keep their records.
+        This deletes {formatCount(partitions, "partition")} with {contents}. {undo} Forks of the topic keep their records.
       </p>
+      {isKept && <Checkbox label="Purge it, and all deleted topics of this name" value={isPurged} onChange={setPurged} />}
       {isInternal && (
         <Notice tone="warning">The brokers keep the state of groups or transactions in this topic. That state is lost too.</Notice>
       )}

@@ -33,6 +33,7 @@ import {
   useLoad,
   useQuery,
 } from "../kit/kit.ts";
+import { useUndeleteMs } from "./deleted-topics-page.tsx";
 import { useFieldErrors } from "./field-errors.ts";
 import { reportDone } from "./notices.tsx";
 import { explainValue, showValue } from "./setting-values.ts";
@@ -117,6 +118,8 @@ const COLUMNS: readonly Column<TopicSetting>[] = [
 ];
 
 interface DialogProps {
+  /** Of the topic. */
+  isInternal: boolean;
   setting: TopicSetting;
   /** Null resets the setting. */
   save: (value: string | null) => Promise<void>;
@@ -184,6 +187,8 @@ function ResetDialog(props: DialogProps) {
 function LossDialog(props: DialogProps & { value: string | null; loss: RecordLoss; onBack: () => void }) {
   const { setting, value, save, onBack, onClose } = props;
   const { isCounted, deleted, compacted, total } = props.loss;
+  const undeleteMs = useUndeleteMs();
+  const undo = `Under "Deleted topics", they can be restored as a new topic for ${formatDuration(undeleteMs)}.`;
   return (
     <FormDialog
       title={`This change ${isCounted && deleted !== "0" ? "deletes" : "can delete"} records`}
@@ -200,7 +205,8 @@ function LossDialog(props: DialogProps & { value: string | null; loss: RecordLos
       {!isCounted && <Notice tone="warning">The records cannot be counted now.</Notice>}
       {deleted !== "0" && (
         <Notice tone="danger">
-          Retention deletes about {formatInteger(deleted)} of {formatCount(total, "record")}. This cannot be undone.
+          Retention deletes about {formatInteger(deleted)} of {formatCount(total, "record")}.{" "}
+          {undeleteMs === 0 || props.isInternal ? "This cannot be undone." : undeleteMs && undo}
         </Notice>
       )}
       {compacted !== "0" && (
@@ -272,6 +278,7 @@ function Settings({ topic }: { topic: TopicDetail }) {
       </Card>
       {open && (
         <open.Dialog
+          isInternal={topic.isInternal}
           setting={open.setting}
           save={(value) => save(open.setting.name, value)}
           findLoss={async (value) => (await patch(open.setting.name, value, true)).loss}

@@ -12,6 +12,7 @@ import {
   formatBytes,
   formatCount,
   formatInteger,
+  LinkButton,
   type List,
   PageHeader,
   Pager,
@@ -79,9 +80,12 @@ export function TopicsPage() {
       <PageHeader
         title="Topics"
         actions={
-          <Button kind="primary" icon="plus" onClick={create}>
-            Create topic
-          </Button>
+          <>
+            <LinkButton href="/topics/~deleted">Deleted topics</LinkButton>
+            <Button kind="primary" icon="plus" onClick={create}>
+              Create topic
+            </Button>
+          </>
         }
       />
       <Card flush>

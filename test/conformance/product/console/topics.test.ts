@@ -4,7 +4,14 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
-import type { PartitionList, TopicDetail, TopicList, TopicPrice, TopicSettings } from "../../../../src/console/api/topics/topic-schemas.ts";
+import type {
+  DeletedTopicList,
+  PartitionList,
+  TopicDetail,
+  TopicList,
+  TopicPrice,
+  TopicSettings,
+} from "../../../../src/console/api/topics/topic-schemas.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../../support/tools.ts";
@@ -76,11 +83,11 @@ async function must<Answer>(request: string, body?: unknown, user?: User): Promi
   return answer.body;
 }
 
-const kafka = () =>
+const kafka = (user: User = "root") =>
   new Kafka({
     brokers: [brokers[0]!.bootstrap],
     logLevel: logLevel.NOTHING,
-    sasl: { mechanism: "plain", username: "root", password: "root-password" },
+    sasl: { mechanism: "plain", username: user, password: `${user}-password` },
   });
 
 /** One batch for each time. */
@@ -225,6 +232,51 @@ check("each change is in the audit log under the visitor's name", async () => {
     "DeleteTopics: shop-carts",
     "IncrementalAlterConfigs: shop-carts",
   ]);
+});
+
+check("a topic that a client deletes right after a write comes back from both owners, without the offsets of its group", async () => {
+  const admin = kafka().admin();
+  await admin.connect();
+  await run("topic create mistake --partitions 2 --config retention.ms=7d");
+  const owners = (await must<PartitionList>("GET /topics/mistake/partitions")).items.map(({ owner }) => owner);
+  expect(owners.sort()).toEqual([1, 2]);
+  await must("PUT /groups/readers/offsets", { offsets: [{ topic: "mistake", partition: 0, offset: "0" }] });
+  await Promise.all([0, 1].map((partition) => produce("mistake", partition, [NOW_MS, NOW_MS])));
+  await admin.deleteTopics({ topics: ["mistake"] });
+  const [deleted] = await weir("topic list --deleted");
+  expect(deleted).toMatchObject({ name: "mistake", partitions: 2, cause: "deletion" });
+  const undeleted = await weir("topic undelete mistake");
+  expect(undeleted).toMatchObject({ topic: "mistake", sourceId: deleted.topicId });
+  expect(undeleted.topicId).not.toBe(deleted.topicId);
+  expect((await run("consume mistake --from beginning --until-end")).trim().split("\n")).toEqual(Array(4).fill("x".repeat(100)));
+  expect(await setting("mistake", "retention.ms")).toMatchObject({ value: "604800000", source: "topic" });
+  const [committed] = await admin.fetchOffsets({ groupId: "readers", topics: ["mistake"] });
+  expect(committed!.partitions.map(({ offset }) => offset)).toEqual(["-1", "-1"]);
+  await admin.disconnect();
+});
+
+check("only those who may read a deleted topic's name can see and undelete it, and a purge needs the right to delete", async () => {
+  const listDeleted = async (user?: User) => (await must<DeletedTopicList>("GET /deleted-topics", undefined, user)).items;
+  await must("DELETE /topics/mistake");
+  const [secret] = await listDeleted();
+  const [own, ...others] = await listDeleted("shop");
+  expect([secret!.name, own!.name, others]).toEqual(["mistake", "shop-carts", []]);
+  const admin = kafka("shop").admin();
+  await admin.connect();
+  const topics = [{ topic: "shop-loot", configEntries: [{ name: "weir.undelete.source", value: "mistake" }] }];
+  await expect(admin.createTopics({ topics })).rejects.toMatchObject({ errors: [{ type: "TOPIC_AUTHORIZATION_FAILED" }] });
+  await admin.disconnect();
+  expect((await call(`POST /deleted-topics/${own!.id}/undelete`, { name: "foreign" }, "shop")).status).toBe(403);
+  await run("acl add --allow-principal User:shop --operation Describe --topic mistake");
+  while ((await listDeleted("shop")).length < 2) await Bun.sleep(10);
+  expect((await call(`DELETE /deleted-topics/${secret!.id}`, undefined, "shop")).status).toBe(403);
+  expect((await call("DELETE /topics/mistake?purge=true", undefined, "shop")).status).toBe(403);
+  await must(`POST /deleted-topics/${own!.id}/undelete`, { name: "shop-back" }, "shop");
+  await must("DELETE /topics/shop-back?purge=true", undefined, "shop");
+  expect(await run(`topic delete mistake --purge --id ${secret!.id}`)).toBe("purged topic mistake\n");
+  expect((await listDeleted()).filter(({ name }) => /^(shop-|mistake)/.test(name))).toEqual([]);
+  const readAudit = () => [1, 2].map((nodeId) => readFileSync(join(folder.path, `audit-${nodeId}.log`), "utf8")).join("");
+  while (!["shop-back (undelete shop-carts)", "shop-back (purge)"].every((deed) => readAudit().includes(deed))) await Bun.sleep(10);
 });
 
 check("a visitor above the quota for partitions is told when to come back", async () => {

@@ -1,5 +1,5 @@
 /** How long hidden forks are kept for `weir topic undelete`, and how that time fits into `deleted.records.removal.ms`. */
-import type { Config } from "./config.ts";
+import type { Config } from "../../config/config.ts";
 
 /** A deletion is found at the next survey, is due at a later one, and then the rewrite takes its time. */
 const INTERVALS_TO_REWRITE = 2;

@@ -4,9 +4,9 @@
  * The image notes it at the topic's creation, and whenever it grows. A shorter one is noted together with a hidden fork, just before it first
  * deletes a record that the noted one would keep (`maintenance/retention-guard.ts`). So it does not matter where a setting was changed.
  */
-import type { Config } from "../config/config.ts";
-import { getEffectiveTopicSetting } from "../config/topic-settings.ts";
-import type { TopicRetention } from "./cluster-metadata.ts";
+import type { Config } from "../../config/config.ts";
+import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
+import type { TopicRetention } from "../cluster-metadata.ts";
 
 export function getRetention(config: Config, configs: ReadonlyMap<string, string>): TopicRetention {
   const get = (name: string): string => getEffectiveTopicSetting(config, configs, name);

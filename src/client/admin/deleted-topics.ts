@@ -1,0 +1,69 @@
+/** Lists, undeletes and purges deleted topics. Each function tries once, and rejects with a Trouble. The broker's part is in `api/topics/topic-undelete.ts`. */
+import { Trouble } from "../../base/trouble.ts";
+import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
+import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/deleted-topics.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+import { purgeById, requestTopic, type WantedTopic } from "./topic-changes.ts";
+
+const UNSUPPORTED: DeletedTopics = { undeleteMs: 0, obstacle: "This server keeps no deleted topics.", topics: [] };
+
+export async function listDeleted(client: KafkaClient): Promise<DeletedTopics> {
+  return (await askBroker(await client.any(), DELETED_TOPICS_CALL, null, "the deleted topics cannot be listed")) ?? UNSUPPORTED;
+}
+
+/** What is not given does not matter. */
+export interface DeletedChoice {
+  readonly name?: string | undefined;
+  readonly topicId?: string | undefined;
+}
+
+/** The newest first, and never empty. */
+export async function findDeleted(client: KafkaClient, { name, topicId }: DeletedChoice): Promise<readonly DeletedTopic[]> {
+  const { topics, obstacle } = await listDeleted(client);
+  const found = topics.filter((topic) => (name ?? topic.name) === topic.name && (topicId ?? topic.topicId) === topic.topicId);
+  if (found.length > 0) return found;
+  const what = [name, topicId === undefined ? undefined : `with id ${topicId}`].filter((part) => part !== undefined).join(" ");
+  const remedy = obstacle?.replace(/\.$/, "") ?? "`weir topic list --deleted` shows what can be undeleted";
+  throw new Trouble({ code: "unknown-topic-or-partition", message: `there is no deleted topic ${what}`, remedy, retryable: false });
+}
+
+export interface Undeleted {
+  readonly topicId: string;
+  /** The topic exists, but may not be what was meant. */
+  readonly warning: string | undefined;
+}
+
+export async function undeleteTopic(
+  client: KafkaClient,
+  source: DeletedTopic,
+  { name, settings }: Pick<WantedTopic, "name" | "settings">,
+): Promise<Undeleted> {
+  const wanted = { name, settings: [...settings, [UNDELETE_SOURCE, source.name], [UNDELETE_ID, source.topicId]] } as const;
+  const created = await requestTopic(await client.controller(), wanted, `topic ${source.name} was not undeleted`).catch(replaceRemedy);
+  const has = (setting: string): boolean => created.configs?.some((each) => each.name === setting) === true;
+  const { topicId } = created;
+  if (has(FORK_INHERITED)) {
+    const warning = `topic ${name} has none of the settings of ${source.name}, because this user may not describe them; it keeps all records`;
+    return { topicId, warning };
+  }
+  if (!has(UNDELETE_PAST_RETENTION)) return { topicId, warning: undefined };
+  const again = `to keep them, undelete ${source.name} again under another name with retention.ms=-1`;
+  return { topicId, warning: `retention will soon delete the records of ${name} that are older than its retention.ms; ${again}` };
+}
+
+/** A live topic of that name stays. */
+export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopic): Promise<void> {
+  return purgeById(client, topicId, `the deleted topic ${name} was not purged`);
+}
+
+/** The usual remedy is to delete the existing topic, which would then be the one that comes back. */
+function replaceRemedy(error: unknown): never {
+  if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;
+  throw new Trouble({
+    code: error.code,
+    message: error.message,
+    remedy: "choose another name, with --as on the command line",
+    retryable: false,
+  });
+}

@@ -1,0 +1,79 @@
+/** The routes that list, undelete and purge deleted topics. */
+import { createRoute } from "@hono/zod-openapi";
+import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../client/admin/deleted-topics.ts";
+import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
+import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
+import { matches, takePage } from "../paging.ts";
+import { quietRights } from "./topic-list.ts";
+import { change, NAME_FIELDS } from "./topic-problems.ts";
+import { CreatedTopic, DeletedTopicList, DeletedTopicPath, Undeletion } from "./topic-schemas.ts";
+
+const tags = ["Topics"];
+
+export function addDeletedRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/deleted-topics",
+      operationId: "listDeletedTopics",
+      summary: "List what can be undeleted, of the topics that the visitor may describe",
+      tags,
+      request: { query: PageQuery },
+      responses: { 200: answers(DeletedTopicList, "The newest first."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const query = context.req.valid("query");
+      const { topics, undeleteMs, obstacle } = await kafka.retrying(() => listDeleted(kafka));
+      const isFound = matches(query.search);
+      const found = topics.filter(({ name }) => isFound(name));
+      const may = quietRights(context.var);
+      const items = takePage(found, query).map(({ topicId, ...topic }) => {
+        const undelete = may(Operation.READ, AclResource.TOPIC, topic.name);
+        const purge = may(Operation.DELETE, AclResource.TOPIC, topic.name) || may(Operation.DELETE, AclResource.CLUSTER, CLUSTER_NAME);
+        return { ...topic, id: topicId, allowed: { undelete, purge } };
+      });
+      return context.json({ items, total: found.length, undeleteMs, obstacle }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/deleted-topics/{id}/undelete",
+      operationId: "undeleteTopic",
+      summary: "Bring a deleted topic back, or the records from before a shorter retention",
+      description: "The topic has a new id. Records that were not uploaded at the deletion are lost, and so are the offsets of groups.",
+      tags,
+      request: { params: DeletedTopicPath, body: body(Undeletion, "Its settings go before those that the topic had.") },
+      responses: { 201: answers(CreatedTopic, "The topic exists."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const source = (await kafka.retrying(() => findDeleted(kafka, { topicId: context.req.valid("param").id })))[0]!;
+      const { name = source.name, settings = {} } = context.req.valid("json");
+      const { topicId, warning = null } = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, () =>
+        undeleteTopic(kafka, source, { name, settings: Object.entries(settings) }),
+      );
+      return context.json({ name, id: topicId, partitions: source.partitions, warning }, 201);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "delete",
+      path: "/deleted-topics/{id}",
+      operationId: "purgeDeletedTopic",
+      summary: "Remove a deleted topic for good",
+      tags,
+      request: { params: DeletedTopicPath },
+      responses: { 204: { description: "It can no longer be undeleted. A live topic of that name stays." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const [found] = await kafka.retrying(() => findDeleted(kafka, { topicId: context.req.valid("param").id }));
+      await change(context.var, {}, () => purgeDeleted(kafka, found!));
+      return context.body(null, 204);
+    },
+  );
+}

@@ -1,0 +1,158 @@
+/** The view "Deleted topics", and what other dialogs need to know about undeletion. */
+import { useState } from "preact/hooks";
+import type { CreatedTopic, DeletedTopicList, DeletedTopicRow, Undeletion } from "../../api/topics/topic-schemas.ts";
+import {
+  Await,
+  api,
+  Badge,
+  Button,
+  Card,
+  Checkbox,
+  type Column,
+  ConfirmDialog,
+  Empty,
+  FormDialog,
+  formatBytes,
+  formatDuration,
+  formatInteger,
+  formatTime,
+  PageHeader,
+  Pager,
+  SearchField,
+  Table,
+  TextField,
+  toast,
+  topicUrl,
+  UserText,
+  useApi,
+  useList,
+  useNavigate,
+} from "../kit/kit.ts";
+import { useFieldErrors } from "./field-errors.ts";
+import { reportDone } from "./notices.tsx";
+
+const PATH = "/deleted-topics";
+const REFRESH_MS = 5000;
+
+/** How long a deletion can be undone. Undefined: that is not known yet. */
+export function useUndeleteMs(): number | undefined {
+  return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data?.undeleteMs;
+}
+
+interface DialogProps {
+  row: DeletedTopicRow;
+  onClose: () => void;
+}
+
+function UndeleteDialog({ row, onClose }: DialogProps) {
+  const isRetention = row.cause === "retention";
+  const [name, setName] = useState(isRetention ? `${row.name}-restored` : row.name);
+  const [keepsAll, setKeepsAll] = useState(false);
+  const errors = useFieldErrors();
+  const navigate = useNavigate();
+  const undelete = () =>
+    errors.submit(["name"], async () => {
+      const body: Undeletion = { name: name.trim(), settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {} };
+      const created = await api<CreatedTopic>(`${PATH}/${row.id}/undelete`, { body });
+      reportDone(`Undeleted ${row.name} as ${created.name}`, created);
+      navigate(topicUrl(created.name));
+    });
+  return (
+    <FormDialog title={`Undelete ${row.name}`} submitLabel="Undelete" onSubmit={undelete} onClose={onClose}>
+      <p class="muted">
+        The topic comes back as it was at {formatTime(row.deletedAtMs)}, with {isRetention ? "its former retention" : "its settings"} and a
+        new id. Records that were not uploaded by then are missing. The offsets of groups are not restored.
+      </p>
+      <TextField label="Name" value={name} onChange={setName} error={errors.at("name")} required mono />
+      <Checkbox label="Turn retention off" value={keepsAll} onChange={setKeepsAll} />
+    </FormDialog>
+  );
+}
+
+function PurgeDialog({ row, onClose, onDone }: DialogProps & { onDone: () => void }) {
+  const purge = async () => {
+    await api(`${PATH}/${row.id}`, { method: "DELETE" });
+    toast(`Purged ${row.name}`);
+    onDone();
+  };
+  return (
+    <ConfirmDialog title={`Purge ${row.name}`} confirmLabel="Purge" typeToConfirm={row.name} onConfirm={purge} onClose={onClose}>
+      <p>
+        This removes the records that are kept since {formatTime(row.deletedAtMs)}. It cannot be undone. A live topic of this name stays.
+      </p>
+    </ConfirmDialog>
+  );
+}
+
+type Action = "undelete" | "purge";
+
+function makeColumns(open: (action: Action, row: DeletedTopicRow) => void): readonly Column<DeletedTopicRow>[] {
+  const button = (action: Action, text: string, row: DeletedTopicRow) =>
+    row.allowed[action] && (
+      <Button small label={`${text} ${row.name}`} onClick={() => open(action, row)}>
+        {text}
+      </Button>
+    );
+  return [
+    {
+      title: "Name",
+      cell: ({ name, cause }) => (
+        <div class="row">
+          <UserText text={name} truncate />
+          {cause === "retention" && <Badge>Shorter retention</Badge>}
+        </div>
+      ),
+    },
+    { title: "Partitions", numeric: true, wide: true, cell: (row) => formatInteger(row.partitions) },
+    { title: "Size", numeric: true, wide: true, cell: (row) => formatBytes(row.sizeBytes) },
+    { title: "Deleted", cell: (row) => formatTime(row.deletedAtMs) },
+    { title: "Kept until", wide: true, cell: (row) => formatTime(row.expiresAtMs) },
+    {
+      title: "Actions",
+      cell: (row) => (
+        <div class="row">
+          {button("undelete", "Undelete", row)}
+          {button("purge", "Purge", row)}
+        </div>
+      ),
+    },
+  ];
+}
+
+export function DeletedTopicsPage() {
+  const list = useList({ sort: "name" });
+  const { search, skip, limit } = list.query;
+  const deleted = useApi<DeletedTopicList>(PATH, { query: { search, skip, limit }, refreshMs: REFRESH_MS });
+  const [dialog, setDialog] = useState<{ action: Action; row: DeletedTopicRow }>();
+  const close = () => setDialog(undefined);
+  return (
+    <>
+      <PageHeader title="Deleted topics" crumbs={[{ label: "Topics", href: "/topics" }]} />
+      <Card flush>
+        <div class="toolbar">
+          <SearchField label="Search deleted topics" value={list.search} onChange={list.setSearch} />
+        </div>
+        <Await loaded={deleted}>
+          {({ items, total, undeleteMs, obstacle }) => (
+            <>
+              <Table
+                label="Deleted topics"
+                columns={makeColumns((action, row) => setDialog({ action, row }))}
+                rows={items}
+                rowKey={(row) => row.id}
+                empty={
+                  <Empty icon="trash" title="Nothing to undelete">
+                    {obstacle ?? `A deleted topic is kept for ${formatDuration(undeleteMs)}.`}
+                  </Empty>
+                }
+              />
+              <Pager paging={list} total={total} />
+            </>
+          )}
+        </Await>
+      </Card>
+      {dialog?.action === "undelete" && <UndeleteDialog row={dialog.row} onClose={close} />}
+      {dialog?.action === "purge" && <PurgeDialog row={dialog.row} onClose={close} onDone={deleted.reload} />}
+    </>
+  );
+}

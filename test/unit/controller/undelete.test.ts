@@ -1,0 +1,103 @@
+/** Hidden forks in the metadata log: what they refer to, when they are made, and when they end. */
+import { expect, test } from "bun:test";
+import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
+import { listSurplus, MAX_HIDDEN_PARTITIONS, MAX_HIDDEN_TOPICS } from "../../../src/controller/gc/hidden-expiry.ts";
+import type { HiddenTopic } from "../../../src/metadata/cluster-metadata.ts";
+import { findSourceId } from "../../../src/metadata/edits/topic-fork.ts";
+import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { commitRange, createTopic, DEADLINE_MS, drive, objectCommit, openCluster, startBroker } from "./cluster-harness.ts";
+
+const LONG = { policy: "delete", ms: "-1", bytes: "-1" };
+const SHORT = { ...LONG, ms: "1" };
+const undelete = { keptMs: 1e12, getRetention: () => LONG };
+
+/** A topic with [0, 10) and [10, 20) in two objects. */
+async function startWorld(more: { readonly firstFormat?: number; readonly snapshotEverySlots?: number } = {}) {
+  const clock = new ManualClock();
+  const store = new MemoryStore(clock);
+  const broker = await drive(clock, startBroker({ store, clock, undelete, ...more }));
+  const topicId = await drive(clock, createTopic(broker, "source"));
+  for (const at of [0, 1]) {
+    const range = commitRange(topicId, 0, 10 * at, 10 * at + 10, { hasCheckpoint: true });
+    await drive(clock, broker.commitObject(objectCommit(`data/1-${at}`, at + 1, [range])));
+  }
+  const remove = (id: string) => drive(clock, broker.deleteTopics([id], DEADLINE_MS));
+  const shorten = (id: string) => drive(clock, broker.noteRetentions([{ topicId: id, retention: SHORT, isShortened: true }], DEADLINE_MS));
+  const tryFork = async (name: string, sourceTopicId: string, isHidden: boolean) => {
+    const endOffsets = broker.image.getTopicOrHidden(sourceTopicId)?.partitions.map((each) => each.committedEndOffset) ?? [0];
+    const fork = { sourceTopicId, endOffsets, ...(isHidden && { hiddenSource: "removed" as const }) };
+    const topic = { name, partitionCount: endOffsets.length, replicationFactor: 1, configs: new Map(), fork };
+    return (await drive(clock, broker.createTopics([topic], DEADLINE_MS)))[0]!.kind;
+  };
+  const expectSameImage = async (): Promise<void> =>
+    expect((await drive(clock, openCluster({ store, clock, seed: 5 }))).image.hashText).toBe(broker.image.hashText);
+  return { clock, broker, topicId, remove, shorten, tryFork, expectSameImage };
+}
+
+const listHidden = ({ image }: BrokerMetadata) => [...image.hiddenTopics()];
+const referencesOf = ({ image }: BrokerMetadata): readonly number[] => [0, 1].map((at) => image.getObject(`data/1-${at}`)!.references);
+
+for (const snapshotEverySlots of [1, 1_000]) {
+  test(`hidden forks keep their objects through a chain of undeletions, with a snapshot every ${snapshotEverySlots} slots`, async () => {
+    const { clock, broker, topicId, remove, shorten, tryFork, expectSameImage } = await startWorld({ snapshotEverySlots });
+    await shorten(topicId);
+    // A second owner asks for the same fork.
+    await shorten(topicId);
+    const [copy] = listHidden(broker);
+    expect(listHidden(broker)).toMatchObject([{ name: "source", hidden: { cause: "retention", sizeBytes: 2_000 } }]);
+    expect(copy!.configs.get("retention.ms")).toBe("-1");
+    await remove(topicId);
+    expect(referencesOf(broker)).toEqual([2, 4]);
+    expect([broker.image.getTopic("source"), broker.image.hasPartitionsOf("wal-1")]).toEqual([undefined, false]);
+    await expectSameImage();
+
+    expect(await tryFork("plain", topicId, false)).toBe("invalid-fork");
+    expect(await tryFork("first", copy!.topicId, true)).toBe("done");
+    expect(await tryFork("twice", copy!.topicId, true)).toBe("invalid-fork");
+    const first = broker.image.getTopic("first")!.topicId;
+    expect(await tryFork("live", first, true)).toBe("invalid-fork");
+    await remove(first);
+    expect(await tryFork("second", first, true)).toBe("done");
+    const second = broker.image.getTopicOrHidden(broker.image.getTopic("second")!.topicId)!;
+    expect(findSourceId(second, second.partitions[0]!.ranges.get(0).object)).toBe(topicId);
+    await drive(clock, broker.removeHidden([topicId, second.topicId], DEADLINE_MS));
+    expect(referencesOf(broker)).toEqual([1, 2]);
+    await expectSameImage();
+  });
+}
+
+test("a compacted topic comes back without its steps, also if its fork limit lies above the committed end", async () => {
+  const { clock, broker, topicId, remove, tryFork, expectSameImage } = await startWorld({ snapshotEverySlots: 1 });
+  const range = { stream: { topicId, partition: 0 }, baseOffset: 0, endOffset: 10, maxTimestampMs: 5, sizeBytes: 7 };
+  const replacements = [{ ...range, objectKeys: ["data/1-0"], checkpointKey: undefined }];
+  const compaction = { policy: undefined, endOffset: 10, forkLimit: 25 };
+  await drive(clock, broker.replaceRanges({ objectKey: "data/1-2", objectSizeBytes: 9, replacements, compaction }));
+  await remove(topicId);
+  expect(referencesOf(broker)).toEqual([0, 2]);
+  await expectSameImage();
+  expect(await tryFork("back", topicId, true)).toBe("done");
+  const back = broker.image.getTopic("back")!.topicId;
+  expect(broker.image.getPartitionState(back, 0)).toMatchObject({ compactedEndOffset: 10, forkLimitOffset: 20 });
+  await expectSameImage();
+});
+
+test("nothing is kept below the cluster format, or of an internal topic", async () => {
+  const { clock, broker, topicId, remove, shorten } = await startWorld({ firstFormat: 10 });
+  await shorten(topicId);
+  await remove(topicId);
+  expect(referencesOf(broker)).toEqual([0, 0]);
+  expect(await drive(clock, broker.raiseFormat(11, DEADLINE_MS))).toBe(true);
+  for (const name of ["__consumer_offsets", "empty"]) await remove(await drive(clock, createTopic(broker, name)));
+  expect(listHidden(broker).map(({ name }) => name)).toEqual(["empty"]);
+});
+
+test("above a limit the smallest go, the oldest of them first, and never the newest", () => {
+  const make = (slot: number, sizeBytes: number, partitionCount = 1) => ({ partitionCount, hidden: { slot, sizeBytes } }) as HiddenTopic;
+  const listSlots = (topics: readonly HiddenTopic[]) => listSurplus(topics).map(({ hidden }) => hidden.slot);
+  const many = Array.from({ length: MAX_HIDDEN_TOPICS + 2 }, (_, slot) => make(slot, slot === 0 ? 1e12 : 0));
+  expect(listSlots(many.toReversed())).toEqual([1, 2]);
+  expect(listSlots(many.slice(2))).toEqual([]);
+  const half = MAX_HIDDEN_PARTITIONS / 2;
+  expect(listSlots([make(1, 9, half), make(2, 5, half), make(3, 0, half)])).toEqual([2]);
+});
