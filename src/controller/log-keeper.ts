@@ -19,6 +19,7 @@ import { isInUse } from "../metadata/takeovers/custody.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { fencedTrouble, takenOverTrouble } from "./broker-channel.ts";
 import { mayPass } from "./catch-up.ts";
+import { isSnapshotDue } from "./snapshot-times.ts";
 
 export interface LogKeeperDependencies {
   readonly log: MetadataLog;
@@ -47,17 +48,6 @@ const SLOW_POLL_MS = 1_000;
 const MAX_OPEN_POLLS = 3;
 const CATCH_UP_LIMIT_MS = 2_000;
 const READ_ON_LIMIT_MS = 1_500;
-/**
- * A snapshot is due when the log since the last one has as many bytes as that, between these limits. Whoever starts, or takes over, reads both and applies every record
- * of the log, which takes some hundred milliseconds for 1 MiB.
- */
-const MIN_LOG_BYTES = 1_048_576;
-const MAX_LOG_BYTES = 33_554_432;
-/**
- * Among several brokers, processes start beside brokers that serve, and each slot costs them a request. So a snapshot is due after fewer slots, if they have a fair
- * part of its bytes.
- */
-const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 /** Fewer slots than this are cheaper to read at the next start than a snapshot is to write at close. */
 const MIN_SLOTS_FOR_LAST_SNAPSHOT = 100;
 
@@ -227,10 +217,8 @@ export class LogKeeper {
 
   #isSnapshotDue(): boolean {
     const { log, snapshotEverySlots } = this.#deps;
-    const dueBytes = Math.min(MAX_LOG_BYTES, Math.max(MIN_LOG_BYTES, log.snapshots.newestBytes));
-    const { slots, share } = SHARED_SNAPSHOT;
-    if (this.#isShared && this.#slotsSinceSnapshot >= slots && log.bytesSinceSnapshot >= log.snapshots.newestBytes * share) return true;
-    return this.#slotsSinceSnapshot >= snapshotEverySlots || log.bytesSinceSnapshot >= dueBytes;
+    const rules = { isShared: this.#isShared, everySlots: snapshotEverySlots, snapshotBytes: log.snapshots.newestBytes };
+    return isSnapshotDue({ slots: this.#slotsSinceSnapshot, bytes: log.bytesSinceSnapshot }, rules);
   }
 
   get #slotsSinceSnapshot(): number {

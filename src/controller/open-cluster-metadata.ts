@@ -39,6 +39,7 @@ import { DEFAULT_SWEEP_INTERVAL_MS, standsInForController } from "./gc/sweep-tim
 import { KeyLedger } from "./key-ledger.ts";
 import { claimNodeId } from "./node-id.ts";
 import { PageWriter } from "./page-writer.ts";
+import { DEFAULT_SNAPSHOT_EVERY_SLOTS } from "./snapshot-times.ts";
 import { occupiedTrouble } from "./sole-broker.ts";
 
 export interface OpenClusterOptions {
@@ -103,7 +104,6 @@ const UNKNOWN_MEMBER = { machineId: "", walPlace: "", processId: 0, processStart
 
 const DEFAULT_GARBAGE_GRACE_MS = 60_000;
 const DEFAULT_REPLACED_RETENTION_MS = 86_400_000;
-const DEFAULT_SNAPSHOT_EVERY_SLOTS = 1_000;
 
 /** Rejects with a Trouble: the store's, "cluster-missing", "cluster-object-missing", "wal-foreign-cluster", "metadata-...". */
 export async function openClusterMetadata(options: OpenClusterOptions): Promise<OpenedCluster> {

@@ -1,7 +1,7 @@
 /**
  * What the metadata of a very large cluster costs its controller and each other broker, after a day of load.
  *
- *   bun test/bench/many-brokers.ts [--brokers 100] [--partitions 100000] [--topics 100] [--gigabytes 10] [--seconds 300] [--retention]
+ *   bun test/bench/many-brokers.ts [--brokers 100] [--partitions 100000] [--topics 100] [--gigabytes 10] [--seconds 120] [--retention]
  *                                  [--cut-ms N] [--merge-ms 300000] [--page-ranges N] [--kept-ranges N] [--keep FOLDER]
  *
  * `--gigabytes` are those of a second. The rules default to those of a crowded cluster (`src/metadata/crowding.ts`).
@@ -9,7 +9,7 @@
  * `--keep` leaves the snapshot and the slots in a new folder, so that `many-brokers/follower.ts` can be profiled alone.
  *
  * - Modelled: when brokers cut, merge and page (`many-brokers/plan.ts`), and so the entries that a day leaves in the image.
- * - Real: for `--seconds` of virtual time, the controller decodes and evaluates all requests, writes the slots and encodes its answers.
+ * - Real: for `--seconds` of virtual time, the controller decodes and evaluates all requests, writes the slots, and encodes its answers and each slot for each broker.
  *   Another process loads the snapshot and follows these slots. CPU time is that of all threads, less that of the model.
  * - Calculated: the share of snapshots, from the cost of one and from how often they are due.
  * - Left out: sockets, TLS, the S3 client, and all work on a broker's own partitions.
@@ -20,6 +20,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Request } from "../../src/controller/changes.ts";
 import { Controller } from "../../src/controller/controller.ts";
+import { DEFAULT_SNAPSHOT_EVERY_SLOTS, isSnapshotDue } from "../../src/controller/snapshot-times.ts";
 import { NEWEST_FORMAT } from "../../src/metadata/cluster-format.ts";
 import { CROWDED } from "../../src/metadata/crowding.ts";
 import { Floor } from "../../src/metadata/log/floor.ts";
@@ -45,7 +46,7 @@ const { values } = parseArgs({
     partitions: { type: "string", default: "100000" },
     topics: { type: "string", default: "100" },
     gigabytes: { type: "string", default: "10" },
-    seconds: { type: "string", default: "300" },
+    seconds: { type: "string", default: "120" },
     retention: { type: "boolean", default: false },
     keep: { type: "string" },
     "cut-ms": { type: "string" },
@@ -153,7 +154,11 @@ const program = [process.execPath, join(import.meta.dir, "many-brokers", "follow
 const follower = (await new Response(Bun.spawn(program, { stderr: "inherit" }).stdout).json()) as FollowerReport;
 if (follower.slot !== log.image.slot) throw new Error(`the follower has reached slot ${follower.slot} of ${log.image.slot}`);
 
-const snapshotEverySeconds = Math.min((1000 * SLOT_MS) / 1000, 33_554_432 / (logBytes / seconds));
+let snapshotSlots = 1;
+const slotBytes = logBytes / (log.image.slot - firstSlot + 1);
+const rules = { isShared: true, everySlots: DEFAULT_SNAPSHOT_EVERY_SLOTS, snapshotBytes: log.snapshots.newestBytes };
+while (!isSnapshotDue({ slots: snapshotSlots, bytes: snapshotSlots * slotBytes }, rules)) snapshotSlots++;
+const snapshotEverySeconds = (snapshotSlots * SLOT_MS) / 1000;
 const percent = (cpuMs: number, withinSeconds: number): number => Number((cpuMs / withinSeconds / 10).toFixed(1));
 const megabytes = (bytes: number): number => Number((bytes / 1e6).toFixed(1));
 console.log(

@@ -1,4 +1,4 @@
-/** The image after the first day, made directly from the counts of `listShapes`. The last minutes before it are real records. */
+/** The image after the first day, made directly from the counts of `listShapes`. The uploads that wait for their merge are real records. */
 import { Evaluation } from "../../../src/controller/evaluate.ts";
 import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
 import { ObjectEdits } from "../../../src/metadata/edits/object-edits.ts";
@@ -22,16 +22,10 @@ export function makeFirstDay(plan: Plan, brokers: readonly ModelBroker[]): Clust
   let image = new OldRanges(plan, makeCluster(plan, brokers)).addTo(brokers);
   for (const broker of brokers) {
     const evaluation = new Evaluation(new ImageDraft(image), true, () => false);
-    const asker = image.getBroker(broker.nodeId)!;
-    evaluation.evaluateAll(broker.takeUploads(START_MS), asker);
-    for (const change of broker.merge(START_MS, () => evaluation.draft)) evaluation.evaluateAll([change], asker);
+    evaluation.evaluateAll(broker.takeEarlierUploads(), image.getBroker(broker.nodeId)!);
     image = evaluation.draft.done();
   }
-  // Otherwise the collector would begin with the work of minutes.
-  const draft = new ImageDraft(image);
-  const replaced = [...image.garbage.values()].filter(({ object }) => object.page === undefined);
-  draft.apply({ type: "objects-removed", objectKeys: replaced.map(({ object }) => object.key) });
-  return draft.done();
+  return image;
 }
 
 /** Each topic is spread over all brokers. */
@@ -42,6 +36,9 @@ function makeCluster({ brokerCount, partitionsPerBroker, topicCount }: Plan, bro
   for (const { nodeId, walId } of brokers) {
     const listeners = [{ name: "PLAINTEXT", host: `broker-${nodeId}`, port: 9092, securityProtocol: "PLAINTEXT" }];
     draft.apply({ type: "broker-registered", nodeId, incarnation: INCARNATION, walId, rack: undefined, listeners });
+    const process = { formatLevel: NEWEST_FORMAT, machineId: `machine-${nodeId}`, walPlace: "memory:", processId: 1, processStart: "" };
+    const member = { ...process, peerHost: `broker-${nodeId}`, peerPort: 9192, fingerprint: "f".repeat(64) };
+    draft.apply({ type: "broker-member", nodeId, brokerEpoch: draft.slot, member });
     draft.apply(settledCountRecord(draft, { brokerEpoch: draft.slot, walId }, 0));
     draft = new ImageDraft(draft.done());
   }

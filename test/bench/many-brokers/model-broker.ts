@@ -40,7 +40,7 @@ export class ModelBroker {
   #nextCutMs: number;
   #nextRetentionMs: number;
   #passMs: number;
-  #mergedCount = 0;
+  #mergedCount: number;
 
   /** The brokers are spread evenly over each period. */
   constructor(nodeId: number, plan: Plan) {
@@ -49,6 +49,7 @@ export class ModelBroker {
     this.walId = Buffer.alloc(16, nodeId).toString("base64url");
     this.#plan = plan;
     this.#passMs = START_MS - phase * plan.mergeMs;
+    this.#mergedCount = Math.min(plan.partitionsPerBroker, Math.floor((START_MS - this.#passMs) / this.#streamMs));
     this.#nextCutMs = this.#passMs - plan.mergeMs + (((nodeId * 37) % 100) / 100) * plan.cutMs;
     this.#nextSettleMs = START_MS + phase * SETTLE_MS;
     this.#nextRetentionMs = plan.hasRetention ? START_MS + phase * RETENTION_MS : Number.POSITIVE_INFINITY;
@@ -60,24 +61,10 @@ export class ModelBroker {
     return `${keyPrefixAt(this.nodeId, toWalPart(this.walId), count)}-${nonce}`;
   }
 
-  /** The objects of the cuts up to `nowMs`. */
-  takeUploads(nowMs: number): Commit[] {
-    this.#cut(nowMs);
+  /** The uploads before the measured time, without the ranges that are merged by then. */
+  takeEarlierUploads(): Commit[] {
+    this.#cut(START_MS, (at) => at >= this.#mergedCount || this.#nextCutMs > this.#passMs);
     return this.#uploads.splice(0);
-  }
-
-  /** The merges up to `nowMs`. Each is planned when the one before it has been applied. */
-  *merge(nowMs: number, getImage: () => Pick<ClusterImage, "getTopicOrHidden">): Generator<Change> {
-    const streamMs = this.#plan.mergeMs / MERGE_SPEED / this.streams.length;
-    while (this.#passMs + this.#mergedCount * streamMs <= nowMs) {
-      const stream = this.streams[this.#mergedCount++]!;
-      const inputs = listRanges(getImage(), stream).filter((range) => !isLarge(range) && range.maxTimestampMs <= this.#passMs);
-      if (this.#mergedCount === this.streams.length) [this.#mergedCount, this.#passMs] = [0, this.#passMs + this.#plan.mergeMs];
-      if (inputs.length === 0) continue;
-      const change = this.#replace(stream, inputs, nowMs);
-      if (nowMs > START_MS) this.#noteChanged(stream);
-      yield change;
-    }
   }
 
   /** A broker has one request in flight, and commits one upload at a time. */
@@ -88,7 +75,7 @@ export class ModelBroker {
     for (const stream of new Set(this.#changed.splice(0, dueCount).map((each) => each.stream))) {
       changes.push(...this.#page(stream, image));
     }
-    changes.push(...this.merge(nowMs, () => image));
+    changes.push(...this.#merge(nowMs, image));
     if (nowMs >= this.#nextRetentionMs) changes.push(this.#retain(image));
     if (changes.length === 0) return undefined;
     if (nowMs >= this.#nextSettleMs) {
@@ -98,24 +85,41 @@ export class ModelBroker {
     return { kind: "changes", nodeId: this.nodeId, brokerEpoch: this.nodeId, sequence: ++this.#sequence, changes };
   }
 
+  /** Between the merges of two streams in one pass. */
+  get #streamMs(): number {
+    return this.#plan.mergeMs / MERGE_SPEED / this.#plan.partitionsPerBroker;
+  }
+
+  *#merge(nowMs: number, image: ClusterImage): Generator<Change> {
+    if (this.#mergedCount === this.streams.length) [this.#mergedCount, this.#passMs] = [0, this.#passMs + this.#plan.mergeMs];
+    while (this.#mergedCount < this.streams.length && this.#passMs + this.#mergedCount * this.#streamMs <= nowMs) {
+      const stream = this.streams[this.#mergedCount++]!;
+      const inputs = listRanges(image, stream).filter((range) => !isLarge(range) && range.maxTimestampMs <= this.#passMs);
+      yield this.#replace(stream, inputs, nowMs);
+      this.#noteChanged(stream);
+    }
+  }
+
   #noteChanged(stream: StreamId): void {
     this.#changed.push({ stream, keyCount: this.#keyCount });
   }
 
-  #cut(nowMs: number): void {
+  #cut(nowMs: number, isIncluded = (_at: number) => true): void {
     const { cutMs, partitionBytesPerSecond } = this.#plan;
     const sizeBytes = Math.round((partitionBytesPerSecond * cutMs) / 1000);
     const isOneObject = sizeBytes * this.streams.length <= 2 * OBJECT_BYTES;
     const perObject = isOneObject ? this.streams.length : Math.floor(OBJECT_BYTES / sizeBytes);
     for (; this.#nextCutMs <= nowMs; this.#nextCutMs += cutMs) {
-      const ranges = this.streams.map((stream, at): CommitRange => {
+      const ranges = this.streams.map((stream, at): CommitRange | undefined => {
+        if (!isIncluded(at)) return undefined;
         const baseOffset = this.endOffsets[at]!;
         const endOffset = baseOffset + Math.ceil(sizeBytes / RECORD_BYTES);
         this.endOffsets[at] = endOffset;
         return { stream, term: 0, baseOffset, endOffset, maxTimestampMs: Math.floor(this.#nextCutMs), sizeBytes, hasCheckpoint: true };
       });
       for (let at = 0; at < ranges.length; at += perObject) {
-        const part = ranges.slice(at, at + perObject);
+        const part = ranges.slice(at, at + perObject).filter((range) => range !== undefined);
+        if (part.length === 0) continue;
         const object = { objectKey: this.makeKey(), sizeBytes: part.length * sizeBytes, walId: this.walId };
         const walCommitted = { lsn: ++this.#lsn, predecessorChecksum: 0, walEpoch: 0 };
         this.#uploads.push({ kind: "commit-object", ...object, walCommitted, ranges: part });
@@ -164,7 +168,7 @@ export class ModelBroker {
   }
 }
 
-function listRanges(image: Pick<ClusterImage, "getTopicOrHidden">, { topicId, partition }: StreamId): RangeEntry[] {
+function listRanges(image: ClusterImage, { topicId, partition }: StreamId): RangeEntry[] {
   return [...image.getTopicOrHidden(topicId)!.partitions[partition]!.ranges];
 }
 

@@ -5,7 +5,9 @@ import type { MetadataLog } from "../../../src/metadata/log/metadata-log.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { DirectoryStore } from "../../../src/objectstore/directory-store.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
+import { encodeFrame } from "../../../src/peer/messages.ts";
 import { NoPeers } from "../../../src/peer/no-peers.ts";
+import type { PeerNetwork } from "../../../src/peer/peer-network.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 
@@ -34,6 +36,8 @@ export function listen(log: MetadataLog, nodeId: number): void {
     reach: (slot: number) => log.reach(slot),
     accept: log.accept.bind(log),
   };
+  const peers: PeerNetwork = new NoPeers();
+  peers.tell = (_nodeId, kind, body) => void encodeFrame({ type: "tell", kind, body });
   new Ownership({ metadata, nodeId });
-  followMembers({ metadata, peers: new NoPeers(), nodeId, logger: new RecordingLogger() });
+  followMembers({ metadata, peers, nodeId, logger: new RecordingLogger() });
 }
