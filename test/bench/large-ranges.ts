@@ -70,7 +70,7 @@ class SlowStore extends SparseStore {
 const loads = flags.load.split(",").map((text, at): Load => {
   const [partitionCount = 1, megabytes = 1] = text.split("x").map(Number);
   const bytesPerSecond = (partitionCount * megabytes * 1e6) / SCALE;
-  const batchBytes = partitionCount >= 1_000 ? 2_000 : 4_000;
+  const batchBytes = Math.min(Math.max(2e6 / partitionCount, 2_000), 8_000);
   return { topic: `load-${at}`, partitionCount, bytesPerSecond, batchBytes, isCompressed: true, keyCount: 0, uploadIntervalMs: 200 };
 });
 const forMs = Number(flags.minutes) * 60_000;
@@ -111,8 +111,7 @@ const startMs = clock.monotonicMs();
 await time.run(Promise.all([watch(startMs + forMs), ...loads.map((load) => new Producers(client, time, load).run(forMs))]));
 const perSecond = (bytes: number): number => Math.round((bytes * SCALE) / (clock.monotonicMs() - startMs) / 1_000);
 const underLoad = { uploadedMBps: perSecond(usage.objectBytes), mergedMBps: perSecond(store.mergedBytes), ...peaks };
-await time.run(watch(startMs + forMs + 60_000));
-while (gauges.get("weir_upload_bytes")!() > 0) await time.run(watch(clock.monotonicMs() + 10_000));
+await time.run(watch(startMs + 2 * forMs + 120_000));
 
 const gigabytes = (usage.payloadBytes * SCALE) / 1e9;
 const [writes, reads] = [usage.requests.writes - before.writes, usage.requests.reads - before.reads];

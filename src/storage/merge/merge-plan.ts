@@ -118,7 +118,10 @@ export function findRuns(
   return runs;
 }
 
-/** Memory of an output, in units of `objectBytes`: its inputs, its joined blocks, the object, and what was read for nothing. */
+/**
+ * Memory of a pass, in units of `objectBytes`: a pack's inputs, what was read for nothing, and twice the objects. These are there with their
+ * joined blocks at first, and with the store's copy later.
+ */
 export const OUTPUT_MEMORY_SHARE = 3.25;
 /** Blocks that are not joined are in memory twice, so that a run of them can be this much larger than `objectBytes`. */
 export const MAX_RUN_SHARE = OUTPUT_MEMORY_SHARE / 2;
@@ -222,21 +225,21 @@ export async function* packRuns(
 }
 
 /** The runs of each object that a pack becomes. Those that share objects are divided at `pieceBytes`. */
-export function dividePack<Section extends { readonly run: PlannedRun }>(sections: readonly Section[], pieceBytes: number): Section[][] {
-  const objects: Section[][] = [];
-  let shared: Section[] | undefined;
+export function dividePack(runs: readonly PlannedRun[], pieceBytes: number): PlannedRun[][] {
+  const objects: PlannedRun[][] = [];
+  let shared: PlannedRun[] | undefined;
   let sharedBytes = 0;
-  for (const section of sections) {
-    if (section.run.isAlone === true) {
-      objects.push([section]);
+  for (const run of runs) {
+    if (run.isAlone === true) {
+      objects.push([run]);
       continue;
     }
     if (shared === undefined || sharedBytes >= pieceBytes) {
       [shared, sharedBytes] = [[], 0];
       objects.push(shared);
     }
-    shared.push(section);
-    sharedBytes += section.run.storedBytes;
+    shared.push(run);
+    sharedBytes += run.storedBytes;
   }
   return objects;
 }

@@ -17,7 +17,7 @@ import type { Pacer } from "../../base/rates/pacer.ts";
 import { Turns } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
-import type { MemoryBudget } from "../cache/memory-budget.ts";
+import { MemoryBudget } from "../cache/memory-budget.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacement, ObjectReplacementPort } from "../ports.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
@@ -101,8 +101,8 @@ interface Pass {
   /** Blocks that uploads left uncompressed are compressed, even if processors become scarce. */
   readonly mustCompress: boolean;
   readonly sizes: RunSizes;
-  /** The objects of the newest pack. */
-  written: Promise<readonly PromiseSettledResult<ObjectReplacement>[]>;
+  /** Bounds the objects that are being built or written. */
+  readonly window: MemoryBudget;
   /** Of the newest packs. */
   readonly commits: Promise<void>[];
   outputCount: number;
@@ -120,6 +120,7 @@ const MAX_INDEXES_AT_ONCE = 16;
  */
 const WHOLE_OBJECTS_BYTES_PER_SECOND = 300 * 1024 * 1024;
 const MIN_PIECE_SHARE = 3 / 16;
+const UNCOMMITTED_PACKS = 3;
 const WHOLE_OBJECT = "*";
 /** The damage may have happened on the way here, or an operator may have restored the object. */
 const DAMAGE_RETRY_MS = 86_400_000;
@@ -300,7 +301,7 @@ export class Merger {
         signal,
         mustCompress,
         sizes,
-        written: Promise.resolve([]),
+        window: new MemoryBudget(objectBytes),
         commits: [],
         outputCount: 0,
         outputBytes: 0,
@@ -415,10 +416,7 @@ export class Merger {
     return storedAs === undefined && this.canCopy(stream, objectKey);
   }
 
-  /**
-   * Three packs are under way at once: one is read, the one before is written, and the one before that is committed. That takes the memory
-   * of one, because a pack is built only when the one before is written.
-   */
+  /** A pack is read while the objects of the one before are written and committed. */
   async #mergePacks(packs: AsyncIterable<readonly PlannedRun[]>, pass: Pass): Promise<void> {
     const { clock, pacer } = this.#options;
     try {
@@ -436,26 +434,34 @@ export class Merger {
 
   /** Answers the bytes of the pack's objects when their writes have begun. */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
-    const { store, writer, pacer } = this.#options;
+    const { store, pacer } = this.#options;
     const runs = packed.filter((run) => this.#isCurrent(run));
     if (runs.length === 0) return 0;
     const input = await InputBytes.read(store, runs, pacer.bytesPerSecond, pass.signal);
-    await pass.written;
-    if (pass.commits.length > 1) await pass.commits.shift();
-    const outputs = await this.#build(runs, input, pass);
-    const write = async ({ bytes, replacements, hasYielded }: Output): Promise<ObjectReplacement> => {
-      const objectKey = await writer.write(bytes, pass.signal, (key) => mergedKey(hasYielded ? yieldedKey(key) : key));
-      return { objectKey, objectSizeBytes: bytes.length, replacements };
-    };
-    pass.written = Promise.allSettled(outputs.map(write));
-    const committed = this.#commit(pass.written, pass);
-    committed.catch(() => undefined);
-    pass.commits.push(committed);
-    return outputs.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    if (pass.commits.length >= UNCOMMITTED_PACKS) await pass.commits.shift();
+    const writes: Promise<ObjectReplacement>[] = [];
+    let sizeBytes = 0;
+    try {
+      for (const ofObject of dividePack(runs, pass.sizes.pieceBytes)) {
+        const lease = await pass.window.acquire(storedBytesOf(ofObject), pass.signal);
+        const output = await this.#build(ofObject, input, pass);
+        if (output === undefined) lease.release();
+        else writes.push(markHandled(this.#write(output, pass.signal).finally(() => lease.release())));
+        sizeBytes += output?.bytes.length ?? 0;
+      }
+    } finally {
+      pass.commits.push(markHandled(this.#commit(writes, pass)));
+    }
+    return sizeBytes;
+  }
+
+  async #write({ bytes, replacements, hasYielded }: Output, signal: AbortSignal): Promise<ObjectReplacement> {
+    const objectKey = await this.#options.writer.write(bytes, signal, (key) => mergedKey(hasYielded ? yieldedKey(key) : key));
+    return { objectKey, objectSizeBytes: bytes.length, replacements };
   }
 
   /** In one turn, so that the objects share a slot of the metadata log. Those that were written are committed even if another has failed. */
-  async #commit(written: Pass["written"], pass: Pass): Promise<void> {
+  async #commit(writes: readonly Promise<ObjectReplacement>[], pass: Pass): Promise<void> {
     const { replacements } = this.#options;
     const commit = async (write: PromiseSettledResult<ObjectReplacement>): Promise<void> => {
       if (write.status === "rejected") throw write.reason;
@@ -466,7 +472,8 @@ export class Merger {
       this.#mergedObjects.add(1);
       this.#mergedBytes.add(objectSizeBytes);
     };
-    for (const result of await Promise.allSettled((await written).map(commit))) if (result.status === "rejected") throw result.reason;
+    const written = await Promise.allSettled(writes);
+    for (const result of await Promise.allSettled(written.map(commit))) if (result.status === "rejected") throw result.reason;
   }
 
   /** Deleted topics and expired ranges are not worth the copy. */
@@ -477,8 +484,8 @@ export class Merger {
     return port.findRange(stream, first.baseOffset)?.objectKey === first.objectKey;
   }
 
-  /** Without the runs that turn out to be damaged. */
-  async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<readonly Output[]> {
+  /** Without the runs that turn out to be damaged. Undefined: all are. */
+  async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<Output | undefined> {
     const { crc32c, clock } = this.#options;
     const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
     const catchesUp = isOwed && (pass.mustCompress || this.hasSpareProcessors());
@@ -505,9 +512,7 @@ export class Merger {
         else throw error;
       }
     }
-    const outputs: Output[] = [];
-    for (const ofObject of dividePack(sections, pass.sizes.pieceBytes)) outputs.push(await makeOutput(ofObject, crc32c, turns));
-    return outputs;
+    return sections.length === 0 ? undefined : await makeOutput(sections, crc32c, turns);
   }
 
   /** Without a stream, nothing in the object can be read. */
@@ -519,4 +524,12 @@ export class Merger {
     const fields = stream === undefined ? { objectKey } : { partition: part, objectKey };
     this.#options.logger.error("merge.damaged", `the records stay where they are: ${message}`, fields);
   }
+}
+
+const storedBytesOf = (runs: readonly PlannedRun[]): number => runs.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
+
+/** Its rejection is looked at later. */
+function markHandled<Result>(promise: Promise<Result>): Promise<Result> {
+  promise.catch(() => undefined);
+  return promise;
 }

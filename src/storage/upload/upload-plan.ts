@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { BLOCK_TARGET_BYTES, INDEX_MAX_BYTES } from "../segment/segment-format.ts";
-import { indexBytes } from "../segment/segment-writer.ts";
+import { compareStreams, indexBytes } from "../segment/segment-writer.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
 
 /** One stream's share of a cut: batches [firstSequence, endSequence), at least one, offsets [baseOffset, endOffset). */
@@ -44,19 +44,33 @@ export interface PlannedPart {
   readonly largestBlockBytes: number;
 }
 
-/** As `planParts`, but a run of `largeBytes` or more shares no object. The small runs come last. */
-export function planDividedParts(runs: readonly CutRun[], objectBytes: number, largeBytes: number): PlannedPart[] {
-  const parts: PlannedPart[] = [];
-  const small: CutRun[] = [];
-  let smallBytes = 0;
-  for (const run of runs) {
-    if (run.sizeBytes >= largeBytes) parts.push(...planParts([run], run.sizeBytes, objectBytes, INDEX_MAX_BYTES, largeBytes));
-    else {
-      small.push(run);
-      smallBytes += run.sizeBytes;
-    }
+/**
+ * As `planParts`, but a run of `largeBytes` or more shares no object. The small runs come last. With `pieceBytes` objects have
+ * about that size. Each shared one then holds neighbouring streams, so that a merge needs no more reads.
+ */
+export function planDividedParts(runs: readonly CutRun[], objectBytes: number, largeBytes: number, pieceBytes?: number): PlannedPart[] {
+  const large = runs.filter(({ sizeBytes }) => sizeBytes >= largeBytes);
+  const small = runs.filter(({ sizeBytes }) => sizeBytes < largeBytes);
+  const parts = large.flatMap((run) => planParts([run], run.sizeBytes, pieceBytes ?? objectBytes, INDEX_MAX_BYTES, largeBytes));
+  if (small.length === 0 && parts.length > 0) return parts;
+  const groups = pieceBytes === undefined ? [small] : divideEvenly(small, pieceBytes);
+  return [...parts, ...groups.flatMap((group) => planParts(group, sizeOf(group), objectBytes))];
+}
+
+const sizeOf = (runs: readonly CutRun[]): number => runs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+/** Into groups of about `groupBytes`, in the order of streams. */
+function divideEvenly(runs: readonly CutRun[], groupBytes: number): CutRun[][] {
+  const totalBytes = sizeOf(runs);
+  const evenBytes = totalBytes / Math.max(Math.round(totalBytes / groupBytes), 1);
+  const groups: CutRun[][] = [[]];
+  let bytes = 0;
+  for (const run of runs.toSorted((left, right) => compareStreams(left.log.id, right.log.id))) {
+    if (bytes >= groups.length * evenBytes) groups.push([]);
+    groups.at(-1)!.push(run);
+    bytes += run.sizeBytes;
   }
-  return small.length === 0 && parts.length > 0 ? parts : [...parts, ...planParts(small, smallBytes, objectBytes)];
+  return groups;
 }
 
 /** A cut of up to twice `objectBytes` is one object; a larger one is divided into objects of about that size. The last one has `minRestBytes`. */

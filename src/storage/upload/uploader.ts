@@ -287,7 +287,7 @@ export class Uploader {
     this.#cutCount += 1;
     const isDivided = !isForced && options.isUrgent !== true;
     const plans = isDivided
-      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes))
+      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), this.#findPieceBytes(totalBytes))
       : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
     // Only a part that is committed alone moves the WAL's position at once. That takes one more slot, which a small cut saves.
@@ -318,6 +318,13 @@ export class Uploader {
       });
     });
     this.#startUploads();
+  }
+
+  /** A merge takes half of the memory. A smaller object is sent sooner and frees its part sooner, so uploads then keep their speed. */
+  #findPieceBytes(cutBytes: number): number | undefined {
+    const { budget, uploadSizeBytes } = this.#options;
+    const freeCuts = (budget.capacityBytes - budget.usedBytes) / PartBuilder.memoryBytes(cutBytes);
+    return freeCuts >= 1.5 ? undefined : uploadSizeBytes / (freeCuts >= 0.5 ? 2 : 4);
   }
 
   #startUploads(): void {

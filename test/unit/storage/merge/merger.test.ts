@@ -268,7 +268,7 @@ test("a page is never an input, and is a large neighbour; small ranges between l
   expect(world.logger.names()).not.toContain("merge.damaged");
 });
 
-test("the next pack is read while the objects of one are written side by side, and two packs are never written at once", async () => {
+test("the next pack is read while the objects of one are written side by side, within the memory of one", async () => {
   const { world, written } = await writeObjects(30, 12, () => 500);
   const { store, clock } = world;
   const [get, createOnce] = [store.get.bind(store), store.createOnce.bind(store)];

@@ -105,3 +105,16 @@ test.each([
   expect(listObjects().length).toBeGreaterThan(0);
   expect(listObjects().filter(({ length }) => length === 1)).toHaveLength(aloneCount);
 });
+
+test("while memory is scarce, small ranges share smaller objects, each with neighbouring streams", async () => {
+  const { append, listObjects, store, clock } = await open();
+  const createOnce = store.createOnce.bind(store);
+  const gate = Promise.withResolvers<void>();
+  store.createOnce = (key, bytes) => gate.promise.then(() => createOnce(key, bytes));
+  // Each cut takes 208 KiB of 768.
+  for (let round = 0; round < 4; round++) await append(...Array<number>(12).fill(6));
+  gate.resolve();
+  await settleTurns(clock, 200);
+  const all = Array.from({ length: 12 }, (_, partition) => partition);
+  expect(listObjects()).toEqual([all, all, all, all.slice(0, 6), all.slice(6)]);
+});
