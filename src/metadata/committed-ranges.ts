@@ -35,8 +35,11 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     return this.#toRanges(stream, range, await this.#pages.read(range.objectKey, range.page!.hash));
   }
 
-  getCachedPage(stream: StreamId, range: CommittedRange): readonly CommittedRange[] | undefined {
-    return this.#toRanges(stream, range, this.#pages.getCached(range.objectKey));
+  getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined {
+    const members = this.#pages.getCached(range.objectKey);
+    if (members === undefined || offset === undefined) return this.#toRanges(stream, range, members);
+    const member = members.find(({ endOffset }) => offset < endOffset);
+    return this.#toRanges(stream, range, member === undefined ? [] : [member]);
   }
 
   getRangesToken(stream: StreamId): object | undefined {

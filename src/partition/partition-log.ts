@@ -15,7 +15,7 @@ import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { getInt64Number } from "../protocol/big-endian.ts";
 import { BASE_TIMESTAMP_AT, BATCH_HEADER_BYTES, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
-import type { CheckpointSource, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
+import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
 import { addToSequence, patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { makeMarker, readMarker } from "./batch/control-batch.ts";
@@ -443,6 +443,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Rejects with a Trouble. */
   read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice> {
     return this.stream.read(fromOffset, limits, signal);
+  }
+
+  /** Such a `read` will follow soon. */
+  announceRead(fromOffset: number, limits: ReadLimits): void {
+    this.stream.announceRead(fromOffset, limits);
+  }
+
+  getReadiness(fromOffset: number): Readiness {
+    return this.stream.getReadiness(fromOffset);
   }
 
   /** Where the largest epoch not above `epoch` ends, as far as readers may see. Undefined when nothing is known of it. */

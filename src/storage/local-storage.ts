@@ -149,7 +149,6 @@ export class LocalStorage implements Storage, MovableStorage {
       objects: this.#objects,
       clock: options.clock,
       logger: options.logger,
-      blockCacheBytes: options.blockCacheBytes,
       sliceBudget: this.#sliceBudget,
       largeSliceBudget: this.#largeSliceBudget,
       loadBudget: this.#loadBudget,

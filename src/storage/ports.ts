@@ -137,8 +137,8 @@ export interface CommittedRangesPort {
    * stream was deleted. Rejects with a Trouble.
    */
   readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined>;
-  /** As `readPage`. Undefined: the page is not in memory. */
-  getCachedPage(stream: StreamId, range: CommittedRange): readonly CommittedRange[] | undefined;
+  /** As `readPage`. Undefined: the page is not in memory. With `offset`, only the first range that ends above it is needed. */
+  getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined;
   /** The same object only as long as the stream's ranges are the same. Absent or undefined: they may have changed. */
   getRangesToken?(stream: StreamId): object | undefined;
   /** The size of a segment object. Absent or undefined: it is not known. */

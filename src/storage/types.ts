@@ -67,7 +67,15 @@ export interface ReadLimits {
   readonly emptyBatchBytes?: number | undefined;
   /** The reader will go on to `endOffset`, so objects are read ahead from its first read on. */
   readonly isScan?: boolean;
+  /** The reader reads so many streams in turn, and announces its reads. The streams share its read-ahead. */
+  readonly streamsInTurn?: number | undefined;
 }
+
+/**
+ * Of the first batch of a read. "ready": it needs no request to the object store. "coming": the request is under way. "failed": it was asked
+ * for ahead, and could not be read or has left the cache.
+ */
+export type Readiness = "ready" | "coming" | "failed" | "absent";
 
 /** One partition log, open for its owner. Made by `Storage.openStream`. */
 export interface Stream {
@@ -97,6 +105,10 @@ export interface Stream {
    * ("catch-up-busy", retryable, when slices held elsewhere leave no memory), or with `signal.reason`.
    */
   read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice>;
+  /** Such a `read` will follow soon. If it needs objects and there is room, their blocks are fetched now. Never fails. */
+  announceRead(fromOffset: number, limits: ReadLimits): void;
+  /** Knows only of blocks that were announced or read ahead for this offset. */
+  getReadiness(fromOffset: number): Readiness;
 
   /**
    * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of

@@ -4,7 +4,7 @@
  *
  * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
  * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow
- * as long as these were small and cached.
+ * as long as these were small and cached. A consumer that stays gets those first whose records are at hand (`cold-turns.ts`).
  *
  * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
  * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
@@ -23,6 +23,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
+import { findColdTurns } from "./cold-turns.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 const NONE_ABORTED: readonly AbortedStart[] = [];
@@ -84,6 +85,8 @@ export interface FetchReadOptions {
   readonly usesTopicIds: boolean;
   readonly isReadCommitted: boolean;
   readonly maxBytes: number;
+  /** With fewer bytes the answer would wait. */
+  readonly minBytes?: number;
   readonly signal: AbortSignal;
   /** The relay that the client should read this topic from. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
@@ -343,21 +346,45 @@ function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: Record
   if (isReadCommitted) one.aborted = log.listAborted(one.fromOffset, slice.nextOffset);
 }
 
-async function readCold(
+function readCold(
   services: ApiServices,
   read: FetchRead,
   cold: TargetRead[],
   first: TargetRead | undefined,
-  options: FetchReadOptions,
+  asked: FetchReadOptions,
+): Promise<void> {
+  // Cold records have half of that memory. An answer that took more would wait for what it holds itself.
+  const maxBytes = Math.min(asked.maxBytes, read.bytes + Math.floor(services.config.catchUpMemoryBytes / 2));
+  const options = { ...asked, maxBytes };
+  const { namesRanges, context, minBytes = 1 } = options;
+  const turns = namesRanges === undefined && cold.length > 1 ? findColdTurns(context.connection, services.clock) : undefined;
+  if (turns === undefined) return readGroups(services, read, cold, first, options);
+  return turns.read({
+    cold,
+    shareBytes: Math.floor(maxBytes / Math.min(cold.length, MAX_COLD_READS)),
+    hasEnough: () => read.bytes >= Math.max(Math.min(minBytes, maxBytes), 1),
+    read: (reads) => readGroups(services, read, reads, first, { ...options, streamsInTurn: cold.length }),
+  });
+}
+
+type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInTurn">;
+
+/** Removes those from `cold` that it has read. */
+async function readGroups(
+  services: ApiServices,
+  read: FetchRead,
+  cold: TargetRead[],
+  first: TargetRead | undefined,
+  options: ColdOptions,
 ): Promise<void> {
   const { clock } = services;
   const endMs = clock.monotonicMs() + MORE_COLD_READS.withinMs;
   const endBytes = read.bytes + MORE_COLD_READS.belowBytes;
   while (cold.length > 0) {
-    const now = cold.splice(0, MAX_COLD_READS);
     const left = options.maxBytes - read.bytes;
-    const hasNothing = read.bytes === 0 || now[0] === first;
+    const hasNothing = read.bytes === 0 || cold[0] === first;
     if (left <= 0 && !hasNothing) return;
+    const now = cold.splice(0, MAX_COLD_READS);
     const share = Math.max(0, Math.floor(left / now.length));
     await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
@@ -388,11 +415,11 @@ async function readColdOne(
   one: TargetRead,
   share: number,
   atLeastOneBatch: boolean,
-  options: FetchReadOptions,
+  options: ColdOptions,
 ): Promise<void> {
   if (!isReadable(one)) return;
   const { log } = one;
-  const { signal, isReadCommitted } = options;
+  const { signal, isReadCommitted, streamsInTurn } = options;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
   try {
     if (options.namesRanges?.(one.target) && findCachedRange(services.ranges, log, one.fromOffset)?.page !== undefined) {
@@ -400,7 +427,7 @@ async function readColdOne(
       if (!checkPosition(one, isReadCommitted) || (maxBytes === 0 && !atLeastOneBatch)) return;
       if (tryName(services, read, one, { endOffset: one.seenEnd, maxBytes, atLeastOneBatch }, options)) return;
     }
-    const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
+    const limits = { endOffset: one.seenEnd, maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES, streamsInTurn };
     while (one.fromOffset < one.seenEnd) {
       const { fromOffset } = one;
       const { purgedEndOffset } = log;

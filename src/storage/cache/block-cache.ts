@@ -31,6 +31,10 @@ export class BlockCache {
     return this.#kept.usedBytes + this.#passed.usedBytes;
   }
 
+  get keptCapacityBytes(): number {
+    return this.#kept.capacityBytes;
+  }
+
   has(key: string): boolean {
     return this.#kept.has(key) || this.#passed.has(key);
   }

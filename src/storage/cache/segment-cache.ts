@@ -1,6 +1,7 @@
 /**
- * Checked blocks and indexes of segment objects in private memory, with one request at a time for the same thing. What is being fetched is
- * charged to the fetch budget until it is in the cache, so that no number of readers can hold more than budget + cache.
+ * Checked blocks and indexes of segment objects in private memory, with one request at a time for the same thing. Stored bytes are charged
+ * to the fetch budget until their blocks are in the cache. Blocks that are being decompressed have a part of the cache's capacity. So no
+ * number of readers can hold more than budget + cache, and a request that waits for the store holds only what it asked for.
  *
  * Blocks, and the stored bytes that they are made of, lie in memory that is used again (`base/buffer-pool.ts`): who is given a block
  * releases it (`held-block.ts`). A caller's abort never ends a fetch that others share: callers stop waiting, the fetch goes on.
@@ -16,10 +17,10 @@ import { openBlock } from "../segment/open-block.ts";
 import type { IndexSource } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
 import { type BlockEntry, SegmentIndex, type StreamEntry } from "../segment/segment-index.ts";
-import { type StreamId, streamKey } from "../types.ts";
+import { type Readiness, type StreamId, streamKey } from "../types.ts";
 import { BlockCache } from "./block-cache.ts";
 import { HeldBlock } from "./held-block.ts";
-import type { MemoryBudget } from "./memory-budget.ts";
+import { MemoryBudget } from "./memory-budget.ts";
 import { SmallObjects } from "./small-objects.ts";
 
 /** Stored bytes that one ranged GET asks for at most, unless one block alone is larger. */
@@ -33,7 +34,11 @@ const TURN_BYTES = 1024 * 1024;
 /** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
+/** Of blocks that are being decompressed. */
+const OPENING_MAX_BYTES = 16 * 1024 * 1024;
 const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
+/** With so many requests under way, nothing more is read ahead. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
+const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {
   readonly jobs: Jobs;
@@ -66,6 +71,8 @@ export class SegmentCache {
   readonly #crc32c: Crc32c;
   readonly #clock: Clock;
   readonly #fetchBudget: MemoryBudget;
+  /** Its holders wait for nothing but a processor, so one may wait for it with a lease of the fetch budget. */
+  readonly #openingBudget: MemoryBudget;
   readonly #rangeBuffers: BufferPool;
   readonly #blockBuffers: BufferPool;
   readonly #blocks: BlockCache;
@@ -76,6 +83,7 @@ export class SegmentCache {
   readonly #checkpoints = new LruCache<Uint8Array>(CHECKPOINTS_CACHE_BYTES);
   readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
   readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
+  #rangeRequests = 0;
   #turnBytes = 0;
   #nextTurn: Promise<void> | undefined;
 
@@ -90,7 +98,9 @@ export class SegmentCache {
     this.#indexes = new LruCache(indexCapacity);
     const smallCapacity = Math.min(Math.floor(options.capacityBytes / 4), SMALL_OBJECTS_MAX_BYTES);
     this.#smallObjects = new SmallObjects(options.store, options.fetchBudget, smallCapacity);
-    this.#blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity, 0));
+    const openingCapacity = Math.max(Math.min(Math.floor(options.capacityBytes / 16), OPENING_MAX_BYTES), 1);
+    this.#openingBudget = new MemoryBudget(openingCapacity);
+    this.#blocks = new BlockCache(Math.max(options.capacityBytes - indexCapacity - smallCapacity - openingCapacity, 0));
     const pool = { clock: options.clock, idleMs: MEMORY_IDLE_MS, poisonReleased: options.poisonReleased ?? false };
     this.#rangeBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_RANGE_BYTES });
     this.#blockBuffers = new BufferPool({ ...pool, retainedBytes: RETAINED_BLOCK_BYTES });
@@ -102,7 +112,13 @@ export class SegmentCache {
 
   /** There is room to fetch what nobody waits for yet. */
   get canReadAhead(): boolean {
-    return this.#fetchBudget.usedBytes * 2 <= this.#fetchBudget.capacityBytes;
+    const hasMemory = this.#fetchBudget.usedBytes * 2 <= this.#fetchBudget.capacityBytes;
+    return hasMemory && this.#rangeRequests + this.#indexFlights.size < READ_AHEAD_REQUESTS;
+  }
+
+  /** Raw bytes of unread blocks that the cache can keep. A block's memory is rounded up, and other readers need room too. */
+  get readAheadBytes(): number {
+    return Math.floor((2 * this.#blocks.keptCapacityBytes) / 3);
   }
 
   peekIndex(objectKey: string): SegmentIndex | undefined {
@@ -187,10 +203,15 @@ export class SegmentCache {
     return this.isNear(index.objectKey, number) ? number + 1 : this.#startFetch(index, stream, number, throughNumber);
   }
 
+  getReadiness(objectKey: string, number: number): Readiness {
+    const key = blockKey(objectKey, number);
+    if (this.#blocks.has(key)) return "ready";
+    return this.#blockFlights.has(key) ? "coming" : "absent";
+  }
+
   /** At hand or on its way. */
   isNear(objectKey: string, number: number): boolean {
-    const key = blockKey(objectKey, number);
-    return this.#blockFlights.has(key) || this.#blocks.has(key);
+    return this.getReadiness(objectKey, number) !== "absent";
   }
 
   /** One GET for `number` and the blocks behind it up to `throughNumber`, until one that is near; returns the number after the last one. */
@@ -205,6 +226,11 @@ export class SegmentCache {
     }
     const whole = this.#smallObjects.tryRead(index, stream);
     const range = whole === undefined ? this.#fetchRange(index.objectKey, entries) : this.#shareRange(whole, entries);
+    this.#rangeRequests += 1;
+    const noteAnswer = (): void => {
+      this.#rangeRequests -= 1;
+    };
+    range.then(noteAnswer, noteAnswer);
     const opened = entries.map((entry) => this.#startFlight(index, stream, entry, range));
     void Promise.allSettled(opened).then(() =>
       range.then(
@@ -219,9 +245,7 @@ export class SegmentCache {
     const start = entries[0]?.position ?? 0;
     const last = entries.at(-1);
     const end = (last?.position ?? 0) + (last?.storedBytes ?? 0);
-    let cost = end - start;
-    for (const entry of entries) cost += entry.rawBytes;
-    const lease = await this.#fetchBudget.acquire(cost);
+    const lease = await this.#fetchBudget.acquire(end - start);
     const memory = this.#rangeBuffers.take(end - start);
     const release = (): void => {
       this.#rangeBuffers.give(memory);
@@ -241,7 +265,7 @@ export class SegmentCache {
   async #shareRange(whole: Promise<Uint8Array | undefined>, entries: readonly BlockEntry[]): Promise<FetchedRange | undefined> {
     const bytes = await whole;
     if (bytes === undefined) return undefined;
-    const lease = await this.#fetchBudget.acquire(entries.reduce((sum, { rawBytes }) => sum + rawBytes, 0));
+    const lease = await this.#fetchBudget.acquire(entries.reduce((sum, { storedBytes }) => sum + storedBytes, 0));
     return { position: 0, bytes, release: () => lease.release() };
   }
 
@@ -275,6 +299,7 @@ export class SegmentCache {
 
   /** Held once, for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
+    const lease = await this.#openingBudget.acquire(entry.rawBytes);
     while (this.#turnBytes >= TURN_BYTES) await this.#awaitNextTurn();
     this.#turnBytes += stored.length;
     const memory = this.#blockBuffers.take(entry.rawBytes);
@@ -285,6 +310,8 @@ export class SegmentCache {
       this.#blockBuffers.give(memory);
       this.#smallObjects.forget(index.objectKey);
       throw error;
+    } finally {
+      lease.release();
     }
   }
 

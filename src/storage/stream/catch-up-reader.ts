@@ -17,7 +17,7 @@ import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MemoryBudget, MemoryLease } from "../cache/memory-budget.ts";
 import type { RangeReader } from "../storage.ts";
-import type { ReadLimits, RecordsSlice, StreamId } from "../types.ts";
+import type { Readiness, ReadLimits, RecordsSlice, StreamId } from "../types.ts";
 import { GAP_BYTES } from "../wal/payload-reader.ts";
 import type { OwnPayload, PayloadPlace, Wal } from "../wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
@@ -26,6 +26,7 @@ import { DeviceReadAhead, type EarlyRead } from "./device-read-ahead.ts";
 import { type ObjectReader, releasePieces, type Selection } from "./object-reader.ts";
 import { emptySlice, PrivateSlice } from "./private-slice.ts";
 import { FIRST_WINDOW_BYTES, ReadAhead, type WindowLimits } from "./read-ahead.ts";
+import { ReadAheadRoom } from "./read-ahead-room.ts";
 import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
@@ -98,7 +99,6 @@ export interface CatchUpReaderOptions {
   readonly objects: ObjectReader;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly blockCacheBytes: number;
   readonly sliceBudget: MemoryBudget;
   readonly largeSliceBudget: MemoryBudget;
   readonly loadBudget: MemoryBudget;
@@ -129,7 +129,8 @@ export class CatchUpReader implements TailSource {
     this.#largeLoadBudget = options.largeLoadBudget;
     this.#deviceAhead = new DeviceReadAhead(options.clock);
     const usualBytes = Math.min(Math.max(Math.floor(options.sliceBudget.capacityBytes / 8), 64 * 1024), WINDOW_USUAL_BYTES);
-    this.windowLimits = { usualBytes, maxBytes: Math.max(usualBytes, Math.min(Math.floor(options.blockCacheBytes / 4), WINDOW_MAX_BYTES)) };
+    const room = new ReadAheadRoom(options.clock, options.objects.cache.readAheadBytes);
+    this.windowLimits = { usualBytes, maxBytes: WINDOW_MAX_BYTES, room };
   }
 
   close(): void {
@@ -166,6 +167,35 @@ export class CatchUpReader implements TailSource {
       return await this.#readObjects({ id: log.id, objects: this.objects, readAhead }, fromOffset, clipped, signal);
     }
     throw streamUnreadable(log.id, fromOffset, log.committedEndOffset);
+  }
+
+  /** As `Stream.announceRead`. The WAL device answers soon enough without it. */
+  announce(log: StreamLog, fromOffset: number, limits: ReadLimits, readAhead: ReadAhead): void {
+    if (!this.#needsObjects(log, fromOffset)) return;
+    const cursor = readAhead.take(fromOffset);
+    readAhead.put(fromOffset, cursor);
+    cursor.streamsInTurn = limits.streamsInTurn ?? 1;
+    cursor.noteAnnounced(Math.min(limits.maxBytes, LARGE_BATCH_BYTES));
+    this.objects.topUp(log.id, cursor, Math.min(limits.endOffset, log.committedEndOffset));
+  }
+
+  getReadiness(log: StreamLog, fromOffset: number, readAhead: ReadAhead): Readiness {
+    if (!this.#needsObjects(log, fromOffset)) return "ready";
+    const cursor = readAhead.peek(fromOffset);
+    if (cursor === undefined) return "absent";
+    if (cursor.aheadOffset > fromOffset) {
+      const readiness = this.objects.getReadiness(log.id, fromOffset);
+      return readiness === "absent" ? "failed" : readiness;
+    }
+    if (cursor.hasFailed) return "failed";
+    return cursor.isFetching ? "coming" : "absent";
+  }
+
+  #needsObjects(log: StreamLog, offset: number): boolean {
+    if (offset >= log.committedEndOffset) return false;
+    if (offset < log.tailStartOffset) return true;
+    const sequence = log.index.find(offset);
+    return !(log.index.holds(sequence) && this.wal.isOnDevice(log.index.lsn(sequence)));
   }
 
   openRanges(id: StreamId): RangeReader {
@@ -296,17 +326,24 @@ export class CatchUpReader implements TailSource {
     let lease: MemoryLease | undefined = await this.#acquire(maxBytes, signal);
     let selection: Selection | undefined;
     try {
-      if (fromOffset < cursor.aheadOffset && !objects.isNear(id, fromOffset)) readAhead.noteLoss(cursor);
-      if (limits.isScan === true && !isSequential)
-        objects.prefetch(id, cursor, limits.endOffset, FIRST_WINDOW_BYTES).catch(() => undefined);
-      const startMs = this.#clock.monotonicMs();
-      selection = await objects.select(id, fromOffset, { ...limits, maxBytes, windowBytes: cursor.windowBytes });
-      const waitedMs = this.#clock.monotonicMs() - startMs;
-      if (selection.sizeBytes === 0) {
-        lease.release();
-        return emptySlice(selection.nextOffset);
+      if (fromOffset < cursor.aheadOffset && objects.getReadiness(id, fromOffset) === "absent") cursor.noteLoss(fromOffset);
+      cursor.streamsInTurn = limits.streamsInTurn ?? 1;
+      const windowBytes = Math.max(cursor.allowedBytes, Math.min(cursor.windowBytes, maxBytes));
+      if (limits.isScan === true && !isSequential) {
+        cursor.noteAnnounced(FIRST_WINDOW_BYTES);
+        objects.topUp(id, cursor, limits.endOffset);
       }
+      const startMs = this.#clock.monotonicMs();
+      selection = await objects.select(id, fromOffset, { ...limits, maxBytes, windowBytes });
+      const waitedMs = this.#clock.monotonicMs() - startMs;
       const { firstOffset, nextOffset, sizeBytes, pieces } = selection;
+      cursor.noteRead(nextOffset, sizeBytes, waitedMs);
+      // Also after an empty read: a batch that does not fit into this answer comes with a later one.
+      readAhead.put(nextOffset, cursor);
+      if (sizeBytes === 0) {
+        lease.release();
+        return emptySlice(nextOffset);
+      }
       const isWorthHolding = heldBytes(selection) <= 2 * sizeBytes;
       if (sizeBytes > lease.bytes) {
         lease.release();
@@ -314,9 +351,10 @@ export class CatchUpReader implements TailSource {
         lease = await this.#acquire(sizeBytes, signal);
       }
       lease.shrinkTo(sizeBytes);
-      const fetchBytes = readAhead.advance(nextOffset, cursor, sizeBytes, waitedMs);
-      if (fetchBytes > 0) this.objects.prefetch(id, cursor, aheadEndOffset ?? limits.endOffset, fetchBytes).catch(() => undefined);
-      if (isSequential) this.objects.notePassed(selection);
+      if (isSequential) {
+        this.objects.topUp(id, cursor, aheadEndOffset ?? limits.endOffset);
+        this.objects.notePassed(selection);
+      }
       if (isWorthHolding) return new BlocksSlice(firstOffset, nextOffset, pieces, lease);
       const bytes = allocateUnfilled(sizeBytes);
       copySelection(selection, bytes);

@@ -5,7 +5,7 @@
  * return references synchronously. All other reads use the catch-up reader.
  */
 import { assert } from "../../base/assert.ts";
-import type { AppendInput, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
+import type { AppendInput, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
 import { BATCH_ENTRY_KIND, type Wal } from "../wal/wal.ts";
 import { type CatchUpReader, selectTail } from "./catch-up-reader.ts";
 import { emptySlice } from "./private-slice.ts";
@@ -88,6 +88,14 @@ export class LocalStream implements Stream {
 
   async read(fromOffset: number, limits: ReadLimits, signal?: AbortSignal): Promise<RecordsSlice> {
     return this.tryRead(fromOffset, limits) ?? (await this.#reader.read(this.log, fromOffset, limits, this.#readAhead, signal));
+  }
+
+  announceRead(fromOffset: number, limits: ReadLimits): void {
+    this.#reader.announce(this.log, fromOffset, limits, this.#readAhead);
+  }
+
+  getReadiness(fromOffset: number): Readiness {
+    return this.#reader.getReadiness(this.log, fromOffset, this.#readAhead);
   }
 
   async findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined> {

@@ -7,7 +7,7 @@ import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CommittedRange } from "../ports.ts";
 import { segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { SegmentIndex, StreamEntry } from "../segment/segment-index.ts";
-import { type ReadLimits, type StreamId, streamKey } from "../types.ts";
+import { type Readiness, type ReadLimits, type StreamId, streamKey } from "../types.ts";
 import { findCachedRange, prefetchPages, type RangeSource, resolveRange } from "./paged-ranges.ts";
 import type { Cursor } from "./read-ahead.ts";
 
@@ -46,8 +46,8 @@ export interface Located {
 }
 
 const RESOLVE_ATTEMPTS = 4;
-/** Objects whose indexes are asked for together. */
-const INDEXES_AHEAD = 8;
+/** The most objects whose indexes one consumer asks for together. */
+const INDEXES_AHEAD = 64;
 
 export class ObjectReader {
   readonly ranges: RangeSource;
@@ -182,11 +182,12 @@ export class ObjectReader {
     }
   }
 
-  /** The block that holds `offset` is at hand or on its way. */
-  isNear(id: StreamId, offset: number): boolean {
+  /** Of the block that holds `offset`. */
+  getReadiness(id: StreamId, offset: number): Readiness {
     const range = findCachedRange(this.ranges, id, offset);
-    const index = range === undefined ? undefined : this.cache.peekIndex(range.objectKey);
-    return range !== undefined && index !== undefined && this.cache.isNear(range.objectKey, locateIn(index, range, id, offset).blockNumber);
+    const index = range && this.cache.peekIndex(range.objectKey);
+    const blockNumber = range && index && findBlock(index, range, id, offset)?.blockNumber;
+    return range === undefined || blockNumber === undefined ? "absent" : this.cache.getReadiness(range.objectKey, blockNumber);
   }
 
   #takeBlock(id: StreamId, offset: number): FoundBlock | undefined {
@@ -199,24 +200,28 @@ export class ObjectReader {
   }
 
   /**
-   * Asks for `bytes` of blocks from `cursor.aheadOffset` on, some GETs at a time, and does not wait for them; stops when others need the
-   * room, or at the first thing that does not work. `cursor` may go on meanwhile.
+   * Asks for blocks until the window of `cursor` is full, and does not wait for them. Stops when others need the room, or at the first
+   * thing that does not work: whoever needs that block asks again, and receives the error. `cursor` may go on meanwhile.
    */
-  async prefetch(id: StreamId, cursor: Cursor, endOffset: number, bytes: number): Promise<void> {
+  topUp(id: StreamId, cursor: Cursor, endOffset: number): void {
+    if (cursor.needsTopUp) this.#fillWindow(id, cursor, endOffset).catch(() => cursor.noteFailure());
+  }
+
+  async #fillWindow(id: StreamId, cursor: Cursor, endOffset: number): Promise<void> {
+    const mayGoOn = (): boolean => cursor.aheadOffset < endOffset && cursor.missingBytes > 0 && this.cache.canReadAhead;
     cursor.isFetching = true;
     try {
-      let left = bytes;
-      while (left > 0 && cursor.aheadOffset < endOffset && this.cache.canReadAhead) {
-        const located = await this.locate(id, cursor.aheadOffset, undefined);
+      while (mayGoOn()) {
+        const offset = cursor.aheadOffset;
+        this.#askForIndexes(id, offset, endOffset, cursor.missingBytes);
+        const located = await this.locate(id, offset, undefined);
         if (located === undefined) return;
+        if (offset !== cursor.aheadOffset || !mayGoOn()) continue;
         const { index, range, blockNumber } = located;
-        this.#askForIndexes(id, range.endOffset, endOffset);
-        const end = this.cache.prefetchBlocks(index, id, blockNumber, lastWithin(located, left));
+        const end = this.cache.prefetchBlocks(index, id, blockNumber, lastWithin(located, cursor.missingBytes));
         for (let number = blockNumber; number < end; number += 1) {
           const entry = index.getBlock(number);
-          left -= entry.rawBytes;
-          cursor.aheadBytes += entry.rawBytes;
-          cursor.aheadOffset = Math.max(cursor.aheadOffset, Math.min(entry.endOffset, range.endOffset));
+          cursor.noteAsked(Math.min(entry.endOffset, range.endOffset, endOffset), entry.rawBytes);
         }
       }
     } finally {
@@ -224,19 +229,23 @@ export class ObjectReader {
     }
   }
 
-  /** A stream with few records has a small range in each of many objects. One after the other, each of them would take a round trip. */
-  #askForIndexes(id: StreamId, fromOffset: number, endOffset: number): void {
-    let offset = fromOffset;
-    for (let count = 0; count < INDEXES_AHEAD && offset < endOffset && this.cache.canReadAhead; count += 1) {
+  /**
+   * Asks for the indexes of `bytes` of ranges behind the one at `fromOffset`. A stream with few records has a small range in each of many
+   * objects. One after the other, each of them would take a round trip.
+   */
+  #askForIndexes(id: StreamId, fromOffset: number, endOffset: number, bytes: number): void {
+    let offset = findCachedRange(this.ranges, id, fromOffset)?.endOffset ?? endOffset;
+    let left = bytes;
+    for (let count = 0; count < INDEXES_AHEAD && left > 0 && offset < endOffset && this.cache.canReadAhead; count += 1) {
       const range = findCachedRange(this.ranges, id, offset);
       if (range === undefined) return;
       if (range.page !== undefined) {
         prefetchPages(this.ranges, id, offset);
         return;
       }
-      // Whoever needs it asks again, and receives the error.
       this.cache.getIndex(range.objectKey, range.storedAs ?? id, range.objectBytes).catch(() => undefined);
       offset = range.endOffset;
+      left -= range.sizeBytes;
     }
   }
 }
@@ -246,12 +255,16 @@ export function releasePieces(pieces: readonly BlockPiece[]): void {
 }
 
 function locateIn(index: SegmentIndex, range: CommittedRange, id: StreamId, offset: number): Located {
+  const located = findBlock(index, range, id, offset);
+  if (located !== undefined) return located;
   const at = Math.max(offset, range.baseOffset);
+  throw segmentDamaged(range.objectKey, "index", `it lacks ${streamKey(id)} at offset ${at}, which the metadata log says it holds`);
+}
+
+function findBlock(index: SegmentIndex, range: CommittedRange, id: StreamId, offset: number): Located | undefined {
   const entry = index.findStream(range.storedAs ?? id);
-  const blockNumber = entry === undefined ? undefined : index.findBlock(entry, at);
-  if (entry === undefined || blockNumber === undefined || index.getBlock(blockNumber).baseOffset >= range.endOffset) {
-    throw segmentDamaged(range.objectKey, "index", `it lacks ${streamKey(id)} at offset ${at}, which the metadata log says it holds`);
-  }
+  const blockNumber = entry && index.findBlock(entry, Math.max(offset, range.baseOffset));
+  if (entry === undefined || blockNumber === undefined || index.getBlock(blockNumber).baseOffset >= range.endOffset) return undefined;
   return { range, index, entry, blockNumber };
 }
 

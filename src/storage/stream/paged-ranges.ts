@@ -22,7 +22,7 @@ export function pageMissing(key: string): Trouble {
 export function findCachedRange(source: RangeSource, id: StreamId, offset: number): CommittedRange | undefined {
   let range = source.findRange(id, offset);
   while (range?.page !== undefined) {
-    const members = source.getCachedPage(id, range);
+    const members = source.getCachedPage(id, range, offset);
     if (members === undefined) return range;
     range = findMember(members, offset) ?? findCachedRange(source, id, range.endOffset);
   }

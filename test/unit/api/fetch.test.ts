@@ -336,6 +336,34 @@ describe("Fetch", () => {
     expect(rows(await fetch(api, ask(asks))).filter(([, , offsets]) => offsets.length > 0)).toHaveLength(count);
   });
 
+  test("from a connection's third fetch on, an answer has the cold partitions that are at hand, and the others are announced", async () => {
+    const api = await harness(3);
+    const { topicId } = api.metadata.topics.get("t") ?? { topicId: "" };
+    const streams = [0, 1, 2].map((partition) => api.storage.stream(topicId, partition));
+    for (const [partition, stream] of streams.entries()) {
+      await produce(api, partition);
+      Object.assign(stream, { coldBelow: 10, readiness: partition === 1 ? "ready" : "coming" });
+    }
+    const listServed = async (fields?: Fields) =>
+      rows(await fetch(api, ask([{}, { partition: 1 }, { partition: 2 }], fields))).map(([, , offsets]) => offsets.length);
+    for (let i = 0; i < 2; i++) expect(await listServed()).toEqual([1, 1, 1]);
+    expect(await listServed()).toEqual([0, 1, 0]);
+    expect(streams.map(({ announced }) => announced)).toEqual([[0], [], [0]]);
+    expect(await listServed({ minBytes: 10_000 })).toEqual([1, 1, 1]);
+  });
+
+  test("an answer takes no more cold records than their memory holds", async () => {
+    const api = await harness(3, { "catch.up.memory.bytes": String(4 << 20) });
+    const { topicId } = api.metadata.topics.get("t") ?? { topicId: "" };
+    const reads = [0, 1, 2].map((partition) => spyOn(api.storage.stream(topicId, partition), "read"));
+    for (const partition of reads.keys()) {
+      await produce(api, partition);
+      api.storage.stream(topicId, partition).coldBelow = 10;
+    }
+    await fetch(api, ask([{}, { partition: 1 }, { partition: 2 }]));
+    expect(reads.map(({ mock }) => mock.calls[0]?.[1].maxBytes)).toEqual(Array(3).fill(Math.floor((2 << 20) / 3)));
+  });
+
   test("U2: every version of Fetch gets zstd batches, also behind batches of other codecs", async () => {
     const api = await harness();
     for (const codec of [4, 1, 4]) await produce(api, 0, 1, 10, codec);

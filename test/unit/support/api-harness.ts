@@ -105,7 +105,7 @@ export class ApiHarnessOver<Held extends Storage> {
     this.storage = storage;
     this.metadata = metadata;
     this.admin = new FakeClusterAdmin(metadata);
-    const config = fakeConfig(settings);
+    const config = fakeConfig({ "catch.up.memory.bytes": String(128 << 20), ...settings });
     const { clock, logger } = this;
     const settingsOfAcls = readAuthorizerSettings(config);
     this.waiters = new FetchWaiters(clock);

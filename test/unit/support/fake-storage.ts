@@ -2,7 +2,7 @@
 
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { OpenStreamOptions, Storage, StorageState } from "../../../src/storage/storage.ts";
-import type { AppendInput, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../../../src/storage/types.ts";
+import type { AppendInput, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../../../src/storage/types.ts";
 
 export interface FakeBatch {
   readonly baseOffset: number;
@@ -55,6 +55,9 @@ export class FakeStream implements Stream {
   /** When set, `read` rejects with it. */
   readFailure: Error | undefined;
   tryReads = 0;
+  /** Offsets of the reads that were announced. */
+  readonly announced: number[] = [];
+  readiness: Readiness = "absent";
 
   constructor(id: StreamId, options: OpenStreamOptions, batches: readonly FakeBatch[]) {
     this.id = id;
@@ -82,6 +85,14 @@ export class FakeStream implements Stream {
 
   read(fromOffset: number, limits: ReadLimits): Promise<RecordsSlice> {
     return this.readFailure === undefined ? Promise.resolve(this.#slice(fromOffset, limits)) : Promise.reject(this.readFailure);
+  }
+
+  getReadiness(): Readiness {
+    return this.readiness;
+  }
+
+  announceRead(fromOffset: number): void {
+    this.announced.push(fromOffset);
   }
 
   #slice(fromOffset: number, limits: ReadLimits): RecordsSlice {

@@ -1,0 +1,89 @@
+/**
+ * A consumer of several cold partitions. An answer that waited for all of them would take as long as the slowest GET, and memory may not
+ * suffice to read ahead in each one. So an answer has the partitions whose records are at hand, and the others are announced to storage in
+ * the order of the request. What is announced is sent as soon as it has arrived, in whatever order the client lists its partitions.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import type { ConnectionView } from "../handler.ts";
+
+/** Those of four answers, which take about as long as an index and a block from the object store. */
+const ANNOUNCED_PARTITIONS = 64;
+/** A consumer that wants one record sends a second fetch before it leaves. */
+const UNANNOUNCED_FETCHES = 2;
+/** If storage has had no room for the request's first partition for so long, the answer waits for that partition. */
+const STARVING_MS = 500;
+
+/** What this needs of a `TargetRead`. */
+interface ColdRead {
+  readonly log: Pick<PartitionLog, "getReadiness" | "announceRead"> | undefined;
+  readonly target: { readonly maxBytes: number };
+  readonly fromOffset: number;
+  readonly seenEnd: number;
+}
+
+export interface ColdFetch<Read> {
+  /** In the order of the request. */
+  readonly cold: readonly Read[];
+  /** The most that one partition gets of a full answer. */
+  readonly shareBytes: number;
+  /** The answer has the bytes that the client waits for. */
+  hasEnough(): boolean;
+  /** Reads as many as fit into the answer, and removes them from `reads`. */
+  read(reads: Read[]): Promise<void>;
+}
+
+const turnsByConnection = new WeakMap<ConnectionView, ColdTurns>();
+
+/** Call it for each fetch with several cold partitions. Undefined: the consumer is new, and nothing is read ahead for it. */
+export function findColdTurns(connection: ConnectionView, clock: Clock): ColdTurns | undefined {
+  const turns = turnsByConnection.get(connection) ?? new ColdTurns(clock);
+  turnsByConnection.set(connection, turns);
+  turns.fetchCount += 1;
+  return turns.fetchCount > UNANNOUNCED_FETCHES ? turns : undefined;
+}
+
+class ColdTurns {
+  fetchCount = 0;
+  readonly #clock: Clock;
+  /** When the first partition of a request was last read or on its way. */
+  #firstServedMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#firstServedMs = clock.monotonicMs();
+  }
+
+  async read<Read extends ColdRead>(fetch: ColdFetch<Read>): Promise<void> {
+    const { cold, shareBytes, hasEnough } = fetch;
+    const unread = new Set(cold);
+    const read = async (reads: readonly Read[]): Promise<void> => {
+      const left = [...reads];
+      await fetch.read(left);
+      for (const one of new Set(reads).difference(new Set(left))) unread.delete(one);
+    };
+    await read(cold.filter(isDue));
+    for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
+      const maxBytes = Math.min(target.maxBytes, shareBytes);
+      log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInTurn: cold.length });
+    }
+    const first = cold[0]!;
+    const nowMs = this.#clock.monotonicMs();
+    const hasNoRoom = unread.has(first) && first.log?.getReadiness(first.fromOffset) === "absent";
+    if (!hasNoRoom) this.#firstServedMs = nowMs;
+    if (hasEnough() && nowMs - this.#firstServedMs < STARVING_MS) return;
+    this.#firstServedMs = nowMs;
+    // Without room to read ahead, the partitions are at least read side by side.
+    if (unread.has(first) && (hasEnough() || !hasNoRoom)) {
+      await read([first]);
+      await read([...unread].filter(isDue));
+    }
+    if (!hasEnough()) await read([...unread]);
+  }
+}
+
+/** After a failure the read is tried again at once, so that the client learns of an error. */
+function isDue({ log, fromOffset }: ColdRead): boolean {
+  const readiness = log?.getReadiness(fromOffset);
+  return readiness === "ready" || readiness === "failed";
+}
