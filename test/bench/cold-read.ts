@@ -1,10 +1,11 @@
 /**
  * How fast one consumer reads a topic from the bucket, with and without the latency of S3. Needs Go.
  *
- *   bun test/bench/cold-read.ts [--partitions 1,200] [--megabytes 3000] [--runs 3] [--set KEY=VALUE] [--executable PATH]
+ *   bun test/bench/cold-read.ts [--partitions 1,200] [--megabytes 3000] [--runs 3] [--set KEY=VALUE] [--executable PATH] [--kcat]
  *
  * The bucket is a stand-in in this process. With latency, a GET takes 25 ms (p50) and 120 ms (p99), plus its bytes at 90 MB/s.
  * Every read starts on a new broker, whose caches are empty. The objects are not merged. Several executables read the same objects.
+ * The consumer has a fetch session, which moves served partitions to the end. With --kcat it is librdkafka, which rotates them by one.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -28,6 +29,7 @@ const { values } = parseArgs({
     partitions: text("1,200"),
     megabytes: text("3000"),
     runs: text("3"),
+    kcat: { type: "boolean", default: false },
     set: { type: "string", multiple: true, default: [] },
     executable: { type: "string", multiple: true, default: [weirExecutable] },
   },
@@ -44,6 +46,14 @@ function countBytes({ headers }: SeenRequest): number {
 function drawLatencyMs(): number {
   const normal = Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random());
   return GET_P50_MS * (GET_P99_MS / GET_P50_MS) ** (normal / P99_DEVIATIONS);
+}
+
+async function readWithKcat({ bootstrap }: WeirProcess): Promise<Pick<RawResult, "bytes" | "MB/s">> {
+  const startMs = performance.now();
+  const sizes = await mustRunTool(["kcat", "-C", "-b", bootstrap, "-t", "load", "-e", "-q", "-f", "%S\n"], { timeoutMs: 600_000 });
+  const tookMs = performance.now() - startMs;
+  const bytes = sizes.split("\n").reduce((sum, size) => sum + Number(size), 0);
+  return { bytes, "MB/s": bytes / 1e3 / tookMs };
 }
 
 async function measure(partitions: number): Promise<void> {
@@ -67,7 +77,7 @@ async function measure(partitions: number): Promise<void> {
       bytes += countBytes(request);
       return hasLatency ? drawLatencyMs() + countBytes(request) / GET_BYTES_PER_MS : 0;
     };
-    const result: RawResult = JSON.parse(await load(weir, { mode: "catch-up", seconds: 0 }));
+    const result = values.kcat ? await readWithKcat(weir) : (JSON.parse(await load(weir, { mode: "catch-up", seconds: 0 })) as RawResult);
     bucket.delayMs = () => 0;
     await weir.stop();
     const gigabytes = result.bytes! / 1e9;
