@@ -1,5 +1,7 @@
 /** How the settled counts of writers begin, rise and go (`metadata/tables/settled-counts.ts`). Pure. */
 import { hasLeft } from "../metadata/broker-status.ts";
+import type { ImageDraft } from "../metadata/image-draft.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { ENDED_EPOCHS, readEndedEpochs } from "../metadata/tables/ended-epochs.ts";
 import {
@@ -11,10 +13,14 @@ import {
   type Writer,
 } from "../metadata/tables/settled-counts.ts";
 import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
-import type { DraftEditor } from "./registration.ts";
+
+interface Editor {
+  readonly draft: ImageDraft;
+  add(record: MetadataRecord): void;
+}
 
 /** Once, when the cluster reaches the format that has pages. An evacuator writes too, although it has no listeners. */
-export function beginCounts(editor: DraftEditor): void {
+export function beginCounts(editor: Editor): void {
   const { draft } = editor;
   for (const epoch of readEndedEpochs(draft)) if (epoch !== undefined) editor.add(SETTLED_COUNTS.record(epoch, new Map()));
   for (const broker of [...draft.brokers()]) {
@@ -22,14 +28,14 @@ export function beginCounts(editor: DraftEditor): void {
   }
 }
 
-export function raiseCount(editor: DraftEditor, writer: Writer, count: number): ChangeOutcome {
+export function raiseCount(editor: Editor, writer: Writer, count: number): ChangeOutcome {
   const before = getSettledCount(editor.draft, writer);
   if (before !== undefined && count > before) editor.add(settledCountRecord(editor.draft, writer, count));
   return { kind: "done" };
 }
 
 /** After the last sweep. A writer that has ended since that sweep began keeps its count, and is swept later. */
-export function forgetEpochs(editor: DraftEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
+export function forgetEpochs(editor: Editor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {
     ENDED_EPOCHS.remove(editor, epoch);
     if (epoch === undefined) continue;
