@@ -3,15 +3,13 @@ import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { CallTimeout } from "../base/waits/call-timeout.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
-import type { Storage } from "../storage/storage.ts";
+import type { MovableStorage } from "../storage/storage.ts";
 
 export interface TopicUploadsOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
-  readonly partitions: Pick<PartitionRegistry, "find">;
-  readonly storage: Pick<Storage, "flushToObjects">;
+  readonly storage: Pick<MovableStorage, "flushToObjects" | "getWaitingBytes" | "isRecovering">;
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
   readonly clock: Clock;
   readonly nodeId: number;
@@ -46,13 +44,10 @@ export class TopicUploads {
   }
 
   async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
-    const { partitions, storage, clock } = this.#options;
-    const hasTail = this.#listPartitions(topicIds).some(({ topicId, partition, committedEndOffset }) => {
-      const log = partitions.find(topicId, partition);
-      // A partition that is not open yet may have records that were recovered from the WAL.
-      return log === undefined || (typeof log !== "string" && log.logEndOffset > committedEndOffset);
-    });
-    if (!hasTail) return null;
+    const { storage, clock } = this.#options;
+    // What recovery has found is uploaded only after its partition is opened.
+    const streams = [...this.#listPartitions(topicIds)].filter((stream) => !storage.isRecovering(stream));
+    if (storage.getWaitingBytes(streams) === 0) return null;
     const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });
     const timeout = new CallTimeout(clock, withinMs, undefined, late);
     try {
@@ -67,7 +62,7 @@ export class TopicUploads {
     const { image } = this.#options.metadata;
     for (const topicId of topicIds) {
       for (let partition = 0; partition < (image.getTopicById(topicId)?.partitionCount ?? 0); partition++) {
-        yield { topicId, partition, ...image.getPartition(topicId, partition)! };
+        yield { topicId, partition, ownerNodeId: image.getPartition(topicId, partition)!.ownerNodeId };
       }
     }
   }

@@ -18,7 +18,7 @@ export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
 /** In the answer, with the value "false": the fork has not taken over the settings of its source, because the client may not describe them. */
 export const FORK_INHERITED = "weir.fork.inherited";
 
-/** The deleted topic that the new one is made of, or a topic whose retention was shortened. The answer has `FORK_AT`. */
+/** The deleted topic that the new one is made of, or a topic whose retention was shortened. */
 export const UNDELETE_SOURCE = "weir.undelete.source";
 
 /** Chooses among several of that name. Default: the newest. */

@@ -111,8 +111,9 @@ export function describeFork(
   { endOffsets, isUncleaned, hiddenSource }: TopicFork,
   created: TopicView | undefined,
 ): ReadonlyMap<string, string> {
+  // The offsets of a deleted topic's many partitions may not fit into a string of the protocol.
+  if (hiddenSource !== undefined) return new Map(hiddenSource === "kept" ? [[UNDELETE_PAST_RETENTION, "true"]] : []);
   const settings = new Map([[FORK_AT, endOffsets.join(",")]]);
-  if (hiddenSource === "kept") settings.set(UNDELETE_PAST_RETENTION, "true");
   if (isUncleaned !== true || created === undefined) return settings;
   const firstOffsets = endOffsets.map((endOffset, partition) => {
     const view = image.getPartition(created.topicId, partition);

@@ -12,18 +12,22 @@ export async function listDeleted(client: KafkaClient): Promise<DeletedTopics> {
   return (await askBroker(await client.any(), DELETED_TOPICS_CALL, null, "the deleted topics cannot be listed")) ?? UNSUPPORTED;
 }
 
-/** What is not given does not matter. */
 export interface DeletedChoice {
-  readonly name?: string | undefined;
-  readonly topicId?: string | undefined;
+  readonly name: string;
+  /** undefined: all of that name. */
+  readonly topicId: string | undefined;
 }
 
 /** The newest first, and never empty. */
 export async function findDeleted(client: KafkaClient, { name, topicId }: DeletedChoice): Promise<readonly DeletedTopic[]> {
   const { topics, obstacle } = await listDeleted(client);
-  const found = topics.filter((topic) => (name ?? topic.name) === topic.name && (topicId ?? topic.topicId) === topic.topicId);
+  const found = topics.filter((topic) => topic.name === name && (topicId ?? topic.topicId) === topic.topicId);
   if (found.length > 0) return found;
-  const what = [name, topicId === undefined ? undefined : `with id ${topicId}`].filter((part) => part !== undefined).join(" ");
+  // The list leaves out the names that this user may not describe.
+  await client.topics([name]).catch((error: unknown) => {
+    if (!(error instanceof Trouble) || error.code === "topic-authorization-failed") throw error;
+  });
+  const what = topicId === undefined ? name : `${name} with id ${topicId}`;
   const remedy = obstacle?.replace(/\.$/, "") ?? "`weir topic list --deleted` shows what can be undeleted";
   throw new Trouble({ code: "unknown-topic-or-partition", message: `there is no deleted topic ${what}`, remedy, retryable: false });
 }

@@ -223,6 +223,16 @@ test("a deleted topic stays after an undeletion whose retention deletes the reco
     expect((await listDeleted(broker)).topics).toEqual([]);
   }));
 
+test("a topic comes back that has more partitions than one request may create", () =>
+  AgingBroker.run([], async ({ connection, running }) => {
+    await createTopicRaw(connection, "wide", { partitions: 10_000 });
+    const { topicId } = running.metadata.image.getTopic("wide")!;
+    await running.metadata.createPartitions([{ topicId, totalCount: 17_000 }], MINUTE_MS);
+    await deleteTopicRaw(connection, "wide");
+    const answer = await createTopicRaw(connection, "wide", { partitions: -1, configs: { "weir.undelete.source": "wide" } });
+    expect(answer).toMatchObject({ errorCode: 0, numPartitions: 17_000 });
+  }));
+
 test("the setting turns it off, also for what is kept already", () =>
   AgingBroker.run([], async (broker) => {
     for (const topic of ["before", "after"]) {

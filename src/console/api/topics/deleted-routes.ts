@@ -1,6 +1,8 @@
 /** The routes that list, undelete and purge deleted topics. */
 import { createRoute } from "@hono/zod-openapi";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../../client/admin/deleted-topics.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import type { DeletedTopic } from "../../../protocol/deleted-topics.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
@@ -9,6 +11,10 @@ import { change, NAME_FIELDS } from "./topic-problems.ts";
 import { CreatedTopic, DeletedTopicList, DeletedTopicPath, Undeletion } from "./topic-schemas.ts";
 
 const tags = ["Topics"];
+
+async function findOne(kafka: KafkaClient, { topic, id }: { readonly topic: string; readonly id: string }): Promise<DeletedTopic> {
+  return (await kafka.retrying(() => findDeleted(kafka, { name: topic, topicId: id })))[0]!;
+}
 
 export function addDeletedRoutes(api: ApiRouter): void {
   api.openapi(
@@ -40,7 +46,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "post",
-      path: "/deleted-topics/{id}/undelete",
+      path: "/deleted-topics/{topic}/{id}/undelete",
       operationId: "undeleteTopic",
       summary: "Bring a deleted topic back, or the records from before a shorter retention",
       description: "The topic has a new id. Records that were not uploaded at the deletion are lost, and so are the offsets of groups.",
@@ -50,7 +56,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const { kafka } = context.var;
-      const source = (await kafka.retrying(() => findDeleted(kafka, { topicId: context.req.valid("param").id })))[0]!;
+      const source = await findOne(kafka, context.req.valid("param"));
       const { name = source.name, settings = {} } = context.req.valid("json");
       const { topicId, warning = null } = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, () =>
         undeleteTopic(kafka, source, { name, settings: Object.entries(settings) }),
@@ -62,7 +68,7 @@ export function addDeletedRoutes(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "delete",
-      path: "/deleted-topics/{id}",
+      path: "/deleted-topics/{topic}/{id}",
       operationId: "purgeDeletedTopic",
       summary: "Remove a deleted topic for good",
       tags,
@@ -71,8 +77,8 @@ export function addDeletedRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const { kafka } = context.var;
-      const [found] = await kafka.retrying(() => findDeleted(kafka, { topicId: context.req.valid("param").id }));
-      await change(context.var, {}, () => purgeDeleted(kafka, found!));
+      const found = await findOne(kafka, context.req.valid("param"));
+      await change(context.var, {}, () => purgeDeleted(kafka, found));
       return context.body(null, 204);
     },
   );

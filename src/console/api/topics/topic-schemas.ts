@@ -192,7 +192,7 @@ export const DeletionQuery = z.object({
     .openapi({ description: "Keep nothing, and remove the deleted topics of this name too." }),
 });
 
-export const DeletedTopicPath = z.object({
+export const DeletedTopicPath = TopicPath.extend({
   id: z
     .string()
     .regex(/^[\w-]{22}$/, "an id has 22 of the characters a-z, A-Z, 0-9, '_' and '-'")

@@ -34,6 +34,8 @@ import { reportDone } from "./notices.tsx";
 const PATH = "/deleted-topics";
 const REFRESH_MS = 5000;
 
+const pathOf = ({ name, id }: DeletedTopicRow): string => `${PATH}/${encodeURIComponent(name)}/${id}`;
+
 /** How long a deletion can be undone. Undefined: that is not known yet. */
 export function useUndeleteMs(): number | undefined {
   return useApi<DeletedTopicList>(PATH, { query: { limit: 1 } }).data?.undeleteMs;
@@ -53,7 +55,7 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
   const undelete = () =>
     errors.submit(["name"], async () => {
       const body: Undeletion = { name: name.trim(), settings: keepsAll ? { "retention.ms": "-1", "retention.bytes": "-1" } : {} };
-      const created = await api<CreatedTopic>(`${PATH}/${row.id}/undelete`, { body });
+      const created = await api<CreatedTopic>(`${pathOf(row)}/undelete`, { body });
       reportDone(`Undeleted ${row.name} as ${created.name}`, created);
       navigate(topicUrl(created.name));
     });
@@ -71,7 +73,7 @@ function UndeleteDialog({ row, onClose }: DialogProps) {
 
 function PurgeDialog({ row, onClose, onDone }: DialogProps & { onDone: () => void }) {
   const purge = async () => {
-    await api(`${PATH}/${row.id}`, { method: "DELETE" });
+    await api(pathOf(row), { method: "DELETE" });
     toast(`Purged ${row.name}`);
     onDone();
   };

@@ -20,7 +20,7 @@ const FIELDS: Readonly<Record<string, object>> = {
   removeQuota: { entity: { user: "secret-user" } },
 };
 /** Fields with numbers that count nothing: times, and node ids. */
-const NO_TOTALS = /^(?:atMs|stepMs|timesMs)$/;
+const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs)$/;
 
 const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
 let broker: SecuredBroker;

@@ -266,12 +266,12 @@ check("only those who may read a deleted topic's name can see and undelete it, a
   const topics = [{ topic: "shop-loot", configEntries: [{ name: "weir.undelete.source", value: "mistake" }] }];
   await expect(admin.createTopics({ topics })).rejects.toMatchObject({ errors: [{ type: "TOPIC_AUTHORIZATION_FAILED" }] });
   await admin.disconnect();
-  expect((await call(`POST /deleted-topics/${own!.id}/undelete`, { name: "foreign" }, "shop")).status).toBe(403);
+  expect((await call(`POST /deleted-topics/shop-carts/${own!.id}/undelete`, { name: "foreign" }, "shop")).status).toBe(403);
   await run("acl add --allow-principal User:shop --operation Describe --topic mistake");
   while ((await listDeleted("shop")).length < 2) await Bun.sleep(10);
-  expect((await call(`DELETE /deleted-topics/${secret!.id}`, undefined, "shop")).status).toBe(403);
+  expect((await call(`DELETE /deleted-topics/mistake/${secret!.id}`, undefined, "shop")).status).toBe(403);
   expect((await call("DELETE /topics/mistake?purge=true", undefined, "shop")).status).toBe(403);
-  await must(`POST /deleted-topics/${own!.id}/undelete`, { name: "shop-back" }, "shop");
+  await must(`POST /deleted-topics/shop-carts/${own!.id}/undelete`, { name: "shop-back" }, "shop");
   await must("DELETE /topics/shop-back?purge=true", undefined, "shop");
   expect(await run(`topic delete mistake --purge --id ${secret!.id}`)).toBe("purged topic mistake\n");
   expect((await listDeleted()).filter(({ name }) => /^(shop-|mistake)/.test(name))).toEqual([]);
