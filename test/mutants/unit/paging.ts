@@ -46,4 +46,12 @@ export const PAGING_RULES: readonly Mutant[] = [
     replace: "",
     tests: BROKER,
   },
+  {
+    name: "page-compaction-empty-batch",
+    harm: "each run of log compaction pages in and rewrites a clean range that ends with an empty batch",
+    file: "src/storage/compaction/rewriter.ts",
+    find: " && Buffer.compare(rules.empty(old).bytes, old) !== 0;",
+    replace: ";",
+    tests: ["test/unit/maintenance/paging/paged-compaction.test.ts"],
+  },
 ];

@@ -76,7 +76,7 @@ test("paging out reads no index of an object that the process has surveyed or wr
   }));
 
 test("P3: an object with records of a deleted source stays in the image until it is rewritten", () =>
-  runPaged(NO_MERGING, async (broker) => {
+  runPaged([...NO_MERGING, "deleted.topic.retention.ms=0"], async (broker) => {
     await broker.createTopic("log");
     await fill(broker, "log", labelsOf("log", 0, 4));
     for (const label of labelsOf("log", 4, 6)) await broker.produce("log", { values: [broker.makeValue(label, 2 * VALUE_BYTES)] });
