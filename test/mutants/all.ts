@@ -8,6 +8,7 @@ import { COMPACTION_MUTANTS } from "./sim/compaction.ts";
 import { CONSUMER_MUTANTS } from "./sim/consumers.ts";
 import { FITNESS_MUTANTS } from "./sim/fitness.ts";
 import { MACHINE_MUTANTS } from "./sim/machines.ts";
+import { PAGE_MUTANTS } from "./sim/pages.ts";
 import { QUEUE_MUTANTS } from "./sim/queues.ts";
 import { RECOVERY_MUTANTS } from "./sim/recovery.ts";
 import { RELAY_MUTANTS } from "./sim/relays.ts";
@@ -51,6 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RELAY_MUTANTS,
   ...QUEUE_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...PAGE_MUTANTS,
 ];
 
 export const UNIT_MUTANTS = MUTANTS.filter(({ tests }) => tests !== undefined);

@@ -231,8 +231,9 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
   };
 }
 
-export function getReplacedRetentionMs({ garbageGraceMs }: Sizes): number {
-  return 2 * garbageGraceMs;
+export function getReplacedRetentionMs({ garbageGraceMs, pageWidth }: Sizes): number {
+  // Two passes of the collector go by until it deletes a member of a page that it has just written.
+  return (pageWidth === undefined ? 2 : 4) * garbageGraceMs;
 }
 
 /** `settings`: of this broker alone. */
