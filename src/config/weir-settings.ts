@@ -213,7 +213,7 @@ export const WEIR_SETTINGS = [
     "upload.size.bytes",
     "size",
     null,
-    "A segment object is cut at this payload. Default: a thirty-second of the memory limit, 8 MiB to 64 MiB. With `cluster.brokers=many` and no value here, objects are also cut from 16 MiB on, at most once a second, which shortens a takeover.",
+    "A segment object is cut at this payload. Default: a thirty-second of the memory limit, 8 MiB to 64 MiB. With `cluster.brokers=many` and no value here, objects are also cut from 16 MiB on, at most once a second, which shortens a takeover. With no value here, a cut also waits if partitions then reach an eighth of this size, which is not merged again. See docs/cost.md.",
     {
       min: 64 * 1024,
       max: 1024 * MEBIBYTE,

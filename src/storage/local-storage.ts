@@ -70,7 +70,7 @@ export interface LocalStorageOptions {
   readonly keepsTailShort?: boolean;
   /** Within it a cut waits beyond that size, until its ranges are large. Default: it never waits. */
   readonly cutRoom?: CutRoom | undefined;
-  /** Somebody waits for every upload, so none is divided for its large ranges. Default false. */
+  /** Somebody waits for every upload, so one is divided only if that is faster. Default false. */
   readonly isUrgent?: boolean;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;

@@ -6,7 +6,7 @@
  * and is created once. Its memory is freed when all attempts to write it have settled. While there is nothing to upload, no timer runs, so
  * an idle broker stays idle.
  *
- * A cut gives each large range an object of its own, unless somebody waits for it. These objects are committed together, in one slot of the
+ * A cut gives each large range an object of its own, unless that would delay somebody who waits. These objects are committed together, in one slot of the
  * metadata log.
  *
  * Invariant: `walCommitted` of a commit covers only appends that are in this commit or in one that was answered, or whose stream was
@@ -124,6 +124,8 @@ const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_
 const GROUP_SHARE = 8;
 /** The objects of a divided cut are small. Twice as many are sent at once, because each waits for the store's latency. */
 const DIVIDED_WEIGHT = 1 / 2;
+/** S3 takes 0.2 s for so much in one request. If somebody waits for twice as much, several requests are faster in spite of a second slot. */
+const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
 export class Uploader {
   readonly #options: UploaderOptions;
@@ -285,13 +287,15 @@ export class Uploader {
     if (partial === undefined) this.#lastCutLsn = walCut.lsn;
     this.#lastCutMs = options.clock.monotonicMs();
     this.#cutCount += 1;
-    const isDivided = !isForced && options.isUrgent !== true;
+    const isUrgent = isForced || options.isUrgent === true;
+    const isDivided = !isUrgent || totalBytes >= 2 * URGENT_PIECE_BYTES;
+    const pieceBytes = isUrgent ? Math.min(URGENT_PIECE_BYTES, options.uploadSizeBytes) : this.#findPieceBytes(totalBytes);
     const plans = isDivided
-      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), this.#findPieceBytes(totalBytes))
+      ? planDividedParts(runs, options.uploadSizeBytes, findLargeBytes(options.uploadSizeBytes), pieceBytes)
       : planParts(runs, totalBytes, options.uploadSizeBytes);
     const advances = partial === undefined && options.canAdvance();
     // Only a part that is committed alone moves the WAL's position at once. That takes one more slot, which a small cut saves.
-    const isSmall = totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
+    const isSmall = !isUrgent && totalBytes < options.uploadSizeBytes && this.#wal.usedBlocks * 8 <= this.#wal.capacityBlocks;
     const groupedCount = isDivided ? plans.length - (isSmall ? 0 : 1) : 0;
     this.#isPositionOwed = advances && plans.length > 1 && groupedCount === plans.length;
     if (this.#isPositionOwed) this.#startTimer();

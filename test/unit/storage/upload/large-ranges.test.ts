@@ -83,7 +83,7 @@ test("only the commits that failed are sent again", async () => {
   expect(listObjects().slice(0, 3)).toEqual([[0], [1], [2]]);
 });
 
-test("uploads that somebody waits for are not divided", async () => {
+test("small uploads that somebody waits for are not divided", async () => {
   const flushed = await open();
   await flushed.append(8, 8, 1);
   await drive(flushed.clock, flushed.storage.flushToObjects());
@@ -117,4 +117,22 @@ test("while memory is scarce, small ranges share smaller objects, each with neig
   await settleTurns(clock, 200);
   const all = Array.from({ length: 12 }, (_, partition) => partition);
   expect(listObjects()).toEqual([all, all, all, all.slice(0, 6), all.slice(6)]);
+});
+
+test("a long tail that somebody waits for is sent as several objects at once, and a hand-over follows the last commit", async () => {
+  const ids = [0, 1, 2].map((partition) => ({ topicId: TOPIC_A, partition }));
+  const storage = { uploadSizeBytes: 64 << 20, segmentZstdLevel: 0 };
+  const world = await openWorld({ streams: ids, deviceBlocks: 32_768, ringBlocks: 1_024, wal: { maxCommitBytes: 1 << 20 }, storage });
+  const streams = ids.map((id) => openStream(world, id));
+  for (let batch = 0; batch < 132; batch++) {
+    const stream = streams[batch % 3]!;
+    expect(tryAppendBatch(world, stream, makeBatch(stream.nextOffset, 1, 1, 256 * 1_024))).toBe(true);
+    await settleTurns(world.clock, 3);
+  }
+  const { metadata } = world;
+  const committedBefore: number[] = [];
+  const onCommitting = (): void => void committedBefore.push(metadata.commits.length);
+  await drive(world.clock, world.storage.flushStreams(ids, onCommitting, new AbortController().signal));
+  expect(metadata.commits.map(({ ranges }) => ranges.length)).toEqual([1, 1, 1]);
+  expect([committedBefore, metadata.slotCount, world.storage.isAllCommitted(ids)]).toEqual([[2], 2, true]);
 });
