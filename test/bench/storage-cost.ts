@@ -95,7 +95,7 @@ function describe(hour: number, broker: SimulatedBroker, before: Used, store: Sp
   let referencedBytes = 0;
   const uncleaned = countUncleanedReferences(metadata.image);
   for (const { references, object } of metadata.image.parts.objects.values())
-    if (references > (uncleaned.get(object.number) ?? 0)) referencedBytes += object.sizeBytes;
+    if (references > (uncleaned.get(object.number) ?? 0)) referencedBytes += object.sizeBytes + (object.page?.storedBytes ?? 0);
   const [topic] = metadata.image.parts.topicsById.values();
   const rangeCounts = topic!.partitions.map(({ ranges }) => ranges.count);
   return [
