@@ -361,8 +361,8 @@ class Simulation {
     }
     if (this.#hosts !== undefined && (this.#options.crashesAreFindings ?? true)) await this.#awaitSweeps(this.#hosts, sleep);
     // Elsewhere the second sweep is an hour away, and the last restart repeats the first.
-    const lateKeys = this.#hosts?.lateKeys ?? (this.#scenario.pages === undefined ? [] : this.#objects.zombieKeys);
-    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...lateKeys]));
+    const zombieKeys = (this.#hosts ?? this.#scenario.pages) === undefined ? [] : this.#objects.zombieKeys;
+    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...zombieKeys, ...(this.#hosts?.lateKeys ?? [])]));
     await this.#nodes?.audit();
     const cluster = this.#cluster;
     const logs = [...this.#history.logs.values()].filter((log) => TOPICS.includes(log.topic));

@@ -8,9 +8,9 @@
  *   leaked-object          a committed object is still in the bucket, and neither in the image nor in a page
  */
 import type { ClusterImage } from "../../../src/metadata/image.ts";
-import { DATA_PREFIX, writerEpochOf } from "../../../src/metadata/log/keys.ts";
+import { DATA_PREFIX, parseWriterKey, writerEpochOf } from "../../../src/metadata/log/keys.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
-import { hasEnded } from "../../../src/metadata/tables/ended-epochs.ts";
+import { toWalPart } from "../../../src/storage/upload/object-keys.ts";
 import type { BucketWatcher, Slot, WatchedBucket } from "../world/watched-bucket.ts";
 import { describeLog, PageTree } from "./page-tree.ts";
 
@@ -40,7 +40,7 @@ export class ObjectWatch implements BucketWatcher {
   readonly stored = new Set<string>();
   /** A PUT has arrived after the DELETE. In production they are minutes apart, and here seconds. No sweep looks at a settled key. */
   readonly revivedKeys = new Set<string>();
-  /** They were created after the end of their writer's epoch, and may have outlasted both sweeps. */
+  /** They were created after the end of their writer, and may have outlasted both sweeps. */
   readonly zombieKeys = new Set<string>();
   readonly #options: ObjectWatchOptions;
   /** The log has known these, and nobody has deleted them. */
@@ -54,13 +54,12 @@ export class ObjectWatch implements BucketWatcher {
   }
 
   onCreated(key: string, bytes: Uint8Array): void {
-    const epoch = writerEpochOf(key);
     const { image } = this.#options.bucket;
-    if (epoch === undefined) return;
+    if (writerEpochOf(key) === undefined) return;
     this.stored.add(key);
     this.pages.add(key, bytes);
     if (this.#deleted.has(key)) this.revivedKeys.add(key);
-    if (image !== undefined && hasEnded(epoch, image)) this.zombieKeys.add(key);
+    if (image !== undefined && !hasRunningWriter(key, image)) this.zombieKeys.add(key);
   }
 
   onDelete(keys: readonly string[]): void {
@@ -141,4 +140,12 @@ export class ObjectWatch implements BucketWatcher {
       }
     }
   }
+}
+
+/** Brokers that register in one slot share their epoch. */
+function hasRunningWriter(key: string, image: ClusterImage): boolean {
+  const writer = parseWriterKey(key);
+  return image
+    .brokers()
+    .some(({ brokerEpoch, walId, isFenced }) => !isFenced && brokerEpoch === writer?.brokerEpoch && toWalPart(walId) === writer.walPart);
 }

@@ -18,7 +18,8 @@ const SHORT_TIMES_MS = {
   "log.cleaner.backoff.ms": 3_000,
   "sweep.interval.ms": 5_000,
   "deleted.topic.retention.ms": UNDELETE_MS,
-  "deleted.records.removal.ms": 55_000,
+  // It leaves the whole time for undeletion.
+  "deleted.records.removal.ms": 65_000,
 };
 const SLOWNESS = 4;
 

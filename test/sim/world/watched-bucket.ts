@@ -30,17 +30,14 @@ export class WatchedBucket extends MemoryStore {
 
   override async createOnce(key: string, bytes: Uint8Array): Promise<PutResult> {
     const result = await super.createOnce(key, bytes);
-    if (result.outcome !== "created") return result;
-    this.#tellCreated(key, bytes);
-    this.#follow(key, bytes);
+    if (result.outcome === "created") this.#noteWrite(key, bytes, true);
     return result;
   }
 
   override async put(key: string, bytes: Uint8Array): Promise<void> {
     await super.put(key, bytes);
-    if (key.includes(PARCEL_FOLDER)) this.#tellCreated(key, bytes);
-    // A test may make the bucket ignore conditions.
-    this.#follow(key, bytes);
+    // It may be a slot, where a test makes the bucket ignore conditions.
+    this.#noteWrite(key, bytes, key.includes(PARCEL_FOLDER));
   }
 
   override delete(keys: readonly string[]): Promise<readonly KeptObject[]> {
@@ -48,8 +45,14 @@ export class WatchedBucket extends MemoryStore {
     return super.delete(keys);
   }
 
-  #tellCreated(key: string, bytes: Uint8Array): void {
-    for (const watcher of this.watchers) watcher.onCreated?.(inFolder(key), bytes);
+  #noteWrite(key: string, bytes: Uint8Array, isCreated: boolean): void {
+    try {
+      if (isCreated) for (const watcher of this.watchers) watcher.onCreated?.(inFolder(key), bytes);
+      this.#follow(key, bytes);
+    } catch (error) {
+      // An unhandled rejection fails the run. The writer would take the error for a fault of the bucket.
+      void Promise.reject(error);
+    }
   }
 
   #follow(key: string, bytes: Uint8Array): void {
