@@ -15,7 +15,7 @@ const ENTRY_LENGTH = 3;
 class Leaf {
   readonly owner: number;
   /** Flat, in the order of insertion. An object for each entry would double the memory. */
-  readonly entries: unknown[];
+  entries: unknown[];
 
   constructor(owner: number, entries: unknown[]) {
     this.owner = owner;
@@ -102,6 +102,8 @@ export class CowMap<V> {
 
 export class CowMapEdit<V> {
   readonly #number = ++editCount;
+  /** Leaves that have grown in place, and so have unused room. */
+  readonly #grown = new Set<Leaf>();
   #root: Branch;
   #size: number;
 
@@ -136,6 +138,7 @@ export class CowMapEdit<V> {
 
   /** The next version. The edit must not be used afterwards. */
   done(): CowMap<V> {
+    for (const leaf of this.#grown) leaf.entries = leaf.entries.slice();
     return new CowMap(this.#root, this.#size);
   }
 
@@ -154,10 +157,15 @@ export class CowMapEdit<V> {
       return leaf;
     }
     this.#size++;
-    // Unlike `push`, `concat` leaves no unused room.
-    const entries = (node?.entries ?? []).concat([hash, key, value]);
-    const isFull = entries.length > MAX_LEAF_ENTRIES * ENTRY_LENGTH && shift < HASH_BITS;
-    return isFull ? this.#split(entries, shift) : new Leaf(this.#number, entries);
+    if (node === undefined) return new Leaf(this.#number, [hash, key, value]);
+    if (node.entries.length >= MAX_LEAF_ENTRIES * ENTRY_LENGTH && shift < HASH_BITS) {
+      this.#grown.delete(node);
+      return this.#split(node.entries.concat([hash, key, value]), shift);
+    }
+    if (node.owner !== this.#number) return new Leaf(this.#number, node.entries.concat([hash, key, value]));
+    node.entries.push(hash, key, value);
+    this.#grown.add(node);
+    return node;
   }
 
   #split(entries: readonly unknown[], shift: number): Branch {

@@ -5,6 +5,7 @@
 import type { Change } from "../../../src/controller/changes.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { hashMembers, toReplacedMember } from "../../../src/metadata/pages/page-members.ts";
+import { isSettled } from "../../../src/metadata/tables/settled-counts.ts";
 import { pageKey } from "../../../src/storage/upload/object-keys.ts";
 
 export const REPLACED_PER_PAGE = 1_000;
@@ -32,7 +33,7 @@ export class ModelCollector {
     const garbage = [...image.garbage.values()].filter(({ object }) => object.page === undefined);
     const dead = garbage.filter(({ replacedAtMs }) => replacedAtMs === undefined);
     if (dead.length > 0) this.#steps.push({ kind: "remove-objects", objectKeys: dead.map(({ object }) => object.key) });
-    const replaced = garbage.filter(({ replacedAtMs }) => replacedAtMs !== undefined);
+    const replaced = garbage.filter(({ object, replacedAtMs }) => replacedAtMs !== undefined && isSettled(image, object.key));
     if (replaced.length < REPLACED_PER_PAGE) return;
     const members = replaced.slice(0, REPLACED_PER_PAGE).map(toReplacedMember);
     const memberKeys = members.map(({ object }) => object.key);
