@@ -3,6 +3,7 @@
  * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
  * under that epoch. A gap has no other trace in the bucket.
  */
+import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";
 import type { StoredBatch } from "./batch/batch-layout.ts";
 import { MAX_EMPTY_OFFSETS, NO_TIMESTAMP } from "./batch/empty-batch.ts";
@@ -16,9 +17,10 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
   return recordCount === 0 && producerId < 0 && lastOffset - baseOffset + 1 === MAX_EMPTY_OFFSETS;
 }
 
-/** The range holds nothing but a gap, or half of one. */
-export function isGapRange({ baseOffset, endOffset, maxTimestampMs }: Omit<CommittedRange, "objectKey">): boolean {
-  return maxTimestampMs === NO_TIMESTAMP && (endOffset - baseOffset) % MAX_EMPTY_OFFSETS === 0;
+/** The range holds nothing but a gap, or half of one. An upload gives it a time, like all batches without one, so its size tells too. */
+export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }: Omit<CommittedRange, "objectKey">): boolean {
+  const batchCount = (endOffset - baseOffset) / MAX_EMPTY_OFFSETS;
+  return Number.isInteger(batchCount) && (maxTimestampMs === NO_TIMESTAMP || sizeBytes === batchCount * BATCH_HEADER_BYTES);
 }
 
 /** The end of the newest gap that the leader epochs show, or 0. */

@@ -40,10 +40,10 @@ describe("the retained start", () => {
     expect(at(5_000, 7_001, 15)).toBe(20);
   });
 
-  test("the gap of a lost WAL stays until the records behind it expire", () => {
-    const [before, gap, behind] = rangesOf(1_000, -1, 9_000);
+  test.each([-1, 2_000])("the gap of a lost WAL, with the time %d, stays until the records behind it expire", (uploadedMs) => {
+    const [before, gap, behind] = rangesOf(1_000, uploadedMs, 9_000);
     const gapEnd = 10 + 2 ** 32;
-    const ranges = [before!, { ...gap!, endOffset: gapEnd }, { ...behind!, baseOffset: gapEnd, endOffset: gapEnd + 10 }];
+    const ranges = [before!, { ...gap!, endOffset: gapEnd, sizeBytes: 2 * 61 }, { ...behind!, baseOffset: gapEnd, endOffset: gapEnd + 10 }];
     const at = (nowMs: number) => findRetainedStart(ranges, 0, { ...NO_LIMIT, retentionMs: 5_000 }, nowMs);
     expect([at(8_000), at(15_000)]).toEqual([10, gapEnd + 10]);
   });
