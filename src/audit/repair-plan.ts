@@ -116,7 +116,9 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
     }
     const baseOffset = object.page === undefined ? (found[at - 1]?.endOffset ?? users[0]!.range.baseOffset) : range.baseOffset;
     const { nodeId, walId } = users[0]!.range.object;
-    return { ...range, baseOffset, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
+    // Records without a timestamp age from their upload, whose time is lost with the page.
+    const maxTimestampMs = range.maxTimestampMs < 0 ? users[0]!.range.maxTimestampMs : range.maxTimestampMs;
+    return { ...range, baseOffset, maxTimestampMs, object: { ...object, nodeId, walId, number: numbers.takeFree(from, to, object.key) } };
   });
 }
 

@@ -32,12 +32,13 @@ export class PagedWorld {
     return { world, lower, top: await world.pageOut(0, 60) };
   }
 
-  async append(topicId: string, count: number): Promise<void> {
+  async append(topicId: string, count: number, hasTimestamps = true): Promise<void> {
     const { base, keys } = this;
     for (let done = 0; done < count; done++) {
       const { committedEndOffset: baseOffset, term } = base.broker.image.getPartitionState(topicId, 0)!;
       const [key, endOffset] = [base.broker.makeObjectKey(), baseOffset + 10];
-      const blocks = [finishBlock([{ baseOffset, lastOffset: endOffset - 1, maxTimestampMs: baseOffset, length: 100 }], term, true)];
+      const maxTimestampMs = hasTimestamps ? baseOffset : -1;
+      const blocks = [finishBlock([{ baseOffset, lastOffset: endOffset - 1, maxTimestampMs, length: 100 }], term, true)];
       const bytes = writeSegment(
         [{ stream: { topicId, partition: 0 }, blocks, checkpoint: { bytes: new Uint8Array(4), endOffset } }],
         crc32c,

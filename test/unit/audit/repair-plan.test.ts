@@ -73,6 +73,19 @@ test("a fork's page with objects of its source and of its own is rebuilt", async
   expect(await locate(world, forkId)).toEqual(before);
 });
 
+test("records without a timestamp get the time of their page, so that retention does not delete them at once", async () => {
+  const { world } = await PagedWorld.open();
+  const { base } = world;
+  await world.append(base.topicId, 3, false);
+  const page = await world.pageOut(90, 110);
+  const findTime = (): number => base.broker.image.getPartitionState(base.topicId, 0)!.ranges.find(90)!.maxTimestampMs;
+  const uploadedMs = findTime();
+  expect(uploadedMs).toBeGreaterThan(0);
+  await base.store.delete([page]);
+  expect(await apply(world, await plan(world))).toEqual([]);
+  expect(findTime()).toBe(uploadedMs);
+});
+
 test("a lost page within a lost page loses no offsets", async () => {
   const { world, lower, top } = await PagedWorld.open();
   const before = await locate(world);
