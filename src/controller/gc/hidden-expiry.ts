@@ -1,6 +1,7 @@
 /**
  * Removes the hidden forks whose time has passed, and those above the limits. Their objects become garbage then, unless topics share them.
- * The clock decides only how long a deletion can be undone.
+ * The clock decides only how long a deletion can be undone. A broker whose clock is ahead stamps a time in the future, so a fork also ends
+ * when this process has known it for the whole time.
  */
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -47,6 +48,8 @@ export function listSurplus(topics: readonly HiddenTopic[]): readonly HiddenTopi
 export class HiddenExpiry {
   readonly #deps: HiddenExpiryDependencies;
   readonly #tasks: PeriodicTasks;
+  /** By topic id: the monotonic time of the first pass that met the fork. */
+  #firstSeenMs = new Map<string, number>();
 
   constructor(dependencies: HiddenExpiryDependencies) {
     this.#deps = dependencies;
@@ -76,10 +79,12 @@ export class HiddenExpiry {
 
   async #pass(undeleteMs: number): Promise<void> {
     const { log, clock, logger, isReigning } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    this.#firstSeenMs = new Map(Array.from(log.image.hiddenTopics(), ({ topicId }) => [topicId, this.#firstSeenMs.get(topicId) ?? nowMs]));
     if (!isReigning()) return;
     const sinceMs = undeleteMs === 0 ? Number.POSITIVE_INFINITY : clock.earliestWallMs() - undeleteMs;
-    const { expired = [], kept = [] } = Object.groupBy(log.image.hiddenTopics(), ({ hidden }) =>
-      hidden.hiddenAtMs > sinceMs ? "kept" : "expired",
+    const { expired = [], kept = [] } = Object.groupBy(log.image.hiddenTopics(), ({ topicId, hidden }) =>
+      hidden.hiddenAtMs > sinceMs && nowMs - this.#firstSeenMs.get(topicId)! < undeleteMs ? "kept" : "expired",
     );
     const surplus = listSurplus(kept);
     if (await this.#remove(expired)) {

@@ -6,14 +6,23 @@ import type { HiddenTopic } from "../../../src/metadata/cluster-metadata.ts";
 import { findSourceId } from "../../../src/metadata/edits/topic-fork.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { commitRange, createTopic, DEADLINE_MS, drive, objectCommit, openCluster, startBroker } from "./cluster-harness.ts";
+import {
+  commitRange,
+  createTopic,
+  DEADLINE_MS,
+  drive,
+  type HarnessOptions,
+  objectCommit,
+  openCluster,
+  startBroker,
+} from "./cluster-harness.ts";
 
 const LONG = { policy: "delete", ms: "-1", bytes: "-1" };
 const SHORT = { ...LONG, ms: "1" };
 const undelete = { keptMs: 1e12, getRetention: () => LONG };
 
 /** A topic with [0, 10) and [10, 20) in two objects. */
-async function startWorld(more: { readonly firstFormat?: number; readonly snapshotEverySlots?: number } = {}) {
+async function startWorld(more: Partial<HarnessOptions> = {}) {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   const broker = await drive(clock, startBroker({ store, clock, undelete, ...more }));
@@ -90,6 +99,18 @@ test("nothing is kept below the cluster format, or of an internal topic", async 
   expect(await drive(clock, broker.raiseFormat(11, DEADLINE_MS))).toBe(true);
   for (const name of ["__consumer_offsets", "empty"]) await remove(await drive(clock, createTopic(broker, name)));
   expect(listHidden(broker).map(({ name }) => name)).toEqual(["empty"]);
+});
+
+test("a topic that a broker with a fast clock has deleted is not kept longer for it", async () => {
+  const HOUR_MS = 3_600_000;
+  const { clock, broker, topicId, remove } = await startWorld({ undelete: { ...undelete, keptMs: HOUR_MS } });
+  clock.wallOffsetMs = 365 * 24 * HOUR_MS;
+  await remove(topicId);
+  clock.wallOffsetMs = 0;
+  await drive(clock, clock.sleep(0.9 * HOUR_MS), 1_000);
+  expect(listHidden(broker)).toHaveLength(1);
+  await drive(clock, clock.sleep(0.2 * HOUR_MS), 1_000);
+  expect(listHidden(broker)).toEqual([]);
 });
 
 test("above a limit the smallest go, the oldest of them first, and never the newest", () => {
