@@ -75,7 +75,7 @@ export const RIGHTS = {
   17: { upTo: 1 },
   /** ApiVersions */
   18: { upTo: 5 },
-  /** CreateTopics. One of the two CREATE. The answer shows how the topic is set up only with `configs`. `forked`: for the source of a fork or an undeletion. */
+  /** CreateTopics. One of the two CREATE. The answer shows how the topic is set up only with `configs`. `forked`: for the source of a fork or an undeletion. The latter removes the deleted topic only with the rights of DeleteTopics. */
   19: {
     upTo: 7,
     topic: topic(CREATE),

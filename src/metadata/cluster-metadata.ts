@@ -48,7 +48,11 @@ export interface HiddenState {
 /** A fork that only keeps records for `weir topic undelete`. It has the name of its source, and nobody owns its partitions. */
 export interface HiddenTopic extends TopicView {
   readonly hidden: HiddenState;
-  readonly partitions: readonly { readonly committedEndOffset: number }[];
+  readonly partitions: readonly {
+    readonly logStartOffset: number;
+    readonly committedEndOffset: number;
+    readonly ranges: Iterable<{ readonly endOffset: number; readonly sizeBytes: number }>;
+  }[];
 }
 
 export interface PartitionView {
@@ -145,8 +149,8 @@ export interface TopicFork {
   readonly endOffsets: readonly number[];
   /** With the records that log compaction has removed, as far as they are kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
-  /** The source is a hidden fork, and this happens to it. */
-  readonly hiddenSource?: "removed" | "kept";
+  /** The source is a hidden fork. It stays if the new topic's retention deletes records at once ("kept"), or if the client may not delete it. */
+  readonly hiddenSource?: "removed" | "kept" | "protected";
 }
 
 export interface TopicGrowth {

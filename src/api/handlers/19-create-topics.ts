@@ -34,7 +34,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, RIGHTS } from "../rights.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, MAX_PARTITIONS_PER_REQUEST, outcomeError, planTopic } from "../topics/topic-creation.ts";
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
-import { CLUSTER_METADATA_TOPIC, findRepeated } from "../topics/topic-names.ts";
+import { CLUSTER_METADATA_TOPIC, findRepeated, isInternalTopicName } from "../topics/topic-names.ts";
 import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
@@ -109,9 +109,18 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     const isVisible = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].colliding, name, true);
     const mayAdopt = (): boolean => mayAdoptSchemas(this.services, context, topic.name);
     if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, isVisible, mayAdopt);
+    // A coordinator would take the records for its own state.
+    if (isInternalTopicName(topic.name)) {
+      return {
+        code: ErrorCodes.INVALID_REQUEST,
+        message: `Topic ${topic.name} is internal, and cannot begin with the records of another topic.`,
+      };
+    }
     const mayRead = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].forked, name);
     const mayDescribeConfigs = (name: string): boolean => isAllowed(this.services, context, RIGHTS[19].configs, name, true);
-    const options = { timeoutMs, isDryRun, mayRead, mayDescribeConfigs };
+    const mayDelete = (name: string): boolean =>
+      isAllowedOnCluster(this.services, context, RIGHTS[20].any, true) || isAllowed(this.services, context, RIGHTS[20].topic, name, true);
+    const options = { timeoutMs, isDryRun, mayRead, mayDescribeConfigs, mayDelete };
     const planned = await (isUndelete(wanted) ? planUndelete : planFork)(this.services, wanted, options);
     if ("code" in planned) return planned;
     // A deleted topic may have grown beyond what one request can create. It is in the image already.

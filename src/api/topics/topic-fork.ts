@@ -47,6 +47,7 @@ export interface ForkOptions {
   readonly isDryRun: boolean;
   readonly mayRead: (topicName: string) => boolean;
   readonly mayDescribeConfigs: (topicName: string) => boolean;
+  readonly mayDelete: (topicName: string) => boolean;
 }
 
 export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {

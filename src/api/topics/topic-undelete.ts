@@ -3,11 +3,11 @@
  * end. Rights and settings follow the rules of `topic-fork.ts`, with the old name as the source.
  *
  * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can try again with
- * other settings.
+ * other settings. It also stays if the client may not delete it: a reader could otherwise take it under a name of its own, and purge that.
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
-import type { HiddenTopic, ImageView } from "../../metadata/cluster-metadata.ts";
+import type { HiddenTopic, ImageView, TopicRetention } from "../../metadata/cluster-metadata.ts";
 import { getRetention, toLimits } from "../../metadata/undelete/topic-retention.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -55,11 +55,21 @@ export async function planUndelete(services: ApiServices, request: TopicRequest,
   const wanted = { ...request, configs: request.configs.filter(({ name }) => !UNDELETE_SETTINGS.has(name)) };
   const planned = inheritSettings(metadata.image, source, wanted, options);
   const configs = new Map(planned.request.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const])));
-  const { retentionMs } = toLimits(getRetention(config, configs));
-  const nowMs = clock.latestWallMs();
-  const isPastRetention = retentionMs >= 0 && nowMs - (source.hidden.oldestMs ?? nowMs) > retentionMs;
+  const isKept = isPastRetention(source, getRetention(config, configs), clock.latestWallMs());
+  const hiddenSource = isKept ? "kept" : options.mayDelete(sourceName) ? "removed" : "protected";
   const endOffsets = source.partitions.map(({ committedEndOffset }) => committedEndOffset);
-  return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, hiddenSource: isPastRetention ? "kept" : "removed" } };
+  return { ...planned, fork: { sourceTopicId: source.topicId, endOffsets, hiddenSource } };
+}
+
+function isPastRetention({ hidden, partitions }: HiddenTopic, retention: TopicRetention, nowMs: number): boolean {
+  const { retentionMs, retentionBytes } = toLimits(retention);
+  if (retentionMs >= 0 && nowMs - (hidden.oldestMs ?? nowMs) > retentionMs) return true;
+  if (retentionBytes < 0) return false;
+  // The first range goes if the rest is still as large as the limit.
+  return partitions.some(({ ranges, logStartOffset }) => {
+    const [first, ...rest] = [...ranges].filter(({ endOffset }) => endOffset > logStartOffset);
+    return first !== undefined && rest.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= retentionBytes;
+  });
 }
 
 function refuse(message: string): ApiError {

@@ -52,8 +52,8 @@ export async function undeleteTopic(
     return { topicId, warning };
   }
   if (!has(UNDELETE_PAST_RETENTION)) return { topicId, warning: undefined };
-  const again = `to keep them, undelete ${source.name} again under another name with retention.ms=-1`;
-  return { topicId, warning: `retention will soon delete the records of ${name} that are older than its retention.ms; ${again}` };
+  const again = `to keep them, undelete ${source.name} again under another name with retention.ms=-1 and retention.bytes=-1`;
+  return { topicId, warning: `retention will soon delete the oldest records of ${name}; ${again}` };
 }
 
 /** A live topic of that name stays. */

@@ -223,6 +223,19 @@ test("a deleted topic stays after an undeletion whose retention deletes the reco
     expect((await listDeleted(broker)).topics).toEqual([]);
   }));
 
+test("it also stays if retention.bytes deletes records at once", () =>
+  AgingBroker.run([], async (broker) => {
+    await broker.createTopic("t");
+    await write(broker, "t", "old", "new");
+    await deleteTopicRaw(broker.connection, "t");
+    await undelete(broker, "t", "small", { "retention.bytes": "10" });
+    await broker.clock.sleep(PASS_MS);
+    expect(await findStart(broker, "small")).toBe(1);
+    expect((await undelete(broker, "t", "large", { "retention.bytes": "10000" })).errorCode).toBe(0);
+    expect(await read(broker, "large")).toEqual(["old", "new"]);
+    expect((await listDeleted(broker)).topics).toEqual([]);
+  }));
+
 test("a topic comes back that has more partitions than one request may create", () =>
   AgingBroker.run([], async ({ connection, running }) => {
     await createTopicRaw(connection, "wide", { partitions: 10_000 });

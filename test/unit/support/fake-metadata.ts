@@ -9,6 +9,7 @@ import type {
   CustodyView,
   FeatureOutcome,
   FeatureUpdate,
+  HiddenTopic,
   ImageView,
   LogStart,
   NewTopic,
@@ -25,6 +26,7 @@ export class FakeMetadata implements ClusterMetadata {
   readonly clusterId = "TestClusterIdTestClust";
   readonly topics = new Map<string, TopicView>();
   readonly partitions = new Map<string, PartitionView[]>();
+  readonly hidden: HiddenTopic[] = [];
   /** By "TYPE:NAME". */
   readonly configs = new Map<string, Map<string, string>>();
   readonly features = new Map<string, number>([
@@ -66,7 +68,7 @@ export class FakeMetadata implements ClusterMetadata {
       // These images are views of one state, so every partition that a topic has ever had counts as changed.
       listChangedPartitions: (_before, topicId) => Array.from({ length: this.#mostPartitions.get(topicId) ?? 0 }, (_, index) => index),
       topics: () => topics.values(),
-      hiddenTopics: () => [],
+      hiddenTopics: () => this.hidden,
       brokers: () => this.brokers,
       removedNodeId: this.removedNodeId,
       getFinalizedFeatures: () => this.features,

@@ -1,6 +1,6 @@
 /** Forks through CreateTopics: who may make one of what, and what is refused before anything is uploaded. */
-import { expect, test } from "bun:test";
-import { FORK_AT, FORK_SOURCE } from "../../../../src/config/fork-settings.ts";
+import { expect, spyOn, test } from "bun:test";
+import { FORK_AT, FORK_SOURCE, UNDELETE_SOURCE } from "../../../../src/config/fork-settings.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../../../src/protocol/messages/create-acls.ts";
@@ -13,7 +13,7 @@ import {
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
-async function fork(api: ApiHarness, source: string, at: string, more: { readonly numPartitions?: number } = {}) {
+async function fork(api: ApiHarness, source: string, at: string, more: { readonly numPartitions?: number; readonly name?: string } = {}) {
   const configs = Object.entries({ [FORK_SOURCE]: source, [FORK_AT]: at, "segment.ms": "70000" });
   const topic = newCreatableTopic({
     name: "fork",
@@ -24,6 +24,15 @@ async function fork(api: ApiHarness, source: string, at: string, more: { readonl
   });
   const answer = await api.call(createTopicsApi, 7, newCreateTopicsRequest({ topics: [topic], timeoutMs: 1_000 }));
   return answer!.topics[0]!;
+}
+
+async function allow(api: ApiHarness, resourceName: string, operation: Operation): Promise<void> {
+  api.connection.principal = "User:admin";
+  const acl = { resourceType: AclResource.TOPIC, resourceName, resourcePatternType: 3, principal: "User:eve", host: "*" };
+  const creations = [newAclCreation({ ...acl, operation, permissionType: 3 })];
+  const answer = await api.call(createAclsApi, 3, newCreateAclsRequest({ creations }));
+  expect(answer?.results[0]?.errorCode).toBe(0);
+  api.connection.principal = "User:eve";
 }
 
 test("a fork takes the source's settings but for those that are given, and keeps none of its own", async () => {
@@ -42,6 +51,10 @@ test("what cannot be forked is refused with the reason", async () => {
   const api = new ApiHarness();
   api.metadata.addTopic("source", 2);
   expect(await fork(api, "nothing", "0")).toMatchObject({ errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION });
+  expect(await fork(api, "source", "0,0", { name: "__consumer_offsets" })).toMatchObject({
+    errorCode: ErrorCodes.INVALID_REQUEST,
+    errorMessage: expect.stringContaining("is internal"),
+  });
   for (const at of ["0", "0,0,0", "", "0,-1", "0,x"]) {
     expect(await fork(api, "source", at)).toMatchObject({
       errorCode: ErrorCodes.INVALID_REQUEST,
@@ -54,16 +67,28 @@ test("what cannot be forked is refused with the reason", async () => {
 test("whoever forks a topic needs to read it, besides creating the new one", async () => {
   const api = new ApiHarness({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:admin" });
   api.metadata.addTopic("source");
-  const allow = async (resourceName: string, operation: Operation): Promise<void> => {
-    api.connection.principal = "User:admin";
-    const acl = { resourceType: AclResource.TOPIC, resourceName, resourcePatternType: 3, principal: "User:eve", host: "*" };
-    const creations = [newAclCreation({ ...acl, operation, permissionType: 3 })];
-    const answer = await api.call(createAclsApi, 3, newCreateAclsRequest({ creations }));
-    expect(answer?.results[0]?.errorCode).toBe(0);
-    api.connection.principal = "User:eve";
-  };
-  await allow("fork", Operation.CREATE);
+  await allow(api, "fork", Operation.CREATE);
   expect((await fork(api, "source", "0")).errorCode).toBe(ErrorCodes.TOPIC_AUTHORIZATION_FAILED);
-  await allow("source", Operation.READ);
+  await allow(api, "source", Operation.READ);
   expect((await fork(api, "source", "0")).errorCode).toBe(0);
+});
+
+test("an undeletion needs READ on the old name, and removes the deleted topic only with DELETE", async () => {
+  const api = new ApiHarness({ "authorizer.class.name": STANDARD_AUTHORIZER, "super.users": "User:admin" });
+  const hidden = { cause: "deletion", hiddenAtMs: 0, slot: 1, sizeBytes: 0, oldestMs: undefined };
+  const partitions = [{ logStartOffset: 0, committedEndOffset: 0, ranges: [] }];
+  api.metadata.hidden.push({ ...api.metadata.addTopic("source"), hidden, partitions });
+  const creations = spyOn(api.metadata, "createTopics");
+  const undelete = async (name: string) => {
+    await allow(api, name, Operation.CREATE);
+    const configs = [newCreatableTopicConfig({ name: UNDELETE_SOURCE, value: "source" })];
+    const topics = [newCreatableTopic({ name, numPartitions: -1, replicationFactor: -1, configs })];
+    const { errorCode } = (await api.call(createTopicsApi, 7, newCreateTopicsRequest({ topics, timeoutMs: 1_000 })))!.topics[0]!;
+    return errorCode === 0 ? creations.mock.lastCall![0][0]!.fork!.hiddenSource : errorCode;
+  };
+  expect(await undelete("a")).toBe(ErrorCodes.TOPIC_AUTHORIZATION_FAILED);
+  await allow(api, "source", Operation.READ);
+  expect(await undelete("b")).toBe("protected");
+  await allow(api, "source", Operation.DELETE);
+  expect(await undelete("c")).toBe("removed");
 });
