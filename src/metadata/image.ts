@@ -7,6 +7,7 @@
 import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
 import type { ImageView, PartitionView, TopicView } from "./cluster-metadata.ts";
 import { CowMap } from "./cow-map.ts";
+import { ObjectTable } from "./edits/object-table.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -19,7 +20,6 @@ import {
   type TopicState,
   type WalState,
 } from "./entities.ts";
-import { ObjectTable } from "./object-table.ts";
 import type { MemberInfo } from "./record-parts.ts";
 import type { ResourceConfigs } from "./resource-configs.ts";
 import { NO_TAKEOVERS, type Suspicion, type TakeoverState, type WalCustody } from "./takeovers/takeover-state.ts";

@@ -4,8 +4,8 @@ import type { CowMapEdit } from "../cow-map.ts";
 import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";
 import type { ImageParts } from "../image.ts";
 import type { ImageHash } from "../image-hash.ts";
-import type { ObjectTableEdit } from "../object-table.ts";
 import type { SegmentObject } from "../range-run.ts";
+import type { ObjectTableEdit } from "./object-table.ts";
 
 export class ObjectEdits {
   readonly #hash: ImageHash;

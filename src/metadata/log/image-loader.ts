@@ -7,6 +7,7 @@ import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";
 import type { HiddenState, TopicRetention, TopicView } from "../cluster-metadata.ts";
 import { addCount } from "../counts.ts";
 import { CowMap } from "../cow-map.ts";
+import { ObjectTable } from "../edits/object-table.ts";
 import {
   type BrokerState,
   type ControllerState,
@@ -26,7 +27,6 @@ import {
   type WalState,
 } from "../entities.ts";
 import { ClusterImage, emptyParts } from "../image.ts";
-import { ObjectTable } from "../object-table.ts";
 import type { RangeRun, SegmentObject } from "../range-run.ts";
 import { UnknownRecord } from "../records.ts";
 import type { Suspicion, WalCustody } from "../takeovers/takeover-state.ts";
