@@ -76,6 +76,8 @@ export interface ObjectReport {
   readonly parts: readonly ObjectPart[];
   /** Only of a page. */
   readonly members?: readonly ListedMember[];
+  /** Only of a page, which does not name its partitions itself: "orders-3 offsets 100 to 199", for each fork too. */
+  readonly usedBy?: readonly string[];
   readonly damage: readonly string[];
 }
 
@@ -115,7 +117,10 @@ export async function reportObject(
   const written = { key, sizeBytes: bytes.length, writtenMs: info.lastModifiedMs };
   const writer = { nodeId: object?.nodeId ?? wal?.nodeId, walId: object?.walId ?? wal?.walId, brokerEpoch: writerEpochOf(key) };
   const standing = { use, ...(page && { page }) };
-  if (segment === undefined) return { ...written, kind: "page", ...writer, ...standing, parts: [], ...explainPage(bytes, object, world) };
+  if (segment === undefined) {
+    const usedBy = references.map(describeReference);
+    return { ...written, kind: "page", ...writer, ...standing, parts: [], usedBy, ...explainPage(bytes, object, world) };
+  }
   const parts = listParts(references, segment, log.image);
   const damage = segment.damage.map(({ message }) => message.replace(`segment object ${key}: `, ""));
   return { ...written, kind: isMergedKey(key) ? "merge" : "upload", ...writer, ...standing, parts, damage };

@@ -84,6 +84,7 @@ function render({
   page,
   parts,
   members = [],
+  usedBy = [],
   damage,
 }: ObjectReport): string {
   const fields = renderFields([
@@ -94,6 +95,7 @@ function render({
     ["broker epoch", brokerEpoch],
     ["wal", walId],
     ["state", use],
+    ...(usedBy.length === 0 ? [] : [["used by", usedBy.join(", ")] as const]),
     ...(page === undefined ? [] : [["listed in page", page] as const]),
     ["checksums", damage.length === 0 ? "valid" : damage.join("; ")],
   ]);

@@ -95,7 +95,7 @@ test("an inspection finds the page of a member, and shows the members of a page"
     parts: [{ baseOffset: 40, isReferenced: true }, { part: "checkpoint" }],
   });
   const page = await reportObject(lower[0], cluster, world.base.world);
-  expect(page).toMatchObject({ kind: "page", use: "referenced", page: top, damage: [] });
+  expect(page).toMatchObject({ kind: "page", use: "referenced", page: top, usedBy: ["orders-0 offsets 0 to 29"], damage: [] });
   expect(page.members?.map(({ key }) => key)).toEqual(world.keys.slice(0, 3));
   await world.base.store.delete([world.keys[4]!, lower[0]]);
   await expect(reportObject(world.keys[4]!, cluster, world.base.world)).rejects.toThrow("orders-0 offsets 40 to 49");
