@@ -20,7 +20,10 @@ export function crc32c(bytes: Uint8Array): number {
 }
 
 export interface BatchOptions {
-  readonly values: readonly (string | Uint8Array)[];
+  /** Null: a tombstone. */
+  readonly values: readonly (string | Uint8Array | null)[];
+  /** One for each value. Default: no keys. */
+  readonly keys?: readonly string[];
   readonly timestampMs?: number;
   readonly producerId?: number;
   readonly producerEpoch?: number;
@@ -41,11 +44,17 @@ function zigzag(value: number): number[] {
   return bytes;
 }
 
+function encodeField(field: string | Uint8Array | null): Buffer {
+  if (field === null) return Buffer.from(zigzag(-1));
+  const bytes = typeof field === "string" ? Buffer.from(field) : field;
+  return Buffer.concat([Buffer.from(zigzag(bytes.length)), bytes]);
+}
+
 export function encodeBatch(options: BatchOptions): Buffer {
   const records = options.values.map((value, index) => {
-    const bytes = typeof value === "string" ? Buffer.from(value) : Buffer.from(value);
-    // attributes, timestampDelta 0, offsetDelta, no key, value, no headers
-    const body = Buffer.concat([Buffer.from([0, 0, ...zigzag(index), 1, ...zigzag(bytes.length)]), bytes, Buffer.from([0])]);
+    const key = encodeField(options.keys?.[index] ?? null);
+    // attributes, timestampDelta 0, offsetDelta, key, value, no headers
+    const body = Buffer.concat([Buffer.from([0, 0, ...zigzag(index)]), key, encodeField(value), Buffer.from([0])]);
     return Buffer.concat([Buffer.from(zigzag(body.length)), body]);
   });
   const plain = Buffer.concat(records);
