@@ -39,7 +39,9 @@ test("a broker in the minority is taken over, and its next process receives no p
   cluster.run(25_000);
   cluster.createTopic(1, "later", 6);
   expect(new Set([...cluster.listOwners(TOPIC), ...cluster.listOwners("later")])).toEqual(new Set([1, 3]));
-  expect(listEvents(cluster, "takeover.started")).toHaveLength(1);
+  // The second custodian joins a takeover that takes long. The next process has another node id.
+  expect(new Set(listEvents(cluster, "takeover.started").map(({ fields }) => fields.peer))).toEqual(new Set([2]));
+  expect(cluster.getNodeId(victim)).not.toBe(2);
   expectRecords(cluster);
 });
 
