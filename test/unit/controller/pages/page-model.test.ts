@@ -14,7 +14,7 @@ import { undoSteps } from "../../../../src/metadata/uncleaned.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { countOf, JudgedCluster } from "./judged-cluster.ts";
 
-const SEEDS = Number(process.env.WEIR_PAGE_MODEL_SEEDS ?? 12);
+const SEEDS = Number(process.env.WEIR_PAGE_MODEL_SEEDS ?? 24);
 const STEPS = 600;
 const NODE_IDS = [1, 2];
 
@@ -63,6 +63,7 @@ class History {
       [1, () => this.#trim(topic)],
       [2, () => this.#fork(topic, nodeId)],
       [2, () => this.#delete(topic)],
+      [1, () => this.#shortenRetention(topic)],
       [1, () => this.cluster.reload()],
     ];
     random.pick(actions.flatMap(([weight, act]) => new Array<() => unknown>(weight).fill(act)))();
@@ -239,6 +240,16 @@ class History {
     if (topicId !== undefined) this.#records.set(topicId, this.#records.get(sourceTopicId)!.slice(0, cut));
   }
 
+  #shortenRetention({ topicId, hidden }: TopicState): void {
+    if (hidden !== undefined || this.#records.size > 4) return;
+    const fork = { topicId: this.cluster.makeId(), hiddenAtMs: 1 };
+    const notes = ["-1", "1"].map((ms) => ({ topicId, retention: { policy: "delete", ms, bytes: "-1" }, fork }));
+    this.cluster.ask({ kind: "note-retentions", notes });
+    this.#records.set(fork.topicId, this.#records.get(topicId)!.slice());
+    if (this.cluster.getRanges(fork.topicId).some(({ object }) => object.page !== undefined))
+      this.reached.add("a shortened log with a page");
+  }
+
   #delete({ topicId, hidden }: TopicState): void {
     if (this.#records.size <= 2) return;
     if (hidden === undefined && this.#random.chance(50)) this.cluster.ask({ kind: "delete-topic", topicId, hiddenAtMs: 1 });
@@ -275,6 +286,7 @@ test(
       "a page of garbage",
       "a shared page",
       "a shared page paged in",
+      "a shortened log with a page",
       "an orphan",
     ]);
   },

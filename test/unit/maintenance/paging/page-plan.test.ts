@@ -7,6 +7,7 @@ import type { ObjectState, PartitionState, TopicState } from "../../../../src/me
 import { ClusterImage } from "../../../../src/metadata/image.ts";
 import { type RangeEntry, RangeRun } from "../../../../src/metadata/range-run.ts";
 import { MAX_EMPTY_OFFSETS } from "../../../../src/partition/batch/empty-batch.ts";
+import { BATCH_HEADER_BYTES } from "../../../../src/protocol/record-batch.ts";
 import { yieldedKey } from "../../../../src/storage/upload/object-keys.ts";
 import { makeImage } from "../../support/make-image.ts";
 
@@ -22,7 +23,13 @@ function rangesOf(shape: string): RangeEntry[] {
     const page = depth > 0 ? { depth, hash: "", objectCount: 3, storedBytes: 3, hasYielded: kind === "Y" } : undefined;
     const key = kind === "y" ? yieldedKey(`y${at}`) : `${kind}${at}`;
     const object = { number: at, key, sizeBytes: 1, nodeId: 1, walId: "wal", page };
-    return { baseOffset: at * SPAN, endOffset: (at + 1) * SPAN, maxTimestampMs: kind === "g" ? -1 : 1, sizeBytes: 1, object };
+    return {
+      baseOffset: at * SPAN,
+      endOffset: (at + 1) * SPAN,
+      maxTimestampMs: 1,
+      sizeBytes: kind === "g" ? BATCH_HEADER_BYTES : 1,
+      object,
+    };
   });
 }
 
