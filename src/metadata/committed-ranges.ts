@@ -50,6 +50,11 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     return this.#log.image.getObject(objectKey)?.object.sizeBytes;
   }
 
+  /** An object that the image lacks is a member of a page, and has one range. */
+  isShared(objectKey: string): boolean {
+    return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;
+  }
+
   getCommittedEnd(stream: StreamId): number {
     return this.#partition(stream)?.committedEndOffset ?? 0;
   }

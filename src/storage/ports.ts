@@ -143,6 +143,8 @@ export interface CommittedRangesPort {
   getRangesToken?(stream: StreamId): object | undefined;
   /** The size of a segment object. Absent or undefined: it is not known. */
   getObjectBytes?(objectKey: string): number | undefined;
+  /** Whether more than one range and its checkpoint are in the object. Absent: that is not known. */
+  isShared?(objectKey: string): boolean;
   getCommittedEnd(stream: StreamId): number;
   /** Undefined: the stream was deleted. */
   getOwner(stream: StreamId): StreamOwner | undefined;

@@ -22,6 +22,7 @@ export interface QuickAnswer {
   readonly body: ReadableStream<Uint8Array>;
   /** The server's CRC32C, as in `GetObjectCommandOutput`. */
   readonly checksum: string | undefined;
+  readonly contentRange: string | undefined;
 }
 
 /** Such a key is the same in a URL. */
@@ -70,7 +71,8 @@ export class S3QuickGet {
     const { response } = await requestHandler.handle(await (await signer()).sign(request, { signingDate }), { abortSignal });
     const { statusCode, headers: answered } = response;
     const body = response.body instanceof ReadableStream ? response.body : new Blob([response.body]).stream();
-    if (statusCode === (range === undefined ? 200 : 206)) return { body, checksum: answered["x-amz-checksum-crc32c"] };
+    if (statusCode === (range === undefined ? 200 : 206))
+      return { body, checksum: answered["x-amz-checksum-crc32c"], contentRange: answered["content-range"] };
     await new Response(body).bytes();
     // A store in trouble is not asked everything twice. The next success of the SDK gives the address again.
     if (statusCode >= 500) this.#address = undefined;

@@ -181,11 +181,14 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     assert(lengthBytes > 0, `empty tail of ${key}`);
     return this.#call("getTail", key, options, async (abortSignal) => {
-      const answer = await this.#getObjectOrEmpty(key, `bytes=-${lengthBytes}`, abortSignal);
-      if (answer === undefined) return undefined;
-      const sizeBytes = totalSize(answer.output, answer.bytes.length);
-      this.#verifyLength(key, Math.min(lengthBytes, sizeBytes), answer.bytes.length);
-      return { bytes: answer.bytes, sizeBytes };
+      const wanted = `bytes=-${lengthBytes}`;
+      const quick = await this.#quickGet?.tryGet(key, wanted, abortSignal);
+      const answer = quick === undefined ? await this.#getObjectOrEmpty(key, wanted, abortSignal) : undefined;
+      const bytes = quick === undefined ? answer?.bytes : await this.#readBody(key, quick.body, undefined, abortSignal);
+      if (bytes === undefined) return undefined;
+      const sizeBytes = totalSize(quick?.contentRange ?? answer?.output.ContentRange, bytes.length);
+      this.#verifyLength(key, Math.min(lengthBytes, sizeBytes), bytes.length);
+      return { bytes, sizeBytes };
     });
   }
 
@@ -197,7 +200,11 @@ export class S3Store implements ObjectStore {
     return this.#call("head", key, options, async (abortSignal) => {
       const answer = await this.#getObjectOrEmpty(key, "bytes=0-0", abortSignal);
       if (answer === undefined) return undefined;
-      return { key, sizeBytes: totalSize(answer.output, answer.bytes.length), lastModifiedMs: answer.output.LastModified?.getTime() ?? 0 };
+      return {
+        key,
+        sizeBytes: totalSize(answer.output.ContentRange, answer.bytes.length),
+        lastModifiedMs: answer.output.LastModified?.getTime() ?? 0,
+      };
     });
   }
 
@@ -449,7 +456,7 @@ function encodeChecksum(crc: number): string {
 }
 
 /** The object's size from "bytes 0-9/100"; an answer without Content-Range is the whole object. */
-function totalSize(output: GetObjectCommandOutput, receivedBytes: number): number {
-  const size = Number(/\/(\d+)$/.exec(output.ContentRange ?? "")?.[1]);
+function totalSize(contentRange: string | undefined, receivedBytes: number): number {
+  const size = Number(/\/(\d+)$/.exec(contentRange ?? "")?.[1]);
   return Number.isSafeInteger(size) ? size : receivedBytes;
 }

@@ -14,7 +14,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../segment/open-block.ts";
-import type { IndexSource } from "../segment/read-index.ts";
+import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged } from "../segment/segment-format.ts";
 import { type BlockEntry, SegmentIndex, type StreamEntry } from "../segment/segment-index.ts";
 import { type Readiness, type StreamId, streamKey } from "../types.ts";
@@ -143,9 +143,11 @@ export class SegmentCache {
   }
 
   async #fetchIndex(objectKey: string, stream: StreamId, objectBytes: number | undefined): Promise<SegmentIndex | undefined> {
+    // The object of one large range has a small index, and the rest of a long tail would be read for nothing.
+    const isShort = this.#ranges?.isShared?.(objectKey) === false && (objectBytes ?? 0) > SEGMENT_TAIL_BYTES;
     const lease = await this.#fetchBudget.acquire(SEGMENT_TAIL_BYTES);
     try {
-      const tail = await this.#store.getTail(objectKey, SEGMENT_TAIL_BYTES, { objectBytes });
+      const tail = await readTail(this.#store, objectKey, isShort ? SHORT_TAIL_BYTES : SEGMENT_TAIL_BYTES, { objectBytes });
       if (tail === undefined) return undefined;
       const index = SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, this.#crc32c);
       this.#indexes.set(objectKey, index, index.sizeBytes);

@@ -1,7 +1,7 @@
 /** Reads the index of a segment object from the store, past the readers' caches. */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { ObjectStore, ObjectTail, TailOptions } from "../../objectstore/object-store.ts";
 import type { CommittedRangesPort } from "../ports.ts";
 import { FOOTER_BYTES, SEGMENT_TAIL_BYTES } from "./segment-format.ts";
 import { SegmentIndex } from "./segment-index.ts";
@@ -13,7 +13,7 @@ export interface IndexSource {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
   /** As `TailOptions.objectBytes` needs it. */
-  readonly ranges?: Pick<CommittedRangesPort, "getObjectBytes">;
+  readonly ranges?: Pick<CommittedRangesPort, "getObjectBytes" | "isShared">;
 }
 
 /**
@@ -26,14 +26,22 @@ export async function readIndex(
   tailBytes: number,
   signal?: AbortSignal,
 ): Promise<SegmentIndex | undefined> {
-  const options = { objectBytes: ranges?.getObjectBytes?.(objectKey), ...(signal && { signal }) };
-  let tail = await store.getTail(objectKey, tailBytes, options);
-  if (tail !== undefined && tailBytes < Math.min(tail.sizeBytes, SEGMENT_TAIL_BYTES)) {
-    const { buffer, byteOffset, length } = tail.bytes;
-    const indexLength = new DataView(buffer, byteOffset, length).getUint32(length - FOOTER_BYTES + 8);
-    if (indexLength + FOOTER_BYTES > length) tail = await store.getTail(objectKey, SEGMENT_TAIL_BYTES, options);
-  }
+  const tail = await readTail(store, objectKey, tailBytes, { objectBytes: ranges?.getObjectBytes?.(objectKey), ...(signal && { signal }) });
   return tail && SegmentIndex.open(objectKey, tail.bytes, tail.sizeBytes, crc32c);
+}
+
+/** As `readIndex`. Answers the end of the object, with the whole index. */
+export async function readTail(
+  store: ObjectStore,
+  objectKey: string,
+  tailBytes: number,
+  options: TailOptions,
+): Promise<ObjectTail | undefined> {
+  const tail = await store.getTail(objectKey, tailBytes, options);
+  if (tail === undefined || tailBytes >= Math.min(tail.sizeBytes, SEGMENT_TAIL_BYTES)) return tail;
+  const { buffer, byteOffset, length } = tail.bytes;
+  const indexLength = new DataView(buffer, byteOffset, length).getUint32(length - FOOTER_BYTES + 8);
+  return indexLength + FOOTER_BYTES > length ? await store.getTail(objectKey, SEGMENT_TAIL_BYTES, options) : tail;
 }
 
 /** The error is about the object's content. Asking again does not help. */
