@@ -91,7 +91,10 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
     const epochError = checkLeaderEpoch(partition.currentLeaderEpoch, found.term);
     if (epochError !== ErrorCodes.NONE) return describeError(partitionIndex, epochError);
     try {
-      return await this.#find(found, partitionIndex, timestamp, isReadCommitted);
+      const answer = await this.#find(found, partitionIndex, timestamp, isReadCommitted);
+      // A deleted topic has no ranges any more, so a search that was under way has passed over them.
+      const isDeleted = metadata.image.getTopicById(topic!.topicId) === undefined;
+      return isDeleted ? describeError(partitionIndex, ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) : answer;
     } catch (error) {
       this.services.logger.warn("list-offsets.read-failed", messageOf(error), { topic: topicName, partition: partitionIndex });
       return describeError(partitionIndex, ErrorCodes.KAFKA_STORAGE_ERROR);

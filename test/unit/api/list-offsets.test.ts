@@ -197,6 +197,20 @@ describe("ListOffsets", () => {
   }
 });
 
+test("a search by time does not answer with a later record when its topic is deleted meanwhile", async () => {
+  const api = harness();
+  await produce(api, [BASE_TIME]);
+  await produce(api, [BASE_TIME + 1]);
+  const { topicId } = api.metadata.image.getTopic("t")!;
+  const { stream } = api.services.partitions.find(topicId, 0) as PartitionLog;
+  // The ranges go with the topic, and the search then finds only the tail.
+  stream.findBatchByTimestamp = async () => {
+    await api.metadata.deleteTopics([topicId]);
+    return 1;
+  };
+  expect(await list(api, BigInt(BASE_TIME))).toMatchObject({ errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, offset: -1n });
+});
+
 describe("OffsetForLeaderEpoch", () => {
   test("ends of epochs; unknown ones without an error", async () => {
     const api = harness();
