@@ -12,7 +12,9 @@ export const HURRIED: Settings = { "merge.interval.ms": "2000", "sweep.interval.
 const LOAD_PAUSE_MS = 500;
 /** So long a kill waits for its broker to write a page. */
 const FIRST_PAGE_MS = 60_000;
-const NEXT_PAGE_MS = 8000;
+const NEXT_PAGE_MS = 3000;
+/** Of the ranges. The kills are spread over the time in which so many leave the image. */
+const SHARE_WITH_KILLS = 0.6;
 /** Longer than the intervals of merging and sweeps. */
 const REST_MS = 4000;
 
@@ -41,20 +43,24 @@ export async function upgradeAndGoBack(stage: Stage, earlier: string): Promise<v
   stage.say("upgraded again");
 }
 
-/** Every second kill hits the controller. */
+/** Every second kill hits the controller. The first two meet the copying of shared objects. Each later one waits for the image to shrink. */
 export async function raiseWithKills(stage: Stage, kills: number): Promise<void> {
   const raised = (await stage.run("features upgrade weir.format=11")).trim();
   const unswept = listUnsweptEpochs((await stage.readCluster()).log.image);
   if (unswept.length === 0) throw new Error("all ended epochs were swept before the raise");
   stage.say(`${raised}, with ${unswept.length} unswept epochs`);
   await stage.restart(NODE_IDS, weirExecutable, HURRIED);
+  const countRanges = async (): Promise<number> => (await stage.readCluster()).log.image.countRanges();
+  const before = await countRanges();
   for (let kill = 0; kill < kills; kill++) {
+    const goal = kill < 2 ? Number.POSITIVE_INFINITY : before * (1 - (SHARE_WITH_KILLS * (kill - 1)) / kills);
+    for (const endMs = performance.now() + FIRST_PAGE_MS; (await countRanges()) > goal && performance.now() < endMs; ) await Bun.sleep(100);
     const controller = await stage.findController();
     const candidates = NODE_IDS.filter((nodeId) => (nodeId === controller) === (kill % 2 === 0));
     const paging = await waitForPage(stage, candidates, kill === 0 ? FIRST_PAGE_MS : NEXT_PAGE_MS);
     const victim = paging ?? stage.random.pick(candidates);
     await stage.get(victim).kill();
-    const ranges = (await stage.readCluster()).log.image.countRanges();
+    const ranges = await countRanges();
     const who = `${victim === controller ? "the controller" : "an owner"}${paging === undefined ? "" : " that was paging out"}`;
     stage.say(`killed ${who}, at ${ranges} ranges`);
     await stage.start(victim, weirExecutable, HURRIED);
