@@ -112,7 +112,7 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     // A coordinator would take the records for its own state.
     if (isInternalTopicName(topic.name)) {
       return {
-        code: ErrorCodes.INVALID_REQUEST,
+        code: ErrorCodes.INVALID_TOPIC_EXCEPTION,
         message: `Topic ${topic.name} is internal, and cannot begin with the records of another topic.`,
       };
     }

@@ -52,7 +52,7 @@ test("what cannot be forked is refused with the reason", async () => {
   api.metadata.addTopic("source", 2);
   expect(await fork(api, "nothing", "0")).toMatchObject({ errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION });
   expect(await fork(api, "source", "0,0", { name: "__consumer_offsets" })).toMatchObject({
-    errorCode: ErrorCodes.INVALID_REQUEST,
+    errorCode: ErrorCodes.INVALID_TOPIC_EXCEPTION,
     errorMessage: expect.stringContaining("is internal"),
   });
   for (const at of ["0", "0,0,0", "", "0,-1", "0,x"]) {
