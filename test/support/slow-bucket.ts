@@ -1,0 +1,48 @@
+/**
+ * `fake-s3.ts` in a process of its own, with the latency of a model of `s3-latency.ts`. It checks no signatures, and has one bucket.
+ *
+ *   bun test/support/slow-bucket.ts fast|cluster|instant [HOST] [PORT]
+ *
+ * It prints its endpoint. GET /?counts gives the number of requests by method.
+ */
+import { FakeS3 } from "./fake-s3.ts";
+import { LineProgram } from "./line-program.ts";
+import { delayByModel, LATENCY_MODELS } from "./s3-latency.ts";
+
+export type BucketSpeed = keyof typeof LATENCY_MODELS | "instant";
+
+export interface SlowBucket extends AsyncDisposable {
+  readonly endpoint: string;
+  /** A value for `object.store` or `zone.buckets`. */
+  urlOf(prefix: string): string;
+  readCounts(): Promise<Readonly<Record<string, number>>>;
+}
+
+export async function startSlowBucket(speed: BucketSpeed): Promise<SlowBucket> {
+  const printed = Promise.withResolvers<string>();
+  const program = new LineProgram([process.execPath, import.meta.path, speed], printed.resolve);
+  void program.exited.then((code) => printed.reject(new Error(`the bucket exited with ${code}: ${program.errors}`)));
+  const endpoint = await printed.promise;
+  return {
+    endpoint,
+    urlOf: (prefix) => `s3://bucket/${prefix}?region=us-east-1&endpoint=${endpoint}&pathStyle=true`,
+    readCounts: async () => (await (await fetch(`${endpoint}/?counts`)).json()) as Record<string, number>,
+    [Symbol.asyncDispose]: () => program.kill(),
+  };
+}
+
+if (import.meta.main) {
+  const [speed = "", hostname = "127.0.0.1", port = "0"] = process.argv.slice(2);
+  if (speed !== "fast" && speed !== "cluster" && speed !== "instant") throw new Error("the speed is fast, cluster or instant");
+  const counts: Record<string, number> = {};
+  const s3 = new FakeS3(undefined, { hostname, port: Number(port), latencyMs: 0 });
+  if (speed !== "instant") s3.delayMs = delayByModel(s3.objects, LATENCY_MODELS[speed]);
+  s3.intercept = ({ method, query }) => {
+    // The list of requests would keep every deleted object in memory.
+    s3.requests.length = 0;
+    if (query.has("counts")) return Response.json(counts);
+    counts[method] = (counts[method] ?? 0) + 1;
+    return undefined;
+  };
+  console.log(s3.endpoint);
+}
