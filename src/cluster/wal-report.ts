@@ -93,7 +93,7 @@ function judgeBucket({ objectStore }: Evidence, report: BrokerReport, store: str
 /** Null: the WAL is in the bucket that its broker is configured for, or the broker has not said what that is. */
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
-  const wanted = configured.kind === "peer" ? "on a peer" : `in ${findSideStore(configured.store, objectStore).name}`;
+  const wanted = configured.kind === "bucket" ? `in ${findSideStore(configured.store, objectStore).name}` : "on a peer";
   return `its side is in the cluster's bucket instead of ${wanted}`;
 }
 

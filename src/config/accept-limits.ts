@@ -6,7 +6,7 @@ import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";
 import type { Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
-import { LISTENER_ZONE } from "./zone-settings.ts";
+import { LISTENER_ZONE } from "./zones/zone-settings.ts";
 
 /** Of a listener, or of all together. */
 export interface ListenerAcceptLimits {

@@ -14,6 +14,7 @@ import type {
   WalConfig,
   WalRemoteConfig,
   WalWriteMethod,
+  ZoneBucket,
 } from "./config.ts";
 import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
@@ -24,7 +25,8 @@ import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
-import { listenerZoneKey, parseZoneSubnets } from "./zone-settings.ts";
+import { parseZoneBuckets } from "./zones/zone-buckets.ts";
+import { listenerZoneKey, parseZoneSubnets } from "./zones/zone-settings.ts";
 
 const HTTP_SCHEME = /^https?:\/\//i;
 const NOTHING_DYNAMIC = { own: undefined, forAll: undefined } as const;
@@ -45,6 +47,7 @@ export class BrokerConfig implements Config {
   readonly walRemote: WalRemoteConfig | undefined;
   readonly walWriteMethod: WalWriteMethod;
   readonly objectStore: StorePlace;
+  readonly zoneBuckets: readonly ZoneBucket[];
   readonly ringCapacityBytes: number;
   readonly requestMemoryBytes: number;
   readonly blockCacheBytes: number;
@@ -89,6 +92,11 @@ export class BrokerConfig implements Config {
     if (remote !== undefined) this.checkRemoteSide();
     this.walWriteMethod = this.get("wal.write.method") as WalWriteMethod;
     this.objectStore = parseObjectStore(this.get("object.store"), this.sourceOf("object.store"));
+    this.zoneBuckets = parseZoneBuckets(this.get("zone.buckets"), this.sourceOf("zone.buckets"), this.objectStore.name);
+    if (remote?.kind === "express" && this.zoneBuckets.length === 0) {
+      const expected = `a list of ZONE=URL, because wal=${this.get("wal")} (${this.sourceOf("wal")}) writes to those buckets`;
+      throw badValue("zone.buckets", this.get("zone.buckets"), expected, this.sourceOf("zone.buckets"));
+    }
     this.advertisedHost = parseAdvertisedHost({
       text: this.find("advertised.host"),
       source: this.sourceOf("advertised.host"),

@@ -44,8 +44,19 @@ export type WalConfig =
   | { readonly kind: "file"; readonly path: string; readonly sizeBytes: number }
   | { readonly kind: "memory" };
 
-/** The remote side of `wal=s3:` and of a mirror. `store`: "" for the cluster's bucket, or a value in the syntax of `object.store`. */
-export type WalRemoteConfig = { readonly kind: "peer" } | { readonly kind: "bucket"; readonly store: string };
+/** An entry of `zone.buckets`. */
+export interface ZoneBucket {
+  /** As in `broker.rack`. */
+  readonly zone: string;
+  /** In the syntax of `object.store`. */
+  readonly store: string;
+}
+
+/** The remote side of `wal=s3:`, `wal=express:` and of a mirror. `store`: "" for the cluster's bucket, or a value in the syntax of `object.store`. */
+export type WalRemoteConfig =
+  | { readonly kind: "peer" }
+  | { readonly kind: "express" }
+  | { readonly kind: "bucket"; readonly store: string };
 
 /** Linux AIO or threads; `auto` takes what works. */
 export type WalWriteMethod = "auto" | "aio" | "threads";
@@ -84,6 +95,7 @@ export interface Config {
   readonly walRemote: WalRemoteConfig | undefined;
   readonly walWriteMethod: WalWriteMethod;
   readonly objectStore: StorePlace;
+  readonly zoneBuckets: readonly ZoneBucket[];
   /** Memory ring; default from the cgroup's limit. */
   readonly ringCapacityBytes: number;
   /** Request bytes admitted before sockets are no longer read. */

@@ -24,6 +24,7 @@ export class LiveConfig implements Config {
   readonly walRemote: Config["walRemote"];
   readonly walWriteMethod: Config["walWriteMethod"];
   readonly objectStore: Config["objectStore"];
+  readonly zoneBuckets: Config["zoneBuckets"];
   readonly ringCapacityBytes: Config["ringCapacityBytes"];
   readonly requestMemoryBytes: Config["requestMemoryBytes"];
   readonly blockCacheBytes: Config["blockCacheBytes"];
@@ -50,6 +51,7 @@ export class LiveConfig implements Config {
     this.walRemote = fixed.walRemote;
     this.walWriteMethod = fixed.walWriteMethod;
     this.objectStore = fixed.objectStore;
+    this.zoneBuckets = fixed.zoneBuckets;
     this.ringCapacityBytes = fixed.ringCapacityBytes;
     this.requestMemoryBytes = fixed.requestMemoryBytes;
     this.blockCacheBytes = fixed.blockCacheBytes;

@@ -11,16 +11,17 @@ import { DEFAULT_WAL_FILE_BYTES } from "./wal-kinds.ts";
 const SMALLEST_WAL_BYTES = 16 * 1024 ** 2;
 /** A file has whole blocks, and "10GB" has not. */
 const WAL_FILE_STEP_BYTES = 4096;
-const WAL_FORM = "block:DEVICE, file:PATH?size=4GiB, s3:, mirror:DEVICE,peer:, mirror:DEVICE,s3: or memory:";
+const WAL_FORM =
+  "block:DEVICE, file:PATH?size=4GiB, s3:, express:, mirror:DEVICE,peer:, mirror:DEVICE,express:, mirror:DEVICE,s3: or memory:";
 const MIRROR_FORM =
-  "mirror:LOCAL,REMOTE, where LOCAL is block:DEVICE or file:PATH?size=4GiB, and REMOTE is peer:, s3: or s3://BUCKET/PREFIX";
+  "mirror:LOCAL,REMOTE, where LOCAL is block:DEVICE or file:PATH?size=4GiB, and REMOTE is peer:, express:, s3: or s3://BUCKET/PREFIX";
 const BUCKET_KINDS = STORE_KINDS.filter(({ scheme }) => scheme.endsWith("//"));
 /** Such as "s3|gs". */
 const BUCKET_SCHEMES = BUCKET_KINDS.map(({ scheme }) => scheme.slice(0, -"://".length)).join("|");
 const BUCKET = new RegExp(`^(?:${BUCKET_SCHEMES}):`);
 /** Greedy, so it splits at the last comma that a remote side follows. */
-const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:peer|${BUCKET_SCHEMES}):.*)$`, "s");
-const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:peer|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
+const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:peer|express|${BUCKET_SCHEMES}):.*)$`, "s");
+const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:peer|express|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
 
 export interface WalSides {
   /** For `splitWal` and `parseWal`. */
@@ -34,12 +35,14 @@ export function parseWalSides(text: string, source: string): WalSides {
   const fail = (expected: string) => badValue("wal", text, expected, source);
   const parseRemote = (remote: string): WalRemoteConfig => {
     if (remote === "peer:") return { kind: "peer" };
+    if (remote === "express:") return { kind: "express" };
+    if (remote.startsWith("express:")) throw fail("express: with nothing after the colon, because zone.buckets names the buckets");
     if (remote === "s3:") return { kind: "bucket", store: "" };
     if (remote.startsWith("peer:")) throw fail("peer: with nothing after the colon");
     if (tryParseStore(remote, BUCKET_KINDS, fail) === undefined) throw fail(`s3: alone, or ${listForms(BUCKET_KINDS)}`);
     return { kind: "bucket", store: remote };
   };
-  if (BUCKET.test(value)) return { local: "memory:", remote: parseRemote(value) };
+  if (BUCKET.test(value) || value.startsWith("express:")) return { local: "memory:", remote: parseRemote(value) };
   if (value.startsWith("peer:")) throw fail("mirror:DEVICE,peer:, because each broker keeps the copies of others on its device");
   if (!value.startsWith("mirror:")) return { local: value, remote: undefined };
   const [, local = "", remote = ""] = MIRROR.exec(value) ?? [];
@@ -51,7 +54,7 @@ export function parseWalSides(text: string, source: string): WalSides {
 /** The inverse of `parseWalSides`. */
 export function renderWalSides({ local, remote }: WalSides): string {
   if (remote === undefined) return local;
-  const text = remote.kind === "peer" ? "peer:" : remote.store || "s3:";
+  const text = remote.kind === "bucket" ? remote.store || "s3:" : `${remote.kind}:`;
   return local === "memory:" ? text : `mirror:${local},${text}`;
 }
 
@@ -98,6 +101,13 @@ export function parseObjectStore(text: string, source: string): StorePlace {
   const fail = (expected: string) => badValue("object.store", text, expected, source);
   const place = tryParseStore(text.trim(), STORE_KINDS, fail);
   if (place === undefined) throw fail(listForms(STORE_KINDS));
+  return place;
+}
+
+/** A store that can hold the side of a WAL. Throws what `fail` makes of the text that says what was expected. */
+export function parseBucket(value: string, fail: (expected: string) => Error): StorePlace {
+  const place = tryParseStore(value, BUCKET_KINDS, fail);
+  if (place === undefined) throw fail(listForms(BUCKET_KINDS));
   return place;
 }
 

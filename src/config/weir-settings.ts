@@ -42,7 +42,7 @@ export const WEIR_SETTINGS = [
     "wal",
     "string",
     "file:./weir-data/wal?size=4GiB",
-    "The write-ahead log: block:DEVICE (formatted by `weir wal format`), file:PATH?size=4GiB, memory:, s3: (the cluster's bucket) or s3://BUCKET/PREFIX. A mirror adds a remote side to a device or file: mirror:block:DEVICE,peer: or mirror:block:DEVICE,s3:. See docs/cluster.md. Several `brokers` need a device each: block:DEVICE,DEVICE.",
+    "The write-ahead log: block:DEVICE (formatted by `weir wal format`), file:PATH?size=4GiB, memory:, s3: (the cluster's bucket), s3://BUCKET/PREFIX or express: (a bucket of `zone.buckets` in another zone). A mirror adds a remote side to a device or file: mirror:block:DEVICE,express:, mirror:block:DEVICE,peer: or mirror:block:DEVICE,s3:. See docs/cluster.md. Several `brokers` need a device each: block:DEVICE,DEVICE.",
     {},
     "high",
   ),
@@ -58,7 +58,7 @@ export const WEIR_SETTINGS = [
     "wal.s3.interval.ms",
     "int",
     "50",
-    "Least time between two objects of a WAL in a bucket, unless 4 MiB are waiting. A lower value acknowledges sooner, and costs more requests.",
+    "Least time between two objects of a WAL in a bucket, unless 4 MiB are waiting. A lower value acknowledges sooner, and costs more requests. With `express:` the default is 5 ms or 512 KiB, and the cluster's bucket stands in with at least 50 ms.",
     { min: 0, max: 1000 },
   ),
   ours(
@@ -384,6 +384,12 @@ export const WEIR_SETTINGS = [
     ),
     updateMode: "cluster-wide",
   },
+  ours(
+    "zone.buckets",
+    "string",
+    "",
+    "A fast bucket in each zone, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir. The zones are values of `broker.rack`, and each URL takes the options of `object.store`. With `express:` in `wal`, a broker writes its WAL to the bucket of another zone. Parcels go to the bucket of the writer's zone. Set the same value on all brokers.",
+  ),
   ours(
     "zone.parcel.ms",
     "int",

@@ -11,7 +11,7 @@
 import { assert } from "../base/assert.ts";
 import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
 import type { Config } from "../config/config.ts";
-import { listenerZoneKey, parseZoneSubnets, type ZoneSubnet } from "../config/zone-settings.ts";
+import { listenerZoneKey, parseZoneSubnets, type ZoneSubnet } from "../config/zones/zone-settings.ts";
 
 export interface ZoneClient {
   readonly clientId: string | null;

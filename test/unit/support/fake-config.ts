@@ -26,6 +26,7 @@ export function fakeConfig(set: Readonly<Record<string, string>> = {}): Config {
     peerListener: { host: "127.0.0.1", port: 0 },
     wal: { kind: "memory" },
     walRemote: undefined,
+    zoneBuckets: [],
     walWriteMethod: "auto",
     objectStore: parseObjectStore("memory:", "the test"),
     ringCapacityBytes: 1 << 20,

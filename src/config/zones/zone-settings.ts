@@ -1,7 +1,7 @@
 /** The settings that say in which zone a client is: `zone.subnets` and `listener.name.NAME.zone`. */
-import { type IpNetwork, isInNetwork, parseNetwork, tryParseAddress } from "../base/ip-address.ts";
-import type { Setting } from "./setting.ts";
-import { splitList } from "./values.ts";
+import { type IpNetwork, isInNetwork, parseNetwork, tryParseAddress } from "../../base/ip-address.ts";
+import type { Setting } from "../setting.ts";
+import { splitList } from "../values.ts";
 
 export interface ZoneSubnet extends IpNetwork {
   readonly zone: string;

@@ -1,0 +1,38 @@
+/** The setting `zone.buckets`: a fast bucket in each zone, for the sides of WALs and for parcels. */
+import type { ZoneBucket } from "../config.ts";
+import { parseBucket } from "../places.ts";
+import { badValue, splitList } from "../values.ts";
+
+/** Under load an object leaves after each interval, or earlier when so many bytes wait. */
+export const FAST_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
+
+const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";
+
+/** In the order of the zones' names. `clusterBucket` is the name of `object.store`. Throws Trouble "config-bad-value". */
+export function parseZoneBuckets(text: string, source: string, clusterBucket: string): readonly ZoneBucket[] {
+  const fail = (why: string) => badValue("zone.buckets", text, `${FORM}; ${why}`, source);
+  const buckets: ZoneBucket[] = [];
+  const zonesByName = new Map<string, string>();
+  for (const entry of splitList(text).filter((each) => each !== "")) {
+    const [, zone, store] = /^(?!\w+:\/\/)([^=]+?)\s*=\s*(.*)$/s.exec(entry) ?? [];
+    if (zone === undefined || store === undefined) throw fail(`"${entry}" names no zone`);
+    if (buckets.some((other) => other.zone === zone)) throw fail(`zone ${zone} is listed twice`);
+    if (/\s/.test(store)) throw fail(`the URL of zone ${zone} has a space, and entries are separated by commas`);
+    const { name } = parseBucket(store, (expected) => fail(`zone ${zone} needs ${expected}`));
+    if (name === clusterBucket) throw fail(`zone ${zone} names the place of object.store`);
+    const sharer = zonesByName.get(name);
+    if (sharer !== undefined) throw fail(`zones ${sharer} and ${zone} name the same bucket, and a bucket is in one zone`);
+    zonesByName.set(name, zone);
+    buckets.push({ zone, store });
+  }
+  return buckets.sort((a, b) => (a.zone < b.zone ? -1 : 1));
+}
+
+/**
+ * The buckets that may hold the WAL of a broker in `rack`, the best one first. Each zone begins with the next one, so that the loss of a
+ * bucket stops the brokers of one zone only. Without a rack there is none, because any of them may be in the broker's own zone.
+ */
+export function listSideBuckets(buckets: readonly ZoneBucket[], rack: string | undefined): readonly ZoneBucket[] {
+  if (rack === undefined) return [];
+  return [...buckets.filter(({ zone }) => zone > rack), ...buckets.filter(({ zone }) => zone < rack)];
+}
