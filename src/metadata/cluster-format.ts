@@ -32,6 +32,8 @@ export const FORMAT_LEVELS = {
   registry: 10,
   /** Pages, settled counts and hidden forks: records from 35 on. An older release would delete the members of pages as orphans. */
   pages: 11,
+  /** Parcels in the buckets of `zone.buckets`. An older release could not read their references, and would not sweep those buckets. */
+  zoneParcels: 12,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
