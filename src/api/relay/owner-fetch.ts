@@ -23,6 +23,8 @@ export class OwnerFetch {
   #isFresh = false;
   /** The owner has had nothing for as long as the client waits. */
   #isExhausted = false;
+  /** The owner is asked for new ends at most once in a Fetch. Otherwise two slow owners could outdate each other's ends for ever. */
+  #renewal: "none" | "asked" | "answered" = "none";
 
   constructor(client: PollClient | undefined, targets: readonly RelayedTarget[], limits: Omit<PollLimits, "maxWaitMs">) {
     this.#client = client;
@@ -36,9 +38,7 @@ export class OwnerFetch {
 
   /** There is something that the client should get now. */
   get hasNews(): boolean {
-    return (
-      this.#hasFailed || this.#wanted.entries().some(([partition, wanted]) => partition.result !== undefined && isAsked(partition, wanted))
-    );
+    return this.#hasFailed || this.#wanted.entries().some(([partition, wanted]) => hasResult(partition, wanted));
   }
 
   get isDone(): boolean {
@@ -46,36 +46,43 @@ export class OwnerFetch {
   }
 
   /** The answer cannot leave yet, whatever others have. */
-  isAwaited(nowMs: number): boolean {
+  get isAwaited(): boolean {
     if (this.#hasFailed || this.#isFresh) return false;
     if (this.#client?.isOwed === true && !this.hasNews) return true;
-    return this.#wanted.entries().some(([partition, wanted]) => this.#lacksEnds(partition, wanted, nowMs));
+    return this.#wanted.entries().some(([partition, wanted]) => lacksEnds(partition, wanted));
   }
 
   /** Polls if that is due. `onAnswered` is called when there may be more to do. */
-  advance(nowMs: number, leftMs: number, onAnswered: () => void): void {
+  advance(leftMs: number, onAnswered: () => void): void {
     const client = this.#client;
     if (client === undefined || client.hasFailed) return;
-    const isAwaited = this.isAwaited(nowMs);
+    const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
       // An earlier Fetch began it.
       client.onAnswered = onAnswered;
       if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.hurry();
     } else if (isAwaited || !this.isDone) {
-      const maxWaitMs = isAwaited ? 0 : leftMs;
-      this.#pollCount += 1;
-      client.onAnswered = (mustRepeat) => {
-        this.#isFresh = true;
-        this.#isExhausted = this.#pollCount >= POLLS_MAX || (!mustRepeat && maxWaitMs === leftMs);
-        onAnswered();
-      };
-      client.poll(this.#wanted, { ...this.#limits, maxWaitMs });
+      this.#poll(client, isAwaited ? 0 : leftMs, leftMs, onAnswered);
     }
   }
 
-  /** Records that are larger than `roomBytes` stay for the next Fetch. */
-  take({ target, topic, wanted }: RelayedTarget, roomBytes: number): TargetRead {
+  /**
+   * Call it after `advance`, when the answer could leave. True: it must wait, because the owner is asked for new ends. A poll that waits
+   * proves nothing about them. Its answer may be on its way, and records of an open transaction do not end it.
+   */
+  renewOldEnds(nowMs: number, leftMs: number, onAnswered: () => void): boolean {
+    const client = this.#client;
+    if (client === undefined || client.hasFailed) return false;
+    if (!this.#wanted.entries().some(([partition, wanted]) => this.#hasOldEnds(partition, wanted, nowMs))) return false;
+    this.#renewal = "asked";
+    if (client.isPolling) client.hurry();
+    else this.#poll(client, 0, leftMs, onAnswered);
+    return true;
+  }
+
+  /** Records that are larger than `roomBytes` stay for the next Fetch. `nowMs`: when the wait ended. */
+  take({ target, topic, wanted }: RelayedTarget, roomBytes: number, nowMs: number): TargetRead {
     const one = newTargetRead(target);
     one.topic = topic;
     const partition = this.#client?.getPartition(wanted);
@@ -85,7 +92,7 @@ export class OwnerFetch {
       partition.result = undefined;
       return Object.assign(one, result);
     }
-    if (this.#hasFailed || one.ends === undefined) {
+    if (this.#hasFailed || partition?.ends === undefined || this.#hasOldEnds(partition, wanted, nowMs)) {
       one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
       one.isInDoubt = true;
     }
@@ -99,11 +106,27 @@ export class OwnerFetch {
     this.#client.isOwed = false;
   }
 
-  /** A partition without news is answered with its ends, which must be recent. While a poll waits, the owner would report records. */
-  #lacksEnds(partition: PolledPartition, wanted: Wanted, nowMs: number): boolean {
-    const isCovered = isAsked(partition, wanted);
-    if (isCovered && partition.result !== undefined) return false;
-    if (partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset) return true;
-    return !(isCovered && this.#client?.isPolling === true) && nowMs - partition.endsMs > RESULT_KEPT_MS;
+  #poll(client: PollClient, maxWaitMs: number, leftMs: number, onAnswered: () => void): void {
+    this.#pollCount += 1;
+    client.onAnswered = (mustRepeat) => {
+      this.#isFresh = true;
+      this.#isExhausted = this.#pollCount >= POLLS_MAX || (!mustRepeat && maxWaitMs === leftMs);
+      if (this.#renewal === "asked") this.#renewal = "answered";
+      onAnswered();
+    };
+    client.poll(this.#wanted, { ...this.#limits, maxWaitMs });
   }
+
+  #hasOldEnds(partition: PolledPartition, wanted: Wanted, nowMs: number): boolean {
+    return this.#renewal !== "answered" && !hasResult(partition, wanted) && nowMs - partition.endsMs > RESULT_KEPT_MS;
+  }
+}
+
+function hasResult(partition: PolledPartition, wanted: Wanted): boolean {
+  return partition.result !== undefined && isAsked(partition, wanted);
+}
+
+/** A partition without news is answered with its ends. */
+function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {
+  return !hasResult(partition, wanted) && (partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset);
 }

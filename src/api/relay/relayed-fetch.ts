@@ -71,7 +71,7 @@ export class RelayedFetch {
     const own = targets.filter((target) => !relayed.has(target));
     const hurry = new AbortController();
     const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, hurry: hurry.signal });
-    await this.#wait([...owners.keys()], local, options);
+    const endedMs = await this.#wait([...owners.keys()], local, options);
     hurry.abort();
     // Results expire, so they are taken before the next wait. They come first, because this broker's records can be read again for free.
     const reads = new Map<FetchTarget, TargetRead>();
@@ -82,46 +82,50 @@ export class RelayedFetch {
     };
     const getRoomBytes = (): number => (bytes === 0 ? Number.POSITIVE_INFINITY : Math.max(0, options.maxBytes - bytes));
     for (const [owner, ofOwner] of owners) {
-      for (const one of ofOwner) add(inClientTerms(owner.take(one, getRoomBytes()), options));
+      for (const one of ofOwner) add(inClientTerms(owner.take(one, getRoomBytes(), endedMs), options));
       owner.end();
     }
     for (const one of (await local)?.reads ?? []) add((one.slice?.sizeBytes ?? 0) > getRoomBytes() ? dropRecords(one) : one);
     return { reads: targets.map((target) => reads.get(target)!), bytes, isUrgent: false };
   }
 
-  /** Resolves when the answer can be sent. */
+  /** Resolves with the time at which the answer can be sent. */
   async #wait(
     owners: readonly OwnerFetch[],
     local: Promise<FetchRead> | undefined,
     { maxWaitMs, signal }: FetchWaitOptions,
-  ): Promise<void> {
+  ): Promise<number> {
     const { clock, waiters } = this.#services;
     const deadlineMs = clock.monotonicMs() + maxWaitMs;
-    const { promise, resolve } = Promise.withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<number>();
     let ofOwn: "waits" | "news" | "none" = local === undefined ? "none" : "waits";
     let isOver = false;
-    const end = (): void => {
+    const end = (nowMs: number): void => {
       isOver = true;
-      resolve();
+      resolve(nowMs);
     };
+    const giveUp = (): void => end(clock.monotonicMs());
     const step = (): void => {
       if (isOver) return;
       const nowMs = clock.monotonicMs();
       const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining;
-      for (const owner of owners) owner.advance(nowMs, Math.max(0, deadlineMs - nowMs), step);
-      if (owners.some((owner) => owner.isAwaited(nowMs))) return;
-      if (hasNews || (ofOwn === "none" && owners.every((owner) => owner.isDone))) end();
+      const leftMs = Math.max(0, deadlineMs - nowMs);
+      for (const owner of owners) owner.advance(leftMs, step);
+      if (owners.some((owner) => owner.isAwaited)) return;
+      if (!hasNews && !(ofOwn === "none" && owners.every((owner) => owner.isDone))) return;
+      if (!owners.map((owner) => owner.renewOldEnds(nowMs, leftMs, step)).includes(true)) end(nowMs);
     };
     void local?.then(({ bytes, isUrgent }) => {
       ofOwn = bytes > 0 || isUrgent ? "news" : "none";
       step();
     });
-    const timers = [clock.schedule(Math.max(0, maxWaitMs), step), clock.schedule(Math.max(0, maxWaitMs) + LATE_MS, end)];
-    signal.addEventListener("abort", end);
+    const timers = [clock.schedule(Math.max(0, maxWaitMs), step), clock.schedule(Math.max(0, maxWaitMs) + LATE_MS, giveUp)];
+    signal.addEventListener("abort", giveUp);
     step();
-    await promise;
-    signal.removeEventListener("abort", end);
+    const endedMs = await promise;
+    signal.removeEventListener("abort", giveUp);
     for (const timer of timers) timer.cancel();
+    return endedMs;
   }
 }
 

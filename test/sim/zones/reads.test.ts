@@ -95,6 +95,30 @@ test.each([
   cluster.finish();
 });
 
+test("after a consumer's pause, a relay does not answer with the ends that it remembers", () => {
+  const cluster = new ScriptedZones();
+  const client = cluster.connect(2);
+  expect(listValues(client.fetch({ 0: 0, 1: 0 })())).toEqual([]);
+  expect([0, 1].map((partition) => cluster.connect(partition + 1).produce(partition, "new")())).toEqual([0, 0]);
+  cluster.run(5_000);
+  // The relay's own partition has a record at once.
+  const [relayed] = listParts(client.fetch({ 0: 0, 1: 0 }, 500)());
+  expect([relayed?.highWatermark, relayed?.lastStableOffset]).toEqual([1n, 1n]);
+  cluster.finish();
+});
+
+test("a poll that has waited for seconds does not vouch for the high watermark", () => {
+  const cluster = new ScriptedZones();
+  const poll = cluster.connect(2).fetch({ 0: 0, 1: 0 }, 20_000, true);
+  cluster.run(100);
+  expect(beginTransaction(cluster, "open").produce(cluster.connect(1), "open")()).toBe(0);
+  cluster.run(5_000);
+  cluster.connect(2).produce(1, "own")();
+  const answer = poll();
+  expect([listValues(answer), listParts(answer)[0]?.highWatermark]).toEqual([["own"], 1n]);
+  cluster.finish();
+});
+
 test("a parcel that is deleted before it is read is replaced by its bytes", () => {
   const cluster = new ScriptedZones();
   cluster.addStoreRule(({ operation, key }) => {
