@@ -14,7 +14,6 @@ import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
 import { isFence, parseSideKey, sideHeaderKey, WAL_PREFIX } from "../../../src/storage/wal/sides/bucket-keys.ts";
-import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 
 type Find = (anomaly: string, detail: string) => void;
 
@@ -31,13 +30,14 @@ export function isBornDead(key: string, image: ClusterImage): boolean {
 
 export class SideAudit {
   readonly #bucket: MemoryStore;
-  readonly #isClusterBucket: boolean;
+  readonly #isHere: (store: string) => boolean;
   readonly #find: Find;
   readonly #fences = new Set<string>();
 
-  constructor(bucket: MemoryStore, isClusterBucket: boolean, find: Find) {
+  /** `isHere`: whether the store of a side is this bucket. */
+  constructor(bucket: MemoryStore, isHere: (store: string) => boolean, find: Find) {
     this.#bucket = bucket;
-    this.#isClusterBucket = isClusterBucket;
+    this.#isHere = isHere;
     this.#find = find;
   }
 
@@ -59,7 +59,7 @@ export class SideAudit {
     for (const fence of this.#fences) if (!keys.has(fence)) this.#find("fence-deleted", `${fence} is gone`);
     for (const custody of image.custodies()) {
       const { walId, side } = custody;
-      const isHere = side.place.kind === "bucket" && (side.place.store === CLUSTER_STORE) === this.#isClusterBucket;
+      const isHere = side.place.kind === "bucket" && this.#isHere(side.place.store);
       const isNeeded = isHere && isInUse(custody) && image.getWal(walId)?.walEpoch !== 0 && !damagedWals.has(walId);
       if (isNeeded && !keys.has(sideHeaderKey(walId, side.number)))
         this.#find("missing-object", `side ${side.number} of ${walId} has no header`);

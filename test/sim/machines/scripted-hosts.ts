@@ -8,7 +8,7 @@ import { type Command, SCRIPTED_SEED, SCRIPTED_SIZES, ScriptedWorld } from "../s
 import type { SimProcess } from "../world/process.ts";
 import { type HostSpec, type SimHost, SimHosts } from "../world/sim-hosts.ts";
 import type { Sizes } from "../world/sim-world.ts";
-import type { StoreRule } from "../world/store-rules.ts";
+import type { StoreFate, StoreRule } from "../world/store-rules.ts";
 
 export interface ScriptedHostsOptions {
   readonly hosts: readonly HostSpec[];
@@ -17,6 +17,8 @@ export interface ScriptedHostsOptions {
   /** By default, records stay in the WAL until something forces them out. */
   readonly sizes?: Partial<Sizes>;
   readonly hasStandby?: boolean;
+  /** The zones that have a fast bucket. Default: those of all hosts if one has `express:`, and otherwise none. */
+  readonly fastZones?: readonly string[];
   /** Brokers ask the `cloud` of their host. */
   readonly readsNotices?: boolean;
 }
@@ -37,12 +39,19 @@ export class ScriptedHosts extends ScriptedWorld {
   readonly events: LoggedEvent[] = [];
 
   /** Starts the hosts one after the other, so the first is the controller, and those without `nodeId` get the ids 1, 2, and so on. */
-  constructor({ hosts, settings = [], sizes: changed, hasStandby, readsNotices = false }: ScriptedHostsOptions) {
+  constructor({
+    hosts,
+    settings = [],
+    sizes: changed,
+    hasStandby,
+    fastZones = listFastZones(hosts),
+    readsNotices = false,
+  }: ScriptedHostsOptions) {
     super();
     const { scheduler, faults, network, history } = this;
     const sizes = { ...SCRIPTED_SIZES, ...changed, settings: ["auto.leader.rebalance.enable=false", ...settings] };
     const options = { scheduler, seed: SCRIPTED_SEED, faults, network, history, sizes, crashesAreFindings: true };
-    this.brokers = new SimHosts(options, hasStandby);
+    this.brokers = new SimHosts(options, hasStandby, fastZones);
     this.brokers.readsNotices = readsNotices;
     this.brokers.machines.crashesEvacuators = false;
     this.brokers.machines.evacuationListeners.add((process) => this.evacuators.push(process));
@@ -99,6 +108,17 @@ export class ScriptedHosts extends ScriptedWorld {
     return this.addStoreRule(({ process }) => (process.host === address ? { kind: "hold-request" } : undefined));
   }
 
+  /** All requests to the fast bucket of the zone meet this fate. By default it is silent. Returns the function that ends the outage. */
+  failFastBucket(zone: string, fate: StoreFate = { kind: "hold-request" }): () => void {
+    return this.addStoreRule(({ bucketZone }) => (bucketZone === zone ? fate : undefined));
+  }
+
+  /** Its hosts are lost, and its fast bucket is silent. Returns the function that brings the bucket back. */
+  loseZone(zone: string): () => void {
+    for (const host of this.hosts) if (host.zone === zone) this.brokers.lose(host);
+    return this.failFastBucket(zone);
+  }
+
   /** Returns the function that removes the rule. */
   addStoreRule(rule: StoreRule): () => void {
     this.faults.storeRules.add(rule);
@@ -113,4 +133,8 @@ export class ScriptedHosts extends ScriptedWorld {
   protected getAddress(nodeId: number): string {
     return this.brokers.tryFindHost(nodeId)?.address ?? "nowhere";
   }
+}
+
+function listFastZones(hosts: readonly HostSpec[]): readonly string[] {
+  return hosts.some(({ kind }) => kind.endsWith("express")) ? [...new Set(hosts.flatMap(({ zone }) => zone ?? []))] : [];
 }

@@ -6,6 +6,7 @@ import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { LogFields } from "../../../src/telemetry/telemetry.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import type { History } from "../checkers/history.ts";
+import type { FastBucket } from "./fast-bucket.ts";
 import type { Faults } from "./faults.ts";
 import { SimProcess } from "./process.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -96,6 +97,7 @@ export class BrokerLauncher {
   readonly damagedWals = new Set<string>();
   /** As in `WorldParts`. */
   secondBucket: MemoryStore | undefined;
+  fastBuckets: readonly FastBucket[] = [];
   /** Called with each line that a process logs. */
   readonly eventListeners = new Set<(process: SimProcess, event: string, message: string, fields: LogFields) => void>();
   /** Of all processes, by way. See `WorldParts.onRelayed`. */
@@ -129,13 +131,14 @@ export class BrokerLauncher {
   makeWorld({ process, bucket, disk, machine }: Pick<LaunchStep, "process" | "bucket" | "disk" | "machine">): SimWorld {
     const onEvent = (level: string, event: string, message: string, fields: LogFields): void =>
       this.logged(process, level, event, message, fields);
-    const { secondBucket, relayedBytes } = this;
+    const { secondBucket, fastBuckets, relayedBytes } = this;
     const onRelayed = (way: string, bytes: number): void => void relayedBytes.set(way, (relayedBytes.get(way) ?? 0) + bytes);
     return makeSimWorld({
       ...this.options,
       process,
       bucket,
       secondBucket,
+      fastBuckets,
       disk,
       onEvent,
       onRelayed,

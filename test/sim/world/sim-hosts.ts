@@ -9,12 +9,14 @@ import type { Config } from "../../../src/config/config.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/custody.ts";
+import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";
 import { isBornDead, SideAudit } from "../checkers/side-audit.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
+import { FastBucket, renderZoneBuckets } from "./fast-bucket.ts";
 import type { SimProcess } from "./process.ts";
 import { SimCloud } from "./sim-cloud.ts";
 import type { SimBrokers } from "./sim-cluster.ts";
@@ -37,6 +39,8 @@ export const WAL_KINDS = {
   peer: `mirror:${DEVICE},peer:`,
   "mirror-s3": `mirror:${DEVICE},s3:`,
   "mirror-second": `mirror:${DEVICE},${SECOND_BUCKET}`,
+  express: "express:",
+  "mirror-express": `mirror:${DEVICE},express:`,
   device: DEVICE,
 } as const;
 export type WalKindName = keyof typeof WAL_KINDS;
@@ -79,6 +83,8 @@ export interface SimHost {
 export class SimHosts implements SimBrokers {
   readonly bucket: WatchedBucket;
   readonly secondBucket: WatchedBucket;
+  /** All brokers have them in `zone.buckets`, unless the settings of their host have another value. */
+  readonly fastBuckets: readonly FastBucket[];
   readonly launcher: BrokerLauncher;
   readonly machines: SimMachines;
   /** Without those that are lost. */
@@ -110,23 +116,27 @@ export class SimHosts implements SimBrokers {
   #bootCount = 0;
   #startCount = 0;
 
-  constructor(options: LauncherOptions, hasStandby = false) {
+  /** `fastZones`: the zones that have a fast bucket. */
+  constructor(options: LauncherOptions, hasStandby = false, fastZones: readonly string[] = []) {
     const { history, crashesAreFindings } = options;
     this.#options = options;
     this.launcher = new BrokerLauncher(options);
     const { clock } = this.makeProcess("bucket", "bucket");
     this.bucket = new WatchedBucket(clock);
     this.secondBucket = this.launcher.secondBucket = new WatchedBucket(clock);
+    this.fastBuckets = this.launcher.fastBuckets = fastZones.map((zone) => new FastBucket(zone, clock));
     const onCreated = (key: string): void => {
       if (this.image !== undefined && isBornDead(key, this.image)) this.lateKeys.add(key);
     };
-    for (const { watchers } of [this.bucket, this.secondBucket]) watchers.push({ onCreated });
+    for (const { watchers } of [this.bucket, this.secondBucket, ...this.fastBuckets]) watchers.push({ onCreated });
     this.machines = new SimMachines({ ...options, launcher: this.launcher, bucket: this.bucket, hasStandby, endsWithParent: true });
     const find = (anomaly: string, detail: string): void => {
       if (crashesAreFindings) history.find(anomaly, detail);
     };
     this.damagedWals = this.launcher.damagedWals;
-    this.#sideAudits = [new SideAudit(this.bucket, true, find), new SideAudit(this.secondBucket, false, find)];
+    this.#sideAudits = [this.bucket, this.secondBucket, ...this.fastBuckets].map(
+      (bucket) => new SideAudit(bucket, (store) => this.#findBucket(store) === bucket, find),
+    );
     this.#ownership = new OwnershipWatch(this.bucket, this.makeProcess("observer", "observer"), find, () => {
       history.disturbedMs = history.nowMs;
       this.moves++;
@@ -217,6 +227,12 @@ export class SimHosts implements SimBrokers {
     return place?.kind === "peer" ? this.tryFindHost(place.nodeId) : undefined;
   }
 
+  /** The fast bucket that has the listed side of this host's WAL. */
+  tryFindFastBucket(host: SimHost): FastBucket | undefined {
+    const place = this.image?.getCustody(this.tryGetRegistration(host)?.walId ?? "")?.side.place;
+    return this.fastBuckets.find(({ store }) => place?.kind === "bucket" && place.store === store);
+  }
+
   /** Whether the log names something on this volume: a WAL that may hold records, or a copy. */
   isNeeded(disk: SimDisk): boolean {
     const { image } = this;
@@ -294,7 +310,7 @@ export class SimHosts implements SimBrokers {
     const { bucket } = this;
     const isOnDevice = hasDevice(host.kind);
     const machine = this.machines.join(process, this.#bootOf(host), isOnDevice ? DEVICE : "memory:");
-    const settings = listSettings(host);
+    const settings = this.#listSettings(host);
     const disk = isOnDevice ? host.disk : undefined;
     const notices = this.readsNotices ? { cloud: host.cloud, isAfterNotice } : {};
     const step = { process, nodeId: host.nodeId, bucket, disk, machine, settings, ...notices };
@@ -356,12 +372,23 @@ export class SimHosts implements SimBrokers {
     return unswept.flat().filter((key) => !this.lateKeys.has(key));
   }
 
+  /** `store`: as in `SidePlace`. */
+  #findBucket(store: string): WatchedBucket {
+    return store === CLUSTER_STORE ? this.bucket : (this.fastBuckets.find((fast) => fast.store === store) ?? this.secondBucket);
+  }
+
+  #listSettings({ kind, zone, settings }: SimHost): readonly string[] {
+    const rack = zone === undefined ? [] : [`broker.rack=${zone}`];
+    const buckets = this.fastBuckets.length === 0 ? [] : [`zone.buckets=${renderZoneBuckets(this.fastBuckets)}`];
+    return [`wal=${WAL_KINDS[kind]}`, "cluster.brokers=many", ...rack, ...buckets, ...settings];
+  }
+
   #tryFindRegistration(address: string): BrokerState | undefined {
     return this.image?.brokers().findLast((broker) => isAt(broker, address));
   }
 
   #bootOf(host: SimHost, attached?: SimDisk): Boot {
-    const settings = listSettings(host);
+    const settings = this.#listSettings(host);
     return {
       machineId: host.bootId,
       tryFindDisk: (walPath) => ({ [WAL_PATH]: host.disk, [ATTACHED_PATH]: attached })[walPath],
@@ -380,8 +407,4 @@ export class SimHosts implements SimBrokers {
 
 function isAt({ isFenced, listeners }: BrokerState, address: string): boolean {
   return !isFenced && listeners[0]?.host === address;
-}
-
-function listSettings({ kind, zone, settings }: SimHost): readonly string[] {
-  return [`wal=${WAL_KINDS[kind]}`, "cluster.brokers=many", ...(zone === undefined ? [] : [`broker.rack=${zone}`]), ...settings];
 }

@@ -3,6 +3,7 @@
  * separate events. Requests in flight outlive the process that sent them. Faults: faults.ts; after a createOnce's deadline its outcome is not known.
  */
 
+import { assert } from "../../../src/base/assert.ts";
 import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import {
   type FolderPage,
@@ -15,6 +16,7 @@ import {
   type StoreCallOptions,
 } from "../../../src/objectstore/object-store.ts";
 import { type StoreTroubleCode, storeTrouble } from "../../../src/objectstore/troubles.ts";
+import { FastBucket } from "./fast-bucket.ts";
 import type { Faults } from "./faults.ts";
 import { type SimProcess, WALL_BASE_MS } from "./process.ts";
 import { PARCEL_FOLDER, type StoreFate } from "./store-rules.ts";
@@ -23,6 +25,8 @@ const DEFAULT_DEADLINE_MS = 30_000;
 const TAIL_MS = 3_000;
 export const DELAYED_MS = 20_000;
 const SLOW_LIST_MS = 6_000;
+/** Of a fast bucket. */
+const LONGEST_SHORT_PAGE = 200;
 
 interface Call<T> {
   readonly operation: string;
@@ -49,9 +53,11 @@ export class SimStore implements ObjectStore {
   private readonly process: SimProcess;
   private readonly faults: Faults;
   readonly #isClusterBucket: boolean;
+  readonly #fast: FastBucket | undefined;
 
   constructor(bucket: MemoryStore, process: SimProcess, faults: Faults, isClusterBucket = true) {
     this.#isClusterBucket = isClusterBucket;
+    this.#fast = bucket instanceof FastBucket ? bucket : undefined;
     this.bucket = bucket;
     this.process = process;
     this.faults = faults;
@@ -93,6 +99,7 @@ export class SimStore implements ObjectStore {
   }
 
   async list(prefix: string, after?: string, options?: StoreCallOptions): Promise<ListPage> {
+    assert(this.#fast === undefined, "a directory bucket cannot list in order");
     const page = await this.call({ operation: "list", key: prefix, apply: () => this.bucket.list(prefix, after), options });
     if (page.objects.length < 2 || !this.strikes(this.faults.rates.storePartialList, "store.short-page")) return page;
     const objects = page.objects.slice(0, 1 + this.process.random.nextInt(page.objects.length - 1));
@@ -100,7 +107,11 @@ export class SimStore implements ObjectStore {
   }
 
   listFolder(folder: string, token?: string, options?: StoreCallOptions): Promise<FolderPage> {
-    return listFolderByKeys(this, folder, token, options);
+    const fast = this.#fast;
+    if (fast === undefined) return listFolderByKeys(this, folder, token, options);
+    const isShort = this.strikes(this.faults.rates.storePartialList, "store.short-page");
+    const pageLength = isShort ? 1 + this.process.random.nextInt(LONGEST_SHORT_PAGE) : undefined;
+    return this.call({ operation: "list", key: folder, apply: () => fast.listUnordered(folder, token, pageLength), options });
   }
 
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]> {
@@ -158,7 +169,14 @@ export class SimStore implements ObjectStore {
 
   #findFate({ operation, key, bytes }: Call<unknown>): StoreFate | undefined {
     for (const rule of this.faults.storeRules) {
-      const fate = rule({ process: this.process, isClusterBucket: this.#isClusterBucket, operation, key, bytes });
+      const fate = rule({
+        process: this.process,
+        isClusterBucket: this.#isClusterBucket,
+        bucketZone: this.#fast?.zone,
+        operation,
+        key,
+        bytes,
+      });
       if (fate !== undefined) return fate;
     }
     return undefined;
@@ -166,23 +184,24 @@ export class SimStore implements ObjectStore {
 
   #meetFate<T>(call: Call<T>, fate: StoreFate, answer: (value: T) => void, fail: (code: StoreTroubleCode, detail: string) => void): void {
     const { process } = this;
+    const latency = this.#makeLatency(call);
     if (fate.kind === "refuse") {
-      process.post(this.latency(), "store.failed", () => fail("store-unavailable", "503"));
+      process.post(latency(), "store.failed", () => fail("store-unavailable", "503"));
       return;
     }
     if (fate.kind === "missing") {
-      process.post(this.latency(), "store.reply", () => answer(undefined as T));
+      process.post(latency(), "store.reply", () => answer(undefined as T));
       return;
     }
     const passes = Promise.resolve();
     const [arrival, reply] = fate.kind === "hold-request" ? [fate.until, passes] : [passes, fate.until];
     const arrive = (): void => {
       call.apply().then(
-        (value) => reply?.then(() => process.post(this.latency(), "store.reply", () => answer(value))),
-        (error: unknown) => process.post(this.latency(), "store.error", () => fail("store-object-short", String(error))),
+        (value) => reply?.then(() => process.post(latency(), "store.reply", () => answer(value))),
+        (error: unknown) => process.post(latency(), "store.error", () => fail("store-object-short", String(error))),
       );
     };
-    void arrival?.then(() => process.scheduler.post(undefined, this.latency(), "store.arrives", arrive));
+    void arrival?.then(() => process.scheduler.post(undefined, latency(), "store.arrives", arrive));
   }
 
   private send<T>(
@@ -194,6 +213,7 @@ export class SimStore implements ObjectStore {
     const { process, faults } = this;
     const { rates } = faults;
     const { scheduler } = process;
+    const latency = this.#makeLatency(call);
     const unknown = isCreate ? "store-outcome-unknown" : "store-unavailable";
     const refusal = this.pickRefusal(isCreate, unknown);
     if (refusal !== undefined) {
@@ -202,24 +222,24 @@ export class SimStore implements ObjectStore {
           call.apply().catch(() => {});
         });
       }
-      process.post(this.latency(), "store.failed", () => fail(refusal.code, refusal.detail));
+      process.post(latency(), "store.failed", () => fail(refusal.code, refusal.detail));
       return;
     }
     const loses = this.strikes(rates.storeLostReply, "store.lost-reply");
     if (this.strikes(rates.storeDuplicate, "store.duplicate")) {
-      scheduler.post(undefined, this.latency() * 4, "store.duplicate", () => {
+      scheduler.post(undefined, latency() * 4, "store.duplicate", () => {
         call.apply().catch(() => {});
       });
     }
     const slowMs =
       call.operation === "list" && this.strikes(rates.storeSlowList, "store.slow-list") ? process.random.nextFloat() * SLOW_LIST_MS : 0;
-    scheduler.post(undefined, this.latency() + slowMs, "store.arrives", () => {
+    scheduler.post(undefined, latency() + slowMs, "store.arrives", () => {
       call.apply().then(
         (value) => {
-          if (loses) process.post(this.latency(), "store.reply-lost", () => fail(unknown, "reply lost"));
-          else process.post(this.latency(), "store.reply", () => answer(value));
+          if (loses) process.post(latency(), "store.reply-lost", () => fail(unknown, "reply lost"));
+          else process.post(latency(), "store.reply", () => answer(value));
         },
-        (error: unknown) => process.post(this.latency(), "store.error", () => fail("store-object-short", String(error))),
+        (error: unknown) => process.post(latency(), "store.error", () => fail("store-object-short", String(error))),
       );
     });
   }
@@ -237,11 +257,14 @@ export class SimStore implements ObjectStore {
     return undefined;
   }
 
-  /** One way. */
-  private latency(): number {
+  /** The function gives the time of one way. */
+  #makeLatency({ bytes }: Call<unknown>): () => number {
     const { random } = this.process;
-    const typical = this.faults.storeLatencyMs * (0.3 + random.nextFloat());
-    return this.strikes(this.faults.rates.storeTail, "store.slow") ? typical + random.nextFloat() ** 3 * TAIL_MS : typical;
+    const bothWaysMs = this.#fast?.pickLatencyMs(bytes !== undefined, random);
+    return () => {
+      const typical = bothWaysMs === undefined ? this.faults.storeLatencyMs * (0.3 + random.nextFloat()) : bothWaysMs / 2;
+      return this.strikes(this.faults.rates.storeTail, "store.slow") ? typical + random.nextFloat() ** 3 * TAIL_MS : typical;
+    };
   }
 
   private flip(key: string, bytes: Uint8Array): void {

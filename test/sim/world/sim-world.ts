@@ -26,6 +26,7 @@ import { makeInProcessDecoder } from "../../unit/support/in-process-decoder.ts";
 import { NO_METRICS } from "../../unit/support/recording-telemetry.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
 import { useCrc } from "../workloads/sim-batch.ts";
+import type { FastBucket } from "./fast-bucket.ts";
 import type { Faults } from "./faults.ts";
 import type { SimProcess } from "./process.ts";
 import type { SimDisk, SimWalDevice } from "./sim-disk.ts";
@@ -63,6 +64,7 @@ export interface Sizes {
 export interface WorldParts {
   readonly process: SimProcess;
   readonly bucket: MemoryStore;
+  readonly fastBuckets?: readonly FastBucket[];
   /** Every other bucket that a side names. */
   readonly secondBucket?: MemoryStore | undefined;
   /** Undefined: the local part of the WAL is memory. */
@@ -173,7 +175,8 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     openObjectStore: async () => new RetryingStore(openBucket(), process.clock, process.random),
     openSideStore: async (store) => {
       const isOwn = store === CLUSTER_STORE;
-      return new RetryingStore(new SimStore(isOwn ? bucket : secondBucket, process, faults, isOwn), process.clock, process.random);
+      const other = parts.fastBuckets?.find((fast) => fast.store === store) ?? secondBucket;
+      return new RetryingStore(new SimStore(isOwn ? bucket : other, process, faults, isOwn), process.clock, process.random);
     },
     hasWal: () => disk !== undefined,
     openWalDevice: async (existing, options) => {

@@ -3,8 +3,10 @@ import type { SimProcess } from "./process.ts";
 
 export interface StoreRequest {
   readonly process: SimProcess;
-  /** False: the second bucket, which holds only sides of WALs. */
+  /** False: the second bucket, which holds only sides of WALs, or a fast bucket. */
   readonly isClusterBucket: boolean;
+  /** The zone of a fast bucket. Undefined for the other buckets. */
+  readonly bucketZone: string | undefined;
   /** The method of `ObjectStore`. */
   readonly operation: string;
   readonly key: string;

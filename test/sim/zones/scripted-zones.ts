@@ -30,6 +30,8 @@ export interface ZonesOptions {
   readonly kind?: WalKindName;
   readonly mode?: string;
   readonly sizes?: Partial<Sizes>;
+  /** As in `ScriptedHostsOptions`. */
+  readonly fastZones?: readonly string[];
 }
 
 /** Lets time pass until the answer is there. Undefined: the connection was closed instead. */
@@ -38,8 +40,8 @@ export type Pending<Answer> = () => Answer | undefined;
 export class ScriptedZones extends ScriptedHosts {
   readonly #clients: ScriptedClient[] = [];
 
-  constructor({ zones = ["a", "b", "c"], kind = "s3", mode = "all", sizes = {} }: ZonesOptions = {}) {
-    super({ hosts: zones.map((zone) => ({ kind, zone })), sizes });
+  constructor({ zones = ["a", "b", "c"], kind = "s3", mode = "all", sizes = {}, ...rest }: ZonesOptions = {}) {
+    super({ hosts: zones.map((zone) => ({ kind, zone })), sizes, ...rest });
     const options = { partitions: zones.length, configs: { "weir.zone.relay": mode } };
     expect(this.ask(1, (connection) => createTopicRaw(connection, TOPIC, options)).errorCode).toBe(0);
     this.run(500);
