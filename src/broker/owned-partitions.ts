@@ -7,7 +7,7 @@ import type { Config } from "../config/config.ts";
 import { deriveSizeLimits, describeLargestBatch } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { StatedVolumeLimits } from "../config/volume-settings.ts";
-import { getWalKind, isMirror } from "../config/wal-kinds.ts";
+import { changesSides, getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -82,7 +82,7 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     volume,
     side,
     isRingOnly: side !== undefined && getWalKind(config.wal).path === undefined,
-    isMirror: side !== undefined && isMirror(config),
+    changesSides: side !== undefined && changesSides(config),
     prewrites: getWalKind(config.wal).filePath !== undefined,
   });
   if (isTakenOver) return opened;

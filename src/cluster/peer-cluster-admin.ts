@@ -48,7 +48,9 @@ interface Status {
   readonly hasClaimed?: boolean;
   /** Missing in older releases. */
   readonly stance?: string;
+  /** Never `express:`, which older releases cannot read. */
   readonly walRemote?: WalRemoteConfig;
+  readonly isExpress?: true;
 }
 
 /** "elsewhere": the partition has another owner by now. */
@@ -143,9 +145,10 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return brokers.map((broker) => {
       const { nodeId, walId } = broker;
       const status = statuses.get(nodeId);
-      const walPlace = nameWal(image, broker);
+      const walPlace = nameWal(image, broker, status?.isExpress);
       const condition = conditionOf(broker, status);
-      const { walRemote, startedAtMs, slot, features } = status ?? {};
+      const { startedAtMs, slot, features } = status ?? {};
+      const walRemote = status?.isExpress ? { kind: "express" as const } : status?.walRemote;
       const formatLevel = image.getMember(nodeId)?.formatLevel;
       return { nodeId, condition, walId, walPlace, formatLevel, walRemote, startedAtMs, slot, features };
     });
@@ -184,6 +187,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
   #describeSelf(): Status {
     const { metadata, moves, config } = this.#options;
     const { isClosed: isLeaving } = moves;
+    const { walRemote } = config;
     return {
       slot: metadata.image.slot,
       features: SUPPORTED_FEATURES,
@@ -191,7 +195,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       moves: moves.list(),
       isLeaving,
       stance: this.#options.stance,
-      ...(config.walRemote === undefined ? {} : { walRemote: config.walRemote }),
+      ...(walRemote === undefined ? {} : walRemote.kind === "express" ? { isExpress: true } : { walRemote }),
     };
   }
 

@@ -36,10 +36,11 @@ export function reportWals(
 }
 
 /** As in the setting `wal`, without options. A broker with `wal=s3:` registers no device, and its records are in a bucket. */
-export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState): string {
+export function nameWal(image: ReportedImage, { nodeId, walId }: BrokerState, isExpress = false): string {
   const registered = image.getMember(nodeId)?.walPlace ?? "";
   const place = image.getCustody(walId)?.side.place;
   if (place?.kind !== "bucket" || tryWalKindAt(registered)?.path !== undefined) return registered;
+  if (isExpress) return "express:";
   return place.store === CLUSTER_STORE ? "s3:" : parseObjectStore(place.store, "wal").name;
 }
 
@@ -81,7 +82,8 @@ function judgeCopy({ image, reports }: Evidence, report: BrokerReport, holderId:
 }
 
 function judgeBucket({ objectStore }: Evidence, report: BrokerReport, store: string, isOnlySide: boolean): Protection {
-  const { keptIn } = findSideStore(store, objectStore);
+  const isZoneBucket = report.walRemote?.kind === "express" && store !== CLUSTER_STORE;
+  const keptIn = isZoneBucket ? "zone" : findSideStore(store, objectStore).keptIn;
   const degraded = describeFallback(report.walRemote, store, objectStore);
   if (keptIn === "memory") return { survives: "nothing", caveat: "object.store is in memory", degraded };
   if (keptIn === "directory") return { survives: "all-machines", caveat: "only if the directory of object.store survives", degraded };
@@ -93,6 +95,8 @@ function judgeBucket({ objectStore }: Evidence, report: BrokerReport, store: str
 /** Null: the WAL is in the bucket that its broker is configured for, or the broker has not said what that is. */
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
+  if (configured.kind === "express")
+    return store === CLUSTER_STORE ? "its side is in the cluster's bucket instead of a fast bucket of another zone" : null;
   const wanted = configured.kind === "bucket" ? `in ${findSideStore(configured.store, objectStore).name}` : "on a peer";
   return `its side is in the cluster's bucket instead of ${wanted}`;
 }

@@ -98,6 +98,11 @@ export function isMirror({ wal, walRemote }: Pick<Config, "wal" | "walRemote">):
   return walRemote !== undefined && getWalKind(wal).path !== undefined;
 }
 
+/** Whether the broker replaces a remote side that fails. */
+export function changesSides(config: Pick<Config, "wal" | "walRemote">): boolean {
+  return isMirror(config) || config.walRemote?.kind === "express";
+}
+
 /** The inverse of `describe`, which omits the size. Undefined: no place was recorded, or this release does not know its kind. */
 export function tryWalKindAt(place: string | undefined): WalKind | undefined {
   if (place === MEMORY_WAL.describe()) return MEMORY_WAL;

@@ -69,6 +69,8 @@ export interface OpenClusterOptions {
   readonly sweepIntervalMs?: number;
   /** As in `World`. Absent: this process sweeps no WALs. */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
+  /** As in `WalSweepDependencies`. */
+  readonly sideStores?: readonly string[];
   /** As in `World`. */
   readonly pageWidth?: number | undefined;
   /** Default 1,000. */
@@ -264,6 +266,7 @@ export class OpenedCluster {
       isReigning,
       isStandingIn: () => standsInForController(log.image, nodeId),
       openSideStore: this.#options.openSideStore,
+      sideStores: this.#options.sideStores,
       sweepIntervalMs: this.#options.sweepIntervalMs ?? DEFAULT_SWEEP_INTERVAL_MS,
       graceMs,
       replacedRetentionMs,

@@ -24,6 +24,7 @@ import { formatWal } from "../storage/wal/open-wal.ts";
 import { BucketSeal, readSideHeader } from "../storage/wal/sides/bucket-seal.ts";
 import { SealedSide } from "../storage/wal/sides/sealed-side.ts";
 import { openUploadedCopy, type UploadedCopy } from "../storage/wal/sides/uploaded-copy.ts";
+import { CLUSTER_STORE } from "../storage/wal/sides/wal-side.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { hasRemoteSide, type WalHeader } from "../storage/wal/wal-format.ts";
 
@@ -47,6 +48,8 @@ export interface SourceStep {
 }
 
 const EMPTY_SIDE_BYTES = 16 * 1024 ** 2;
+/** A bucket that is lost with its zone is silent. It is asked again, and the device may do without it. */
+const OTHER_BUCKET_CALL = { deadlineMs: 5_000 };
 
 /** Locks the device, which proves that its broker has ended. Rejects with a Trouble, "wal-device-busy" when the broker is alive. */
 export async function reachDevice({ world, image, broker, undo }: SourceStep, place: string): Promise<WalSource> {
@@ -69,7 +72,7 @@ export async function reachDevice({ world, image, broker, undo }: SourceStep, pl
 export async function reachBucket({ world, image, broker, undo }: SourceStep, sideNumber: number, storePlace: string): Promise<WalSource> {
   const store = undo.add(await world.openSideStore(storePlace));
   const place = { store: new ScopedStore(store, image.clusterId), walId: broker.walId, sideNumber };
-  const header = await readSideHeader(place, world);
+  const header = await readSideHeader(place, world, storePlace === CLUSTER_STORE ? undefined : OTHER_BUCKET_CALL);
   const side = undo.add(new BucketSeal(place, header, world));
   side.readAhead(image.getWal(broker.walId)?.committed.lsn ?? 0);
   return { claim: { kind: "side", number: sideNumber }, header, notesEnd: true, seal: (from) => side.seal(from) };

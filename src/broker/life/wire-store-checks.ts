@@ -8,10 +8,10 @@ import { StoreChecks } from "../../maintenance/store-checks.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
-import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import type { ServingParts } from "../parts.ts";
 import type { Service } from "../services.ts";
 import { blameWalSetting } from "../start/probe-side-store.ts";
+import { listOtherBuckets } from "../wal/wanted-buckets.ts";
 import type { Sides } from "../wal/wire-sides.ts";
 
 export interface StoreWatchers extends Service {
@@ -26,15 +26,21 @@ export function wireStoreChecks(
 ): StoreWatchers {
   const { clusterId } = log.image;
   const folder = new ScopedStore(store.unguarded, clusterId);
-  const hasSideBucket = config.walRemote?.kind === "bucket" && config.walRemote.store !== CLUSTER_STORE;
+  /** Of several buckets, only the one in use. The others are probed before a side returns to them. */
+  const findSideBucket = (): string | undefined => {
+    const place = owned.wal.sides?.listed.side.listing.place;
+    const stores = listOtherBuckets(config);
+    return config.walRemote?.kind === "express" ? stores.find((each) => place?.kind === "bucket" && place.store === each) : stores[0];
+  };
   const probe = async (signal: AbortSignal, races: boolean): Promise<void> => {
     await probeConditionalWrites(folder, world.random, { signal });
     if (races) await raceCreates(folder, world.random, { signal });
-    if (!hasSideBucket) return;
-    await sides.probe(signal, races).catch((error: unknown) => {
+    const sideBucket = findSideBucket();
+    if (sideBucket === undefined) return;
+    await sides.probe(sideBucket, signal, races).catch((error: unknown) => {
       // A side reports the outages of its bucket itself, and a mirror does not need that bucket.
       if (!(error instanceof Trouble)) throw error;
-      if (error.code === "store-no-conditional-writes") throw blameWalSetting(error);
+      if (error.code === "store-no-conditional-writes") throw blameWalSetting(error, config);
     });
   };
   const checks = new StoreChecks({

@@ -1,39 +1,38 @@
-/** Proves at start that the bucket of `wal=s3://` has conditional writes. Without them a fence object would not stop a fenced broker. */
+/** Proves at start that the buckets of `wal=s3://` and `express:` have conditional writes. Without them a fence object would not stop a fenced broker. */
 
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
-import { isMirror } from "../../config/wal-kinds.ts";
+import { changesSides } from "../../config/wal-kinds.ts";
 import { probeAndRace } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
-import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
+import { listOtherBuckets } from "../wal/wanted-buckets.ts";
 import type { World } from "../world.ts";
 import type { StartRetry } from "./start-retry.ts";
 
-const MIRROR_DEADLINE_MS = 3_000;
+const CHANGING_DEADLINE_MS = 3_000;
 
-/** Rejects with a Trouble. A mirror does not wait for an outage of that bucket, because it can use the cluster's. */
+/** Rejects with a Trouble. A WAL that changes sides does not wait for an outage of such a bucket, because it can use the cluster's. */
 export async function probeSideStore(config: Config, world: World, clusterId: string, retry: StartRetry): Promise<void> {
-  const { walRemote } = config;
-  if (walRemote?.kind !== "bucket" || walRemote.store === CLUSTER_STORE) return;
-  const store = await world.openSideStore(walRemote.store);
-  const scoped = new ScopedStore(store, clusterId);
-  try {
-    if (isMirror(config)) await probeAndRace(scoped, world.random, { deadlineMs: MIRROR_DEADLINE_MS });
-    else await retry.run("probing the WAL's bucket", () => probeAndRace(scoped, world.random));
-  } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
-    if (!isMirror(config) || !error.retryable) throw blameWalSetting(error);
-  } finally {
-    await store.close();
-  }
+  const probe = async (place: string): Promise<void> => {
+    const store = await world.openSideStore(place);
+    const scoped = new ScopedStore(store, clusterId);
+    try {
+      if (changesSides(config)) await probeAndRace(scoped, world.random, { deadlineMs: CHANGING_DEADLINE_MS });
+      else await retry.run("probing the WAL's bucket", () => probeAndRace(scoped, world.random));
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      if (!changesSides(config) || !error.retryable) throw blameWalSetting(error, config);
+    } finally {
+      await store.close();
+    }
+  };
+  const failure = (await Promise.allSettled(listOtherBuckets(config).map(probe))).find((result) => result.status === "rejected");
+  if (failure !== undefined) throw failure.reason;
 }
 
 /** The troubles of every store name `object.store`. */
-export function blameWalSetting(trouble: Trouble): Trouble {
+export function blameWalSetting(trouble: Trouble, { walRemote }: Pick<Config, "walRemote">): Trouble {
   const { code, retryable, exitCode } = trouble;
-  const [message, remedy] = [trouble.message, trouble.remedy ?? ""].map((text) => text.replaceAll("object.store", "wal")) as [
-    string,
-    string,
-  ];
-  return new Trouble({ code, message, remedy, retryable, exitCode, cause: trouble });
+  const rename = (text: string): string => text.replaceAll("object.store", walRemote?.kind === "express" ? "zone.buckets" : "wal");
+  return new Trouble({ code, message: rename(trouble.message), remedy: rename(trouble.remedy ?? ""), retryable, exitCode, cause: trouble });
 }

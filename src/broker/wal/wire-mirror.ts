@@ -1,4 +1,4 @@
-/** Constructs what looks after a mirror's two sides while its WAL is open. */
+/** Constructs what looks after the sides of a mirror or of `wal=express:` while the WAL is open. */
 
 import type { PeerSides } from "../../cluster/copies/copies.ts";
 import { BucketPreference } from "../../cluster/sides/bucket-preference.ts";
@@ -6,11 +6,12 @@ import { guardDevice } from "../../cluster/sides/device-guard.ts";
 import { PeerPreference } from "../../cluster/sides/peer-preference.ts";
 import { SideKeeper } from "../../cluster/sides/side-keeper.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
-import { isMirror } from "../../config/wal-kinds.ts";
+import { changesSides, isMirror } from "../../config/wal-kinds.ts";
 import { isInUse } from "../../metadata/takeovers/custody.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { RegisteredParts } from "../parts.ts";
 import type { Service } from "../services.ts";
+import { explainNoBucket, listWantedBuckets } from "./wanted-buckets.ts";
 import type { Sides } from "./wire-sides.ts";
 
 export interface MirrorInputs extends RegisteredParts {
@@ -20,16 +21,23 @@ export interface MirrorInputs extends RegisteredParts {
   readonly isYielding: () => boolean;
 }
 
-/** Undefined: the WAL is no mirror. Close it after the WAL, whose last commits may need another side. */
+/** Undefined: the WAL never changes sides. Close it after the WAL, whose last commits may need another side. */
 export function wireMirror(inputs: MirrorInputs): Service | undefined {
   const { config, world, metadata, buckets, peerSides, hangs, wal } = inputs;
   const { sides, walId } = wal;
-  if (sides === undefined || !isMirror(config)) return undefined;
-  const guard = guardDevice({ ...world, getHangMs: () => hangs.hangMs, onHung: (trouble) => sides.fail(trouble) });
+  if (sides === undefined || !changesSides(config)) return undefined;
+  const guard = isMirror(config)
+    ? guardDevice({ ...world, getHangMs: () => hangs.hangMs, onHung: (trouble) => sides.fail(trouble) })
+    : undefined;
+  const preference = makePreference(inputs);
+  if (config.walRemote?.kind === "express") {
+    const help = "With `express:`: 1 while the WAL's remote side is in a bucket of `zone.buckets`, 0 while the cluster's bucket stands in";
+    world.metrics.observedGauge("weir_wal_side_fast", help, () => Number(preference.isPreferred(sides.listed.side.listing.place)));
+  }
   const keeper = new SideKeeper({
     ...world,
     sides,
-    preference: makePreference(inputs),
+    preference,
     makeSide: (listing) => (listing.place.kind === "peer" ? peerSides.open(listing) : buckets.makeSide(listing)),
     setSide: (listing) => metadata.setSide(listing),
     isYielding: inputs.isYielding,
@@ -38,15 +46,20 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
   return {
     getWarnings: () => (keeper.warning === undefined ? [] : [keeper.warning]),
     close() {
-      guard.close();
+      guard?.close();
       keeper.close();
     },
   };
 }
 
 function makePreference({ config, world, metadata, peers, buckets }: MirrorInputs): SidePreference {
-  const { walRemote, nodeId, rack } = config;
-  if (walRemote?.kind === "bucket") return new BucketPreference({ ...world, store: walRemote.store, probe: buckets.probe });
+  const { walRemote, nodeId, rack, zoneBuckets } = config;
+  if (walRemote?.kind === "express" && rack !== undefined && !zoneBuckets.some(({ zone }) => zone === rack)) {
+    const message = `zone.buckets has no bucket for broker.rack=${rack}; if that zone has another name there, the WAL may not survive the zone's loss`;
+    world.logger.warn("config.warning", message, { key: "zone.buckets" });
+  }
+  if (walRemote?.kind !== "peer")
+    return new BucketPreference({ ...world, buckets: listWantedBuckets(config), whyNone: explainNoBucket(config), probe: buckets.probe });
   if (rack === undefined) {
     const message = "broker.rack is not set, so the WAL's copy may be in the same zone as this broker; set it to the name of the zone";
     world.logger.warn("config.warning", message, { key: "broker.rack" });

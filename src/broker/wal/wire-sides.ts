@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";
 import type { Config } from "../../config/config.ts";
-import { isMirror } from "../../config/wal-kinds.ts";
+import { changesSides } from "../../config/wal-kinds.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
@@ -11,28 +11,32 @@ import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { BucketSide } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import type { RegisteredParts } from "../parts.ts";
+import { choosePace, listWantedBuckets } from "./wanted-buckets.ts";
 
 export interface Sides {
   /** Undefined: the WAL has only its device. */
   readonly first: WalSide | undefined;
-  /** In the cluster's bucket, or in the one that `wal` names. */
+  /** In the cluster's bucket, or in one that `wal` or `zone.buckets` names. */
   makeSide(listing: SideListing): WalSide;
-  /** Proves that the bucket which `wal` names takes conditional writes, with `races` also simultaneous ones. Rejects with a Trouble, or with the reason of `signal`. */
-  probe(signal: AbortSignal, races?: boolean): Promise<void>;
+  /** Proves that such a bucket takes conditional writes, with `races` also simultaneous ones. Rejects with a Trouble, or with the reason of `signal`. */
+  probe(store: string, signal: AbortSignal, races?: boolean): Promise<void>;
   /** After the WAL is closed. */
   close(): Promise<void>;
 }
 
-/** What the registration lists. A mirror begins in the cluster's bucket, because it has no holder yet, and another bucket may be down. */
+/** What the registration lists. A WAL that changes sides begins in the cluster's bucket, because it has no holder yet, and another bucket may be down. */
 export function chooseFirstSide(config: Config): SideListing | undefined {
-  return config.walRemote && { number: 1, place: { kind: "bucket", store: isMirror(config) ? CLUSTER_STORE : namedStoreOf(config) } };
+  const { walRemote } = config;
+  const store = walRemote?.kind === "bucket" && !changesSides(config) ? walRemote.store : CLUSTER_STORE;
+  return walRemote && { number: 1, place: { kind: "bucket", store } };
 }
 
 export async function wireSides({ config, world, metadata, work }: RegisteredParts, lease: Lease | undefined): Promise<Sides> {
   const first = chooseFirstSide(config);
   const stores = new Map<string, ObjectStore>();
   if (first?.place.kind === "bucket") {
-    for (const place of new Set([first.place.store, namedStoreOf(config)])) stores.set(place, work.watch(await world.openSideStore(place)));
+    const places = new Set([first.place.store, ...listWantedBuckets(config).map(({ store }) => store)]);
+    for (const place of places) stores.set(place, work.watch(await world.openSideStore(place)));
   }
   const getFolder = (place: string): ObjectStore => {
     const store = stores.get(place);
@@ -46,7 +50,7 @@ export async function wireSides({ config, world, metadata, work }: RegisteredPar
       store: getFolder(listing.place.store),
       walId: metadata.wal.walId,
       listing,
-      intervalMs: config.getNumber("wal.s3.interval.ms"),
+      ...choosePace(config, listing.place.store),
       confirmByLog: () => metadata.confirmEpoch(),
       hasLease: () => lease?.isHeld ?? true,
     });
@@ -54,14 +58,10 @@ export async function wireSides({ config, world, metadata, work }: RegisteredPar
   return {
     first: first && makeSide(first),
     makeSide,
-    async probe(signal, races = false) {
-      await probeConditionalWrites(getFolder(namedStoreOf(config)), world.random, { signal });
-      if (races) await raceCreates(getFolder(namedStoreOf(config)), world.random, { signal });
+    async probe(store, signal, races = false) {
+      await probeConditionalWrites(getFolder(store), world.random, { signal });
+      if (races) await raceCreates(getFolder(store), world.random, { signal });
     },
     close: async () => void (await Promise.all([...stores.values()].map((store) => store.close()))),
   };
-}
-
-function namedStoreOf({ walRemote }: Config): string {
-  return walRemote?.kind === "bucket" ? walRemote.store : CLUSTER_STORE;
 }

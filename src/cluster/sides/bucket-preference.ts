@@ -1,6 +1,6 @@
 /**
- * For `wal=mirror:DEVICE,s3:` with any bucket. A bucket other than the cluster's is used from its first successful probe on. After a
- * failure, the owner returns to it when it has worked for 30 s. A bucket that is in use is not probed.
+ * For `wal=mirror:DEVICE,s3:` with any bucket, and for `express:`. A bucket other than the cluster's may be used from its first successful
+ * probe on, and after a failure when it has worked for 30 s. A bucket that may be used is not probed.
  */
 import type { Clock } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -9,78 +9,108 @@ import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { CLUSTER_STORE, type SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import type { SidePreference } from "./side-preference.ts";
 
-export interface BucketPreferenceOptions {
+export interface WantedBucket {
   /** As in `SidePlace`. */
   readonly store: string;
+  /** For messages, such as "the bucket of zone b". */
+  readonly name: string;
+}
+
+export interface BucketPreferenceOptions {
+  /** The best one first. */
+  readonly buckets: readonly WantedBucket[];
+  /** Why `buckets` is empty. */
+  readonly whyNone?: string;
   /** Proves that the bucket takes conditional writes. Rejects with a Trouble, or with the reason of `signal`. */
-  readonly probe: (signal: AbortSignal) => Promise<unknown>;
+  readonly probe: (store: string, signal: AbortSignal) => Promise<unknown>;
   readonly clock: Clock;
   readonly onBug: (error: unknown) => void;
+}
+
+interface Candidate extends WantedBucket {
+  /** Why it is not used. */
+  obstacle: string | undefined;
+  /** Since when every probe has succeeded. Undefined: the last one has failed. */
+  workingSinceMs: number | undefined;
+  probing?: PeriodicTask;
 }
 
 const PROBE_EVERY_MS = 2_000;
 /** A probe is four requests in sequence. */
 const PROBE_WITHIN_MS = 4_000;
 const RETURN_AFTER_MS = 30_000;
-const RECOVERING = `the configured bucket has failed, and is used again when it has worked for ${RETURN_AFTER_MS / 1000} s`;
+const UNASKED = "has not answered yet";
+const RECOVERING = `has failed, and is used again when it has worked for ${RETURN_AFTER_MS / 1000} s`;
 
 export class BucketPreference implements SidePreference {
   readonly #options: BucketPreferenceOptions;
   readonly #tasks: PeriodicTasks;
-  readonly #probing: PeriodicTask;
-  /** Why the bucket is not used. */
-  #obstacle: string | undefined;
-  /** Since when every probe has succeeded. Undefined: the last one has failed. */
-  #workingSinceMs: number | undefined = -Infinity;
+  readonly #candidates: readonly Candidate[];
 
   constructor(options: BucketPreferenceOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
-    this.#obstacle = options.store === CLUSTER_STORE ? undefined : "the configured bucket has not answered yet";
-    this.#probing = this.#tasks.nowAndEvery(
-      () => (this.#obstacle === undefined ? undefined : PROBE_EVERY_MS),
-      (signal) => this.#probe(signal),
-    );
+    this.#candidates = options.buckets.map((bucket) => {
+      const candidate: Candidate = { ...bucket, obstacle: bucket.store === CLUSTER_STORE ? undefined : UNASKED, workingSinceMs: -Infinity };
+      candidate.probing = this.#tasks.nowAndEvery(
+        () => (candidate.obstacle === undefined ? undefined : PROBE_EVERY_MS),
+        (signal) => this.#probe(candidate, signal),
+      );
+      return candidate;
+    });
   }
 
   isPreferred(place: SidePlace): boolean {
-    return place.kind === "bucket" && place.store === this.#options.store;
+    return this.#find(place) !== undefined;
   }
 
+  /** The first answer of a better bucket is awaited, because a side that works is never moved. */
   choose(): SidePlace | string {
-    return this.#obstacle ?? { kind: "bucket", store: this.#options.store };
+    const best = this.#candidates.find(({ obstacle }) => obstacle === undefined || obstacle === UNASKED);
+    if (best !== undefined) return best.obstacle === undefined ? { kind: "bucket", store: best.store } : describeObstacle(best);
+    return this.#candidates.map(describeObstacle).join("; ") || (this.#options.whyNone ?? "no bucket is configured");
   }
 
   findFault(): undefined {}
 
-  noteLost(): void {
-    this.#obstacle = RECOVERING;
-    this.#workingSinceMs = undefined;
-    this.#probing.wake();
+  noteLost(place: SidePlace): void {
+    const candidate = this.#find(place);
+    if (candidate === undefined) return;
+    candidate.obstacle = RECOVERING;
+    candidate.workingSinceMs = undefined;
+    candidate.probing?.wake();
   }
 
-  noteDeclined(): void {
-    this.noteLost();
+  noteDeclined(place: SidePlace): void {
+    this.noteLost(place);
   }
 
   close(): void {
     this.#tasks.close();
   }
 
-  async #probe(closing: AbortSignal): Promise<void> {
-    if (this.#obstacle === undefined) return;
+  #find(place: SidePlace): Candidate | undefined {
+    return place.kind === "bucket" ? this.#candidates.find(({ store }) => store === place.store) : undefined;
+  }
+
+  async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
+    if (candidate.obstacle === undefined) return;
     const { clock, probe } = this.#options;
     const timeout = new CallTimeout(clock, PROBE_WITHIN_MS, closing);
     try {
-      await probe(timeout.signal);
-      this.#workingSinceMs ??= clock.monotonicMs();
-      this.#obstacle = clock.monotonicMs() - this.#workingSinceMs < RETURN_AFTER_MS ? RECOVERING : undefined;
+      await probe(candidate.store, timeout.signal);
+      candidate.workingSinceMs ??= clock.monotonicMs();
+      candidate.obstacle = clock.monotonicMs() - candidate.workingSinceMs < RETURN_AFTER_MS ? RECOVERING : undefined;
     } catch (error) {
       if (!(error instanceof Trouble) && !timeout.signal.aborted) throw error;
-      this.#obstacle = `the configured bucket fails: ${messageOf(error)}`;
-      this.#workingSinceMs = undefined;
+      candidate.obstacle = `fails: ${messageOf(error)}`;
+      candidate.workingSinceMs = undefined;
     } finally {
       timeout.dispose();
     }
   }
+}
+
+function describeObstacle({ name, obstacle }: Candidate): string {
+  return `${name} ${obstacle}`;
 }

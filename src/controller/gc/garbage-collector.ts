@@ -48,6 +48,7 @@ export interface GarbageCollectorDependencies {
   /** As `standsInForController`. It is true for a serving controller too. */
   readonly isStandingIn: () => boolean;
   readonly openSideStore: WalSweepDependencies["openSideStore"] | undefined;
+  readonly sideStores?: WalSweepDependencies["sideStores"];
   readonly sweepIntervalMs: number;
   readonly graceMs: number;
   /** How long objects stay whose data was copied into others. */

@@ -30,6 +30,8 @@ export interface WalSweepDependencies {
   readonly store: ObjectStore;
   /** As in `World`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
+  /** The buckets that this broker's settings name. A side that was begun in one of them may never have been listed. */
+  readonly sideStores?: readonly string[] | undefined;
   readonly channel: BrokerChannel;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -105,6 +107,7 @@ export class WalSweep {
     const due = [...this.#chores.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs());
     const sweeps = due.filter(({ step }) => step !== "remove");
     const failed = new Set<Chore>();
+    const listPlaces = ({ custody }: Chore): readonly string[] => [CLUSTER_STORE, ...custody.stores, ...(this.#deps.sideStores ?? [])];
     for (const place of new Set(sweeps.flatMap(listPlaces))) {
       const chores = sweeps.filter((chore) => listPlaces(chore).includes(place));
       if (!(await this.#sweepPlace(place, chores))) for (const chore of chores) failed.add(chore);
@@ -173,10 +176,6 @@ export class WalSweep {
     const { signal } = this.#tasks;
     return deletePaced(gatherPages(keys), { store, clock: this.#deps.clock, signal, mayGoOn: () => !signal.aborted });
   }
-}
-
-function listPlaces({ custody }: Chore): readonly string[] {
-  return [CLUSTER_STORE, ...custody.stores];
 }
 
 async function* listDeadKeys(store: ObjectStore, chores: readonly Chore[], deps: WalSweepDependencies): AsyncGenerator<string> {

@@ -81,7 +81,7 @@ export interface GroupCommitOptions {
   /** The first remote side. Its header is durable. */
   readonly side?: WalSide | undefined;
   readonly isRingOnly?: boolean;
-  readonly isMirror?: boolean | undefined;
+  readonly changesSides?: boolean | undefined;
 }
 
 /**
@@ -180,7 +180,7 @@ export class GroupCommitWal implements Wal {
       new RemoteSides({
         ...options,
         first: options.side,
-        isMirror: options.isMirror === true,
+        changesSides: options.changesSides === true,
         device: this.#reads,
         onProgress: () => this.#onDurable(),
         onTrimmed: (lsn) => this.#reuseBelow(lsn),

@@ -102,7 +102,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
     header: claimed,
     trimmed: from,
     head: result.end,
-    failAfterMs: options.failAfterMs ?? (options.isMirror ? MIRROR_DEVICE_LIMIT_MS : DEFAULT_FAIL_AFTER_MS),
+    failAfterMs: options.failAfterMs ?? (options.changesSides && !options.isRingOnly ? MIRROR_DEVICE_LIMIT_MS : DEFAULT_FAIL_AFTER_MS),
   });
   return { wal, recovered: result.entries, damage: result.damage, end: result.end };
 }

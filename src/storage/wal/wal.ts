@@ -230,8 +230,8 @@ export interface OpenWalOptions {
   readonly prewrites?: boolean | undefined;
   /** The first remote side of a WAL that holds nothing yet. The metadata log lists it. It is closed with the WAL. */
   readonly side?: WalSide | undefined;
-  /** With `side`: the device is durable too, and the caller replaces a side that fails. */
-  readonly isMirror?: boolean | undefined;
+  /** With `side`: the caller replaces a side that fails. */
+  readonly changesSides?: boolean | undefined;
   /** The device need not keep commits, and is never asked for one. The ring keeps them until the trim, so it bounds the WAL. */
   readonly isRingOnly?: boolean;
   /** How long failing writes are repeated before the WAL fails. The default is 30,000, and MIRROR_DEVICE_LIMIT_MS for a mirror. */

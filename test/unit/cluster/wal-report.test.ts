@@ -53,6 +53,12 @@ test("wal=s3: survives all machines, and is never called memory", () => {
   expect(show([{ ...broker, condition: "stopped", retiredSlot: 9 }])).toEqual(["s3:", "", undefined, ""]);
 });
 
+test("express: is degraded in the cluster's bucket, and a bucket of zone.buckets is in a zone whatever its name", () => {
+  const broker = { place: "memory:", walRemote: { kind: "express" } } as const;
+  expect(show([{ ...broker, side: IN_CLUSTER_BUCKET }])[3]).toContain("instead of a fast bucket of another zone");
+  expect(show([{ ...broker, side: { kind: "bucket", store: "s3://bb/weir" } }])[3]).toBe("not the loss of the bucket's zone");
+});
+
 test("a bucket's own limits are named", () => {
   const side = { kind: "bucket", store: "s3://fast--use1-az4--x-s3/wal?region=us-east-1" } as const;
   const name = "s3://fast--use1-az4--x-s3/wal";

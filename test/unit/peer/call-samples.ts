@@ -187,6 +187,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     hasClaimed: true,
     stance: "acls",
     walRemote: { kind: "bucket", store: "s3://other/wal" },
+    isExpress: true,
   }),
   told(TAKEOVER, { nodeId: 3 }),
   asked(RELAY, { kind: "sign-off", nodeId: 3, brokerEpoch: 9, isWalEmpty: true }, { kind: "signed-off", slot: 9, copy }),

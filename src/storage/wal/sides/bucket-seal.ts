@@ -9,6 +9,7 @@
  */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import type { StoreCallOptions } from "../../../objectstore/object-store.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
 import { decodeHeader, deviceOffsetOf, type WalHeader } from "../wal-format.ts";
@@ -28,9 +29,13 @@ const FENCE = new Uint8Array(0);
 const MAX_FENCE_ATTEMPTS = 20;
 
 /** Rejects with Trouble "wal-not-reachable" when the side has no header: such a side is never taken for empty. */
-export async function readSideHeader({ store, walId, sideNumber }: BucketSidePlace, { crc32c }: BucketReaderOptions): Promise<WalHeader> {
+export async function readSideHeader(
+  { store, walId, sideNumber }: BucketSidePlace,
+  { crc32c }: BucketReaderOptions,
+  call?: StoreCallOptions,
+): Promise<WalHeader> {
   const key = sideHeaderKey(walId, sideNumber);
-  const bytes = await store.get(key);
+  const bytes = await store.get(key, undefined, call);
   const read = bytes?.length === WAL_BLOCK_BYTES ? decodeHeader(bytes, crc32c) : undefined;
   if (read?.kind === "valid" && read.header.walId === walId && read.header.side?.number === sideNumber) return read.header;
   throw new Trouble({

@@ -1,7 +1,7 @@
 /**
  * A side in a bucket, as its owner writes it. Commits gather into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
  *
- * An idle side sends at once. After that it sends all that waits once in each interval, and earlier only what fills an object.
+ * An idle side sends at once. After that it sends all that waits once in each interval, and earlier only when enough bytes wait.
  *
  * Invariants: a key has one content. No object crosses an upload cut, so the committed position is always a key.
  */
@@ -17,11 +17,18 @@ import { BucketTrimmer } from "./bucket-trimmer.ts";
 import { BucketWriter, type BucketWriterOptions } from "./bucket-writer.ts";
 import { describeSide, type SideCommit, type SideListing, type WalSide } from "./wal-side.ts";
 
-export interface BucketSideOptions extends BucketWriterOptions {
+export interface SidePace {
+  /** Between two objects. */
+  readonly intervalMs: number;
+  /** So many bytes leave before the interval has ended. Default: a full object. */
+  readonly sendBytes?: number;
+  /** The interval is an average. Timers count whole milliseconds, which would make a short interval a fifth longer. */
+  readonly keepsRate?: boolean;
+}
+
+export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   readonly walId: string;
   readonly listing: SideListing;
-  /** `wal.s3.interval.ms` */
-  readonly intervalMs: number;
   /** Reads the metadata log to its end, and rejects if this broker is fenced. A takeover is in the log before it seals a bucket. */
   readonly confirmByLog: () => Promise<void>;
   /** False: no new object is begun. */
@@ -33,6 +40,8 @@ const OBJECT_BYTES = 4 * 1024 * 1024;
 const MAX_OPEN_OBJECTS = 16;
 /** The WAL closes its open commit when the interval ends. This side waits a little longer, so that the commit need not wait for the next. */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
+/** With `keepsRate`: how early an object may leave, and how much of its delay the next one makes up for. */
+const SLACK_MS = { early: 0.5, late: 1 };
 const LEASE_CHECK_MS = 50;
 const POOL = { retainedBytes: 4 * OBJECT_BYTES, idleMs: 2_000 };
 
@@ -47,6 +56,7 @@ export class BucketSide implements WalSide {
   readonly #writer: BucketWriter;
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
+  readonly #sendBytes: number;
   /** Those at which no object has begun yet. */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
@@ -61,6 +71,7 @@ export class BucketSide implements WalSide {
 
   constructor(options: BucketSideOptions) {
     this.#options = options;
+    this.#sendBytes = options.sendBytes ?? OBJECT_BYTES;
     this.listing = options.listing;
     this.description = describeSide(options.listing);
     this.#writer = new BucketWriter(this.description, options);
@@ -74,7 +85,7 @@ export class BucketSide implements WalSide {
   }
 
   getWaitMs(usedBytes: number): number {
-    return this.#waitingBytes + usedBytes >= OBJECT_BYTES ? 0 : this.#getIntervalLeftMs();
+    return this.#waitingBytes + usedBytes >= this.#sendBytes ? 0 : this.#getIntervalLeftMs();
   }
 
   write(commit: SideCommit): Promise<void> {
@@ -106,7 +117,16 @@ export class BucketSide implements WalSide {
   }
 
   #getIntervalLeftMs(): number {
-    return Math.max(0, this.#intervalEndMs - this.#options.clock.monotonicMs());
+    const { clock, keepsRate } = this.#options;
+    return Math.max(0, this.#intervalEndMs - clock.monotonicMs() - (keepsRate ? SLACK_MS.early : 0));
+  }
+
+  #beginInterval(): void {
+    const { clock, intervalMs, keepsRate } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const lateMs = nowMs - this.#intervalEndMs;
+    const isInStep = keepsRate && lateMs >= -SLACK_MS.early && lateMs <= SLACK_MS.late;
+    this.#intervalEndMs = (isInStep ? this.#intervalEndMs : nowMs) + intervalMs;
   }
 
   /** The commits of one turn of the event loop share an object. */
@@ -120,13 +140,13 @@ export class BucketSide implements WalSide {
   }
 
   #send(): void {
-    const { clock, intervalMs, hasLease } = this.#options;
+    const { clock, hasLease } = this.#options;
     this.#timer?.cancel();
     if (this.#hasEnded || this.#waiting.length === 0) return;
     const isLeased = hasLease();
-    const leastBytes = this.#getIntervalLeftMs() === 0 ? 1 : OBJECT_BYTES;
+    const leastBytes = this.#getIntervalLeftMs() === 0 ? 1 : this.#sendBytes;
     while (isLeased && this.#waitingBytes >= leastBytes && this.#openObjects < MAX_OPEN_OBJECTS) {
-      this.#intervalEndMs = clock.monotonicMs() + intervalMs;
+      this.#beginInterval();
       this.#store(this.#takeObject()).catch(this.#options.onBug);
     }
     if (this.#waiting.length === 0 || this.#openObjects >= MAX_OPEN_OBJECTS) return;

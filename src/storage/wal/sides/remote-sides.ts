@@ -6,7 +6,7 @@
  *
  * | Step       | The new side receives                  | Releases wait for | Trims | If the new side fails                       |
  * |------------|----------------------------------------|-------------------|-------|---------------------------------------------|
- * | `copying`  | released commits, from the device      | the old side      | wait  | the change ends                             |
+ * | `copying`  | released commits, from device or ring  | the old side      | wait  | the change ends                             |
  * | `joining`  | the rest, then each commit in the ring | both              | wait  | the change ends                             |
  * | `proposed` | each commit in the ring                | both              | go on | releases wait for a refusal or a new change |
  *
@@ -20,6 +20,7 @@ import type { Histogram, Metrics } from "../../../telemetry/telemetry.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
 import { type CommitSource, readCommits } from "./commit-reader.ts";
+import { RingCommits } from "./ring-commits.ts";
 import { SideFeed, type SideStatus } from "./side-feed.ts";
 import { declareSideMetrics } from "./side-metrics.ts";
 import { SIDE_SEALED, type SideCommit, type WalSide } from "./wal-side.ts";
@@ -29,8 +30,10 @@ export interface RemoteSidesOptions extends CommitSource {
   readonly first: WalSide;
   /** Of the WAL, which holds nothing yet. */
   readonly head: WalPosition;
-  /** The WAL has a durable device, and another side takes the place of one that fails. */
-  readonly isMirror: boolean;
+  /** Another side takes the place of one that fails. */
+  readonly changesSides: boolean;
+  /** The device keeps no commits. The ring keeps them until `onTrimmed`. */
+  readonly isRingOnly?: boolean | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
   /** `durableLsn` may have risen. */
@@ -69,6 +72,8 @@ export class RemoteSides {
   readonly #writeSeconds: Histogram;
   /** Submitted and not released, in LSN order. Their bytes are in the ring. */
   readonly #unreleased: SideCommit[] = [];
+  /** Undefined: a new side is filled from the device, or there is none. */
+  readonly #inRing: RingCommits | undefined;
   /** The cuts above the committed position, in rising order. */
   readonly #cuts = new Set<Lsn>();
   /** One for each open `confirm`. They ask again when the sides that the log may list have changed. */
@@ -85,6 +90,7 @@ export class RemoteSides {
     this.#options = options;
     const getPlace = () => this.#listed.side.listing.place;
     this.#writeSeconds = declareSideMetrics(options.metrics, getPlace, () => this.getStallMs());
+    this.#inRing = options.changesSides && options.isRingOnly ? new RingCommits(options.crc32c) : undefined;
     this.#committed = options.head;
     this.#trimmedLsn = options.head.lsn;
     this.#releasedLsn = options.head.lsn;
@@ -135,6 +141,7 @@ export class RemoteSides {
     const commit = this.#unreleased.shift();
     assert(commit !== undefined && commit.endLsn <= this.durableLsn, "a commit is released that a remote side lacks");
     this.#releasedLsn = commit.endLsn;
+    this.#inRing?.add(commit);
   }
 
   noteCut(lsn: Lsn): void {
@@ -143,7 +150,7 @@ export class RemoteSides {
     this.#change?.to.side.noteCut(lsn);
   }
 
-  /** `position` is the committed position of a certain slot. `onTrimmed` follows, but not while a copy needs the device's bytes. */
+  /** `position` is the committed position of a certain slot. `onTrimmed` follows, but not while a copy needs those bytes. */
   trim(position: WalPosition): void {
     if (position.lsn <= this.#committed.lsn) return;
     this.#committed = position;
@@ -156,7 +163,7 @@ export class RemoteSides {
    * does. The outcome is unknown then, so releases wait for both sides from then on.
    */
   async changeTo(side: WalSide, propose: ProposeSide): Promise<Trouble | undefined> {
-    assert(this.#options.isMirror && this.#change === undefined && !this.#isClosed, "an open mirror makes one change at a time");
+    assert(this.#options.changesSides && this.#change === undefined && !this.#isClosed, "an open WAL makes one change at a time");
     assert(side.listing.number > this.#lastNumber, `side number ${side.listing.number} is used again`);
     this.#lastNumber = side.listing.number;
     const change: Change = { to: this.#makeFeed(side), step: "copying", isLive: false };
@@ -258,14 +265,17 @@ export class RemoteSides {
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
-      for (const commit of await readCommits(this.#options, to.sentLsn, untilLsn)) to.write(commit);
+      // The end of the change lets trims go on.
+      if (to.failure !== undefined) return;
+      const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
+      for (const commit of commits) to.write(commit);
     }
   }
 
   #noteFailure(feed: SideFeed, trouble: Trouble): void {
     // A holder may seal its copy for a takeover that the log then refuses. A bucket is sealed only after the fence.
     const isTakenOver = trouble.code === SIDE_SEALED && feed.side.listing.place.kind === "bucket";
-    if (isTakenOver || !this.#options.isMirror) this.fail(trouble);
+    if (isTakenOver || !this.#options.changesSides) this.fail(trouble);
     else if (feed === this.#change?.to && this.#change.step !== "proposed") this.#endChange(feed);
   }
 
@@ -284,6 +294,7 @@ export class RemoteSides {
     this.#trimmedLsn = lsn;
     this.#listed.side.trim(lsn);
     this.#change?.to.side.trim(lsn);
+    this.#inRing?.trim(lsn);
     this.#options.onTrimmed(lsn);
   }
 

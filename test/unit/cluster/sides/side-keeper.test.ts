@@ -167,7 +167,9 @@ describe("a mirror with another bucket", () => {
       bucket.probeCount += 1;
       if (!bucket.isUp) throw troubleOf("store-unavailable");
     };
-    return keep(({ clock }) => new BucketPreference({ store: "s3://other", probe, clock, onBug }));
+    return keep(
+      ({ clock }) => new BucketPreference({ buckets: [{ store: "s3://other", name: "the configured bucket" }], probe, clock, onBug }),
+    );
   }
 
   test("the cluster's bucket stands in after 1 s, until the other one has worked for 30 s without a break", async () => {
@@ -194,9 +196,53 @@ describe("a mirror with another bucket", () => {
   });
 });
 
+describe("a WAL with express:", () => {
+  const [B, C] = ["b", "c"].map((zone): SidePlace => ({ kind: "bucket", store: `s3://${zone}` })) as [SidePlace, SidePlace];
+  const buckets = ["b", "c"].map((zone) => ({ store: `s3://${zone}`, name: `the bucket of zone ${zone}` }));
+
+  test("it takes the best bucket, although another one answers sooner", async () => {
+    const { made, pass } = await keep(({ clock }) => {
+      const probe = (store: string) => clock.sleep(store === "s3://b" ? 300 : 10);
+      return new BucketPreference({ buckets, probe, clock, onBug });
+    });
+    expect([await pass(1_000), made.length]).toEqual([B, 1]);
+  });
+
+  test("a bucket that fails is replaced by the next one, that by the cluster's, and a side that works stays", async () => {
+    const down = new Set<string>();
+    const probe = async (store: string): Promise<void> => {
+      if (down.has(store)) throw troubleOf("store-unavailable");
+    };
+    const { stage, keeper, pass } = await keep(({ clock }) => new BucketPreference({ buckets, probe, clock, onBug }));
+    const lose = async (store: string): Promise<SidePlace> => {
+      down.add(store);
+      stage.listed.isPrompt = false;
+      await stage.append();
+      return pass(1_050);
+    };
+    expect(await pass(100)).toEqual(B);
+    expect([await lose("s3://b"), stage.isAllReleased, keeper.warning]).toEqual([C, true, undefined]);
+    expect([await lose("s3://c"), stage.isAllReleased]).toEqual([BUCKET, true]);
+    await pass(4_000);
+    expect(keeper.warning).toMatch(/zone b fails.*zone c fails/);
+    down.delete("s3://c");
+    expect(await pass(33_000)).toEqual(C);
+    down.clear();
+    expect([await pass(35_000), keeper.warning]).toEqual([C, undefined]);
+  });
+
+  test("without a bucket in another zone it stays in the cluster's, and says why", async () => {
+    const options = { buckets: [], whyNone: "no rack", probe: async () => {}, onBug };
+    const { keeper, made, pass } = await keep(({ clock }) => new BucketPreference({ ...options, clock }));
+    expect([await pass(2_100), made.length, keeper.warning]).toEqual([BUCKET, 0, expect.stringContaining("no rack")]);
+  });
+});
+
 test("a mirror in the cluster's bucket waits for that bucket, and never runs on its device alone", async () => {
   const probe = () => Promise.reject(new Error("the cluster's bucket is probed"));
-  const { stage, keeper, made, pass } = await keep(({ clock }) => new BucketPreference({ store: "", probe, clock, onBug }));
+  const { stage, keeper, made, pass } = await keep(
+    ({ clock }) => new BucketPreference({ buckets: [{ store: "", name: "the configured bucket" }], probe, clock, onBug }),
+  );
   stage.listed.isPrompt = false;
   await stage.append();
   await pass(10_000);

@@ -56,11 +56,20 @@ class World {
   readonly other = new Bucket(this.clock);
   readonly logger = new RecordingLogger();
   #clusterId = "";
+  readonly sideStores: string[] = [];
   #seed = 0;
 
   open(nodeId: HarnessOptions["nodeId"] & {}) {
     const { clock, store, logger } = this;
-    return openCluster({ store, clock, logger, nodeId, seed: ++this.#seed, openSideStore: async () => this.other });
+    return openCluster({
+      store,
+      clock,
+      logger,
+      nodeId,
+      seed: ++this.#seed,
+      openSideStore: async () => this.other,
+      more: { sideStores: this.sideStores },
+    });
   }
 
   async start(walId: string, { nodeId, store = CLUSTER_STORE, walPlace = "memory:" }: StartOptions = {}): Promise<BrokerMetadata> {
@@ -134,6 +143,18 @@ test("a sweep spares the listed side, a side that is being filled, and a WAL tha
   await world.pass(HOUR_MS);
   expect([await world.keys("wal/"), await world.keys("wal/", world.other)]).toEqual([spared, spared]);
   expect(listIds(owner).walIds).toEqual(["own"]);
+});
+
+test("a side that was begun in another bucket and never listed is swept", async () => {
+  const world = new World();
+  world.sideStores.push(OTHER_STORE);
+  const stays = await world.start("stays");
+  const gone = await world.start("gone");
+  for (const key of [sideHeaderKey("gone", 2), commitsKey("gone", 2, 0)]) await world.put(key, 1, world.other);
+  await world.leave(gone);
+  await world.run(stays.catchUp());
+  await world.pass(MINUTE_MS);
+  expect(await world.keys("wal/", world.other)).toEqual([]);
 });
 
 test("brokers that each live for 10 minutes leave nothing, and the idle cluster then writes nothing", async () => {

@@ -8,7 +8,7 @@ import { HeaderOnlyDevice } from "../../../../../src/storage/wal/header-only-dev
 import { BLANK_POSITION, formatWal } from "../../../../../src/storage/wal/open-wal.ts";
 import { commitsKey, parseSideKey } from "../../../../../src/storage/wal/sides/bucket-keys.ts";
 import { BucketSeal, readSideHeader } from "../../../../../src/storage/wal/sides/bucket-seal.ts";
-import { BucketSide } from "../../../../../src/storage/wal/sides/bucket-side.ts";
+import { BucketSide, type SidePace } from "../../../../../src/storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../../../../src/storage/wal/sides/wal-side.ts";
 import type { OpenedWal, Wal, WalLocation } from "../../../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../../../src/storage/wal/wal-device.ts";
@@ -106,14 +106,18 @@ export class BucketWorld {
   hasLease = true;
   wal!: Wal;
 
-  static async open({ ringBlocks = 1_024, capacityBlocks = 2_048 } = {}): Promise<BucketWorld> {
+  static async open({
+    ringBlocks = 1_024,
+    capacityBlocks = 2_048,
+    pace = { intervalMs: INTERVAL_MS } as SidePace,
+  } = {}): Promise<BucketWorld> {
     const world = new BucketWorld();
-    await world.run(world.openOwner(ringBlocks, capacityBlocks));
+    await world.run(world.openOwner(ringBlocks, capacityBlocks, pace));
     world.bucket.requests.length = 0;
     return world;
   }
 
-  async openOwner(ringBlocks: number, capacityBlocks: number): Promise<void> {
+  async openOwner(ringBlocks: number, capacityBlocks: number, pace: SidePace = { intervalMs: INTERVAL_MS }): Promise<void> {
     const { clock, logger, random } = this;
     const device = new HeaderOnlyDevice("s3:", deviceBytes(capacityBlocks));
     await formatWal(device, crc32c, random, { walId: WAL_ID, regionBlocks: 0 });
@@ -122,7 +126,7 @@ export class BucketWorld {
       store: this.bucket,
       walId: WAL_ID,
       listing: { number: 1, place: { kind: "bucket", store: CLUSTER_STORE } },
-      intervalMs: INTERVAL_MS,
+      ...pace,
       confirmByLog: async () => {},
       hasLease: () => this.hasLease,
     });

@@ -161,7 +161,7 @@ export class MirrorStage {
   ): Promise<MirrorStage> {
     await formatWal(device, crc32c, new SeededRandom(1), { regionBlocks: 0 });
     const side = new FakeSide({ number: 1, place });
-    return new MirrorStage(await openTestWal(device, { side, crc32c, isMirror: true, ...options }), side);
+    return new MirrorStage(await openTestWal(device, { side, crc32c, changesSides: true, ...options }), side);
   }
 
   /** False: there is no room. */

@@ -187,8 +187,8 @@ describe("a change of sides", () => {
   });
 
   test.each([
-    ["a sealed bucket side of a mirror", { isMirror: true }, SIDE_SEALED],
-    ["any failure of the only side", { isMirror: false }, "store-denied"],
+    ["a sealed bucket side of a mirror", { changesSides: true }, SIDE_SEALED],
+    ["any failure of the only side", { changesSides: false }, "store-denied"],
   ])("%s fails the WAL", async (_, options, code) => {
     const stage = await MirrorStage.open(BUCKET, options);
     stage.listed.fail(troubleOf(code));
@@ -248,10 +248,11 @@ describe("confirm", () => {
 });
 
 describe("under random schedules", () => {
-  async function run(seed: number): Promise<{ changes: number; laps: number }> {
+  async function run(seed: number, isRingOnly: boolean): Promise<{ changes: number; laps: number }> {
     const random = new SeededRandom(seed);
     const device = new SlowDevice(64);
-    const stage = await MirrorStage.open(peer(2), { device, ring: new Uint8Array(32 * WAL_BLOCK_BYTES) });
+    const stage = await MirrorStage.open(peer(2), { device, ring: new Uint8Array((isRingOnly ? 48 : 32) * WAL_BLOCK_BYTES), isRingOnly });
+    if (isRingOnly) device.read = () => Promise.reject(new Error("a WAL without a device reads from it"));
     [device.isPrompt, stage.listed.isPrompt] = [false, false];
     const made: FakeSide[] = [stage.listed];
     const uploaded: WalPosition[] = [];
@@ -300,14 +301,19 @@ describe("under random schedules", () => {
     return { changes, laps: stage.wal.headLsn / stage.wal.capacityBlocks };
   }
 
-  test("every side that the log may list has every released commit, at every step", async () => {
-    const total = { changes: 0, laps: 0 };
-    for (let seed = 1; seed <= 40; seed++) {
-      const { changes, laps } = await run(seed).catch((cause: unknown) => Promise.reject(new Error(`seed ${seed}: ${cause}`, { cause })));
-      total.changes += changes;
-      total.laps += laps;
-    }
-    expect(total.changes).toBeGreaterThan(150);
-    expect(total.laps).toBeGreaterThan(80);
-  });
+  test.each(["device", "ring"])(
+    "every side that the log may list has every released commit at every step, filled from the %s",
+    async (source) => {
+      const total = { changes: 0, laps: 0 };
+      for (let seed = 1; seed <= 40; seed++) {
+        const { changes, laps } = await run(seed, source === "ring").catch((cause: unknown) =>
+          Promise.reject(new Error(`seed ${seed}: ${cause}`, { cause })),
+        );
+        total.changes += changes;
+        total.laps += laps;
+      }
+      expect(total.changes).toBeGreaterThan(150);
+      expect(total.laps).toBeGreaterThan(80);
+    },
+  );
 });

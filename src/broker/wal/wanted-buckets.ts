@@ -1,0 +1,37 @@
+/** What `wal` and `zone.buckets` say about the buckets of this broker's WAL: which ones, and at which pace. */
+import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
+import type { Config } from "../../config/config.ts";
+import { FAST_BUCKET_PACE, listSideBuckets } from "../../config/zones/zone-buckets.ts";
+import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
+import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
+
+/** The default of `wal.s3.interval.ms`. At the fast pace, the cluster's bucket would cost ten times as much. */
+const STAND_IN_INTERVAL_MS = 50;
+
+/** The best one first. */
+export function listWantedBuckets({ walRemote, zoneBuckets, rack }: Config): readonly WantedBucket[] {
+  if (walRemote?.kind === "bucket") return [{ store: walRemote.store, name: "the configured bucket" }];
+  if (walRemote?.kind !== "express") return [];
+  return listSideBuckets(zoneBuckets, rack).map(({ zone, store }) => ({ store, name: `the bucket of zone ${zone}` }));
+}
+
+/** Those that are not the cluster's. */
+export function listOtherBuckets(config: Config): readonly string[] {
+  return listWantedBuckets(config)
+    .map(({ store }) => store)
+    .filter((store) => store !== CLUSTER_STORE);
+}
+
+/** Why `express:` has no bucket to use. */
+export function explainNoBucket({ rack }: Config): string {
+  return rack === undefined
+    ? "broker.rack is not set, so any bucket of zone.buckets may be in this broker's zone, and would be lost with it"
+    : `the only bucket of zone.buckets is in this broker's zone ${rack}, and would be lost with it`;
+}
+
+export function choosePace(config: Config, store: string): SidePace {
+  const intervalMs = config.getNumber("wal.s3.interval.ms");
+  if (config.walRemote?.kind !== "express") return { intervalMs };
+  if (store === CLUSTER_STORE) return { intervalMs: Math.max(intervalMs, STAND_IN_INTERVAL_MS) };
+  return { ...FAST_BUCKET_PACE, ...(config.isSet("wal.s3.interval.ms") ? { intervalMs } : {}), keepsRate: true };
+}

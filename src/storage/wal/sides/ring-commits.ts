@@ -1,0 +1,52 @@
+/**
+ * The released commits of a WAL without a device, for the copy to a new side. Their bytes are in the ring, which keeps them until the
+ * trim. It does for such a WAL what `commit-reader.ts` does for a mirror.
+ */
+import { assert } from "../../../base/assert.ts";
+import { findFirstIndex } from "../../../base/collections/lists.ts";
+import type { Crc32c } from "../../../base/crc32c.ts";
+import type { Lsn } from "../../types.ts";
+import { commitChecksumMatches, decodeCommitHeader } from "../wal-format.ts";
+import type { SideCommit } from "./wal-side.ts";
+
+const READ_BYTES = 4 * 1024 * 1024;
+
+export class RingCommits {
+  readonly #crc32c: Crc32c;
+  /** Consecutive. */
+  readonly #commits: SideCommit[] = [];
+
+  constructor(crc32c: Crc32c) {
+    this.#crc32c = crc32c;
+  }
+
+  add(commit: SideCommit): void {
+    this.#commits.push(commit);
+  }
+
+  /** Call it before the ring reuses what lies below `lsn`. */
+  trim(lsn: Lsn): void {
+    this.#commits.splice(0, this.#indexOf(lsn));
+  }
+
+  /** As `readCommits`. */
+  read(fromLsn: Lsn, toLsn: Lsn): readonly SideCommit[] {
+    const read: SideCommit[] = [];
+    for (let index = this.#indexOf(fromLsn), lsn = fromLsn, readBytes = 0; lsn < toLsn; index++) {
+      const commit = this.#commits[index];
+      assert(commit?.lsn === lsn, "a released commit is missing from the ring", lsn);
+      readBytes += commit.bytes.length;
+      if (readBytes > READ_BYTES && read.length > 0) break;
+      const bytes = new Uint8Array(commit.bytes);
+      const header = decodeCommitHeader(bytes);
+      assert(header?.lsn === lsn && commitChecksumMatches(bytes, header, this.#crc32c), "a commit has changed in the ring", lsn);
+      read.push({ ...commit, bytes });
+      lsn = commit.endLsn;
+    }
+    return read;
+  }
+
+  #indexOf(lsn: Lsn): number {
+    return findFirstIndex(0, this.#commits.length, (index) => this.#commits[index]!.lsn >= lsn);
+  }
+}
