@@ -1,6 +1,7 @@
 /** What the kernel and the resolver know about the way from this machine to another. Nothing is sent to that other machine. */
 import { networkInterfaces } from "node:os";
 import type { Environment } from "../base/system/process-environment.ts";
+import { tryFindProxy } from "../base/system/proxy.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 
 export interface Routes {
@@ -24,15 +25,8 @@ export class SystemRoutes implements Routes {
     this.#environment = environment;
   }
 
-  /** Reads the variables that the runtime's `fetch` obeys. */
-  tryFindProxy({ protocol, hostname, host }: URL): string | undefined {
-    const read = (name: string): string => this.#environment[name] || this.#environment[name.toUpperCase()] || "";
-    const isExempt = read("no_proxy")
-      .split(",")
-      .map((entry) => entry.trim().toLowerCase().replace(/^\./, ""))
-      .some((entry) => entry === "*" || entry === host || entry === hostname || hostname.endsWith(`.${entry}`));
-    const proxy = read(protocol === "https:" ? "https_proxy" : "http_proxy");
-    return isExempt || proxy === "" ? undefined : URL.parse(proxy.includes("://") ? proxy : `http://${proxy}`)?.hostname;
+  tryFindProxy(url: URL): string | undefined {
+    return tryFindProxy(this.#environment, url);
   }
 
   async tryFindSource(host: string): Promise<string | undefined> {

@@ -125,6 +125,12 @@ export interface ObjectStore {
   /** Why the whole store is unavailable at present, where somebody watches (`store-watch.ts`); undefined while it answers. */
   readonly outage?: Trouble | undefined;
 
+  /**
+   * Until the returned function is called, the store stays ready for a request while it is idle. It renews its session and keeps a
+   * connection open. Absent: a pause costs the next request nothing.
+   */
+  keepWarm?(): () => void;
+
   close(): Promise<void>;
 }
 

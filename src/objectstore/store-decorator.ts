@@ -61,6 +61,10 @@ export abstract class StoreDecorator implements EveryMember {
     return this.inner.outage;
   }
 
+  keepWarm(): () => void {
+    return this.inner.keepWarm?.() ?? (() => {});
+  }
+
   close(): Promise<void> {
     return this.inner.close();
   }

@@ -5,7 +5,7 @@ import { storeTrouble } from "../troubles.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 
 /** With the 192 requests of the first store, a process stays below the runtime's limit of 256. */
-const SIDE_OPTIONS = { maxConcurrentRequests: 56, getsQuickly: true };
+const SIDE_OPTIONS = { maxConcurrentRequests: 56, getsQuickly: true, isDirect: true };
 
 export const S3_KIND: StoreKind = {
   scheme: "s3://",

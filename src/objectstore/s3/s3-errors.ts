@@ -116,6 +116,18 @@ export function classifyS3Error(failure: S3Failure): unknown {
   return make(codeOfStatus(status, isCreate), failure);
 }
 
+/** A failure that did not come through the SDK, in the shape of the SDK's errors. One in the body of a success counts as a 500. */
+export function toServiceError({ status, reason, body }: { status: number; reason: string; body: Uint8Array }): Error {
+  const document = Buffer.from(body).toString();
+  const read = (element: string) => new RegExp(`<${element}>([^<]{1,1000})</${element}>`).exec(document)?.[1];
+  return Object.assign(new Error(read("Message") ?? reason), {
+    name: read("Code") ?? "Unknown",
+    $fault: status >= 400 && status < 500 ? "client" : "server",
+    $metadata: { httpStatusCode: status < 300 ? 500 : status },
+    $response: { reason },
+  });
+}
+
 /** What a store says of one key in the answer to DeleteObjects. */
 export function classifyKeyError(code: string): StoreTroubleCode {
   return CODE_BY_S3_NAME.get(code) ?? (code === "InternalError" ? "store-unavailable" : "store-refused");

@@ -6,6 +6,7 @@
  * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
  * - Credentials of the default chain are renewed without a restart (`s3-credentials.ts`), and so is the session of a directory
  *   bucket (`s3-sessions.ts`).
+ * - The store of a WAL's side sends small creates and reads without the SDK (`direct/s3-direct.ts`).
  * - Errors become troubles in `s3-errors.ts`, nowhere else.
  * - The runtime caps concurrent fetches at 256 per process; calls beyond `maxConcurrentRequests` wait here, first come first served.
  */
@@ -41,8 +42,10 @@ import type {
 } from "../object-store.ts";
 import { Slots } from "../slots.ts";
 import { storeTrouble } from "../troubles.ts";
+import { S3Direct } from "./direct/s3-direct.ts";
+import { KeepWarm, WARM_EVERY_MS } from "./keep-warm.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
-import { askChain, endingWith, makeS3Client, type S3Place } from "./s3-client.ts";
+import { askChain, type ClientOptions, endingWith, makeS3Client, type S3Place } from "./s3-client.ts";
 import { createSession } from "./s3-create-session.ts";
 import { type Credentials, RenewedCredentials } from "./s3-credentials.ts";
 import {
@@ -70,6 +73,8 @@ export interface S3StoreOptions extends S3Place {
   readonly maxConcurrentRequests?: number;
   /** Default false. True: `s3-quick-get.ts` reads whole objects too, and not only ranges. A missing object then costs two requests. */
   readonly getsQuickly?: boolean;
+  /** Default false. True: small creates and reads go through `direct/s3-direct.ts`. */
+  readonly isDirect?: boolean;
   /** A call without a deadline of its own ends after this. */
   readonly defaultDeadlineMs?: number;
 }
@@ -81,7 +86,7 @@ const SINGLE_DELETES_AT_ONCE = 16;
 
 export class S3Store implements ObjectStore {
   readonly description: string;
-  /** On the ground that `s3-http.ts` gives. */
+  /** On the ground that `s3-http.ts` and `direct/http-connection.ts` give. */
   readonly keepsNoBytes: boolean = true;
   readonly #client: S3Client;
   readonly #credentials: RenewedCredentials;
@@ -93,6 +98,8 @@ export class S3Store implements ObjectStore {
   readonly #crc32c: Crc32c;
   readonly #slots: Slots;
   readonly #quickGet: S3QuickGet | undefined;
+  readonly #direct: S3Direct | undefined;
+  readonly #warmth: KeepWarm;
   readonly #getsWholeQuickly: boolean;
   readonly #defaultDeadlineMs: number;
   #clockSkewMs: number | undefined;
@@ -114,8 +121,9 @@ export class S3Store implements ObjectStore {
       expiration === undefined || expiration.getTime() > options.clock.wallMs() + getSkewMs();
     this.#credentials = new RenewedCredentials(askChain(options.credentials, options.access, isValid), options.clock, getSkewMs);
     const request = { place: options, description: this.description, credentials: this.#credentials, clock: options.clock };
-    this.#client = makeS3Client(options, this.#credentials.provide, {
-      sessions: isDirectoryBucket(options.bucket) ? new S3Sessions(() => createSession(request), options.clock) : undefined,
+    const sessions = isDirectoryBucket(options.bucket) ? new S3Sessions(() => createSession(request), options.clock) : undefined;
+    const clientOptions: ClientOptions = {
+      sessions,
       onSent: () => {
         const sentMs = this.#clock.monotonicMs();
         return ({ serverUrl, dateMs }) => {
@@ -125,7 +133,13 @@ export class S3Store implements ObjectStore {
           options.onStoreTime?.(dateMs, sentMs);
         };
       },
-    });
+    };
+    const access = options.access ?? {};
+    this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
+    this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), this.#direct?.warmUp(WARM_EVERY_MS)]));
+    const place = { client: this.#client, bucket: options.bucket, keyPrefix: this.#keyPrefix, ca: access.authorities };
+    const parts = { ...clientOptions, clock: options.clock, wantsSpare: () => this.#warmth.isHeld };
+    this.#direct = options.isDirect === true ? new S3Direct({ ...place, ...parts }) : undefined;
     this.#quickGet = isDirectoryBucket(options.bucket) ? undefined : new S3QuickGet(this.#client, this.#keyPrefix, options.clock);
     this.#getsWholeQuickly = options.getsQuickly === true;
   }
@@ -146,7 +160,9 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     return this.#call("createOnce", key, options, async (abortSignal) => {
       try {
-        await this.#client.send(new PutObjectCommand({ ...this.#putInput(key, bytes), IfNoneMatch: "*" }), { abortSignal });
+        const input = this.#putInput(key, bytes);
+        const isCreated = this.#direct !== undefined && (await this.#direct.tryCreate(key, bytes, input.ChecksumCRC32C, abortSignal));
+        if (!isCreated) await this.#client.send(new PutObjectCommand({ ...input, IfNoneMatch: "*" }), { abortSignal });
         return { outcome: "created" };
       } catch (error) {
         if (isPreconditionFailed(error)) return { outcome: "exists" };
@@ -166,14 +182,11 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
     return this.#call("get", key, options, async (abortSignal) => {
-      const wanted = range === undefined ? undefined : `bytes=${range.start}-${range.end - 1}`;
-      const quick = range !== undefined || this.#getsWholeQuickly ? await this.#quickGet?.tryGet(key, wanted, abortSignal) : undefined;
-      const answer = quick === undefined ? await this.#getObject(key, wanted, abortSignal, options?.into) : undefined;
-      const bytes = quick === undefined ? answer?.bytes : await this.#readBody(key, quick.body, options?.into, abortSignal);
-      if (bytes === undefined) return undefined;
-      if (range === undefined) this.#verifyChecksum(key, bytes, quick?.checksum ?? answer?.output.ChecksumCRC32C);
-      else this.#verifyLength(key, range.end - range.start, bytes.length);
-      return bytes;
+      const found = await this.#getCheaply(key, range, options?.into, abortSignal);
+      if (found === undefined) return undefined;
+      if (range === undefined) this.#verifyChecksum(key, found.bytes, found.checksum);
+      else this.#verifyLength(key, range.end - range.start, found.bytes.length);
+      return found.bytes;
     });
   }
 
@@ -247,7 +260,13 @@ export class S3Store implements ObjectStore {
     return kept;
   }
 
+  keepWarm(): () => void {
+    return this.#warmth.hold();
+  }
+
   async close(): Promise<void> {
+    this.#warmth.close();
+    this.#direct?.close();
     this.#client.destroy();
   }
 
@@ -332,6 +351,27 @@ export class S3Store implements ObjectStore {
   ): { Bucket: string; Key: string; Body: Uint8Array; ContentLength: number; ChecksumCRC32C: string } {
     const checksum = encodeChecksum(this.#crc32c(bytes, 0, bytes.length));
     return { Bucket: this.#bucket, Key: this.#keyPrefix + key, Body: bytes, ContentLength: bytes.length, ChecksumCRC32C: checksum };
+  }
+
+  /** By the cheapest way that does not decline. */
+  async #getCheaply(
+    key: string,
+    range: { start: number; end: number } | undefined,
+    into: Uint8Array | undefined,
+    abortSignal: AbortSignal,
+  ): Promise<{ bytes: Uint8Array; checksum: string | undefined } | undefined> {
+    try {
+      const direct = await this.#direct?.tryGet(key, range, into, abortSignal);
+      if (direct !== undefined) return { bytes: direct.body, checksum: direct.headers.get("x-amz-checksum-crc32c") };
+    } catch (error) {
+      if (isMissingObject(error)) return undefined;
+      throw error;
+    }
+    const wanted = range === undefined ? undefined : `bytes=${range.start}-${range.end - 1}`;
+    const quick = range !== undefined || this.#getsWholeQuickly ? await this.#quickGet?.tryGet(key, wanted, abortSignal) : undefined;
+    if (quick !== undefined) return { bytes: await this.#readBody(key, quick.body, into, abortSignal), checksum: quick.checksum };
+    const answer = await this.#getObject(key, wanted, abortSignal, into);
+    return answer && { bytes: answer.bytes, checksum: answer.output.ChecksumCRC32C };
   }
 
   async #getObject(

@@ -4,6 +4,7 @@ import type { Mutant } from "../mutant.ts";
 const SIDES = "src/storage/wal/sides";
 const SEAL_TESTS = ["test/unit/storage/wal/sides/bucket-seal.test.ts"];
 const SIDE_TESTS = ["test/unit/storage/wal/sides/bucket-side.test.ts"];
+const DIRECT_TESTS = ["test/unit/objectstore/s3/direct/s3-direct.test.ts"];
 const SWEEP_TESTS = ["test/unit/controller/gc/wal-sweep.test.ts"];
 
 export const BUCKET_SIDE_RULES: readonly Mutant[] = [
@@ -38,6 +39,22 @@ export const BUCKET_SIDE_RULES: readonly Mutant[] = [
     find: "Buffer.compare(found, bytes) === 0",
     replace: "true",
     tests: SIDE_TESTS,
+  },
+  {
+    name: "direct-create-without-condition",
+    harm: "a fenced owner overwrites its fence, and acknowledges records that no takeover reads",
+    file: "src/objectstore/s3/direct/s3-signer.ts",
+    find: 'if (isCreate === true) add("if-none-match", "*");',
+    replace: "",
+    tests: DIRECT_TESTS,
+  },
+  {
+    name: "direct-create-repeated-unseen",
+    harm: "a late copy creates a trimmed key again, and nobody deletes it",
+    file: "src/objectstore/s3/direct/s3-direct.ts",
+    find: "if (isCreate && !(error instanceof NotConnected)) throw error;",
+    replace: "",
+    tests: DIRECT_TESTS,
   },
   {
     name: "bucket-side-writes-without-lease",

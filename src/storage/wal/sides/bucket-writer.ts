@@ -4,12 +4,13 @@
  *
  * | Answer                       | What follows                                                                                  |
  * |------------------------------|-----------------------------------------------------------------------------------------------|
- * | none for 250 ms              | a hedge, for at most one object in ten, and not within 10 s of a 503                           |
+ * | none within the usual p95    | a hedge (`hedge-times.ts`), for at most one object in ten, and not within 10 s of a 503        |
  * | none for 1 s, 2 s, 4 s, ...  | another request, because the connection may be dead                                           |
  * | 412                          | the key is read: the same bytes are a success, other bytes are a fence, and a 404 is a failure |
  * | 409, 503, unknown, any other | another request after a pause of at most 1 s                                                  |
  *
  * The times hold for each 4 MiB. Retries end only when the side is closed: an outage of the bucket must not end a broker.
+ * Until then the store is kept warm, so that the first object after a pause waits for no session and no handshake.
  */
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
@@ -19,6 +20,7 @@ import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import type { StoreUsage } from "../../../objectstore/store-usage.ts";
 import type { Logger, Metrics } from "../../../telemetry/telemetry.ts";
 import { BucketMeters, type CopyReason, FailureReport } from "./bucket-report.ts";
+import { HedgeTimes } from "./hedge-times.ts";
 import { SIDE_SEALED } from "./wal-side.ts";
 
 export interface BucketWriterOptions {
@@ -36,9 +38,9 @@ export interface NewObject {
   readonly key: string;
   readonly bytes: Uint8Array;
   /** True: a failure that does not pass by itself, such as a denied access, rejects. */
-  readonly givesUp?: boolean;
+  readonly givesUp?: boolean | undefined;
   /** The key is settled, and no request reads `bytes` any more. */
-  readonly onUnused?: () => void;
+  readonly onUnused?: (() => void) | undefined;
 }
 
 export interface CreatedObject {
@@ -60,7 +62,6 @@ interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
 }
 
 const TIMED_BYTES = 4 * 1024 * 1024;
-const HEDGE_AFTER_MS = 250;
 const OBJECTS_PER_HEDGE = 10;
 /** What a calm time saves up for a burst of slow requests. */
 const MAX_SAVED_HEDGES = 5;
@@ -77,6 +78,8 @@ export class BucketWriter {
   readonly #meters: BucketMeters;
   readonly #report: FailureReport;
   readonly #unsettled = new Set<Creation>();
+  readonly #hedgeTimes = new HedgeTimes();
+  readonly #letStoreCool: (() => void) | undefined;
   /** Each object earns 1, and a hedge costs OBJECTS_PER_HEDGE. The first one is free. */
   #hedgeCredit = OBJECTS_PER_HEDGE;
   #noHedgeUntilMs = Number.NEGATIVE_INFINITY;
@@ -90,24 +93,42 @@ export class BucketWriter {
     this.#side = side;
     this.#meters = new BucketMeters(options.metrics);
     this.#report = new FailureReport(side, options);
+    this.#letStoreCool = options.store.keepWarm?.();
   }
 
   /** Resolves when the key has these bytes. Rejects with SIDE_SEALED when it has others, and with the reason of `close`. */
   create(object: NewObject): Promise<CreatedObject> {
     if (this.#closedBy !== undefined) return Promise.reject(this.#closedBy);
     const { clock } = this.#options;
-    const counts = { runningCount: 0, sentCount: 0, failureCount: 0, silenceCount: 0 };
-    const state = { beganMs: clock.monotonicMs(), open: new Set<AbortController>(), hedgeTimer: undefined, retryTimer: undefined };
-    const creation: Creation = { ...object, ...counts, ...state, ...Promise.withResolvers<CreatedObject>() };
+    const { promise, resolve, reject } = Promise.withResolvers<CreatedObject>();
+    const creation: Creation = {
+      key: object.key,
+      bytes: object.bytes,
+      givesUp: object.givesUp,
+      onUnused: object.onUnused,
+      promise,
+      resolve,
+      reject,
+      beganMs: clock.monotonicMs(),
+      open: new Set(),
+      runningCount: 0,
+      sentCount: 0,
+      failureCount: 0,
+      silenceCount: 0,
+      hedgeTimer: undefined,
+      retryTimer: undefined,
+    };
     this.#unsettled.add(creation);
     this.#hedgeCredit = Math.min(this.#hedgeCredit + 1, MAX_SAVED_HEDGES * OBJECTS_PER_HEDGE);
-    creation.hedgeTimer = clock.schedule(HEDGE_AFTER_MS * countTimedParts(object), () => this.#hedge(creation));
+    const hedgeMs = this.#hedgeTimes.getMs(object.bytes.length) * countTimedParts(object);
+    creation.hedgeTimer = clock.schedule(hedgeMs, () => this.#hedge(creation));
     this.#send(creation, "first");
     return creation.promise;
   }
 
   close(reason: Trouble): void {
     this.#closedBy ??= reason;
+    this.#letStoreCool?.();
     for (const creation of this.#unsettled) this.#settle(creation, reason);
   }
 
@@ -174,9 +195,11 @@ export class BucketWriter {
     throw new Trouble({ code: "store-conflict", message: `${key} existed for a PUT and was missing for a GET`, retryable: true });
   }
 
-  #noteSuccess({ beganMs, bytes }: Creation, sentMs: number): void {
+  #noteSuccess(creation: Creation, sentMs: number): void {
+    const { beganMs, bytes, failureCount } = creation;
     const nowMs = this.#options.clock.monotonicMs();
     this.#usualMs += (nowMs - sentMs - this.#usualMs) / 8;
+    if (failureCount === 0) this.#hedgeTimes.note(bytes.length, (nowMs - beganMs) / countTimedParts(creation));
     this.#meters.seconds.observe((nowMs - beganMs) / 1_000);
     this.#meters.bytes.add(bytes.length);
     this.#report.noteSuccess();

@@ -58,6 +58,21 @@ for (const kind of S3_SERVERS) {
       expect(gets.map(({ url }) => url.includes("x-id=GetObject"))).toEqual([true, false, false]);
     });
 
+    test("accepts creates and reads that are signed without the SDK, and an applied one is not repeated", async () => {
+      const direct = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a=b", isDirect: true });
+      expect(await direct.createOnce("direct/a", Buffer.from("one"))).toEqual({ outcome: "created" });
+      expect(await direct.createOnce("direct/a", Buffer.from("two"))).toEqual({ outcome: "exists" });
+      const found = [await direct.get("direct/a"), await direct.get("direct/a", { start: 1, end: 3 }), await direct.get("direct/b")];
+      expect(found.map((bytes) => bytes && Buffer.from(bytes).toString())).toEqual(["one", "ne", undefined]);
+      await proxy.configure({ dropResponseRate: 1 });
+      await expect(direct.createOnce("direct/b", Buffer.from("x"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
+      await proxy.configure({});
+      const sent = (await proxy.requests()).filter(({ url }) => url.includes("/direct/"));
+      expect(sent.map(({ url }) => url.includes("x-id"))).toEqual(Array(6).fill(false));
+      const liar = open({ crc32c: () => 1, isDirect: true });
+      await expect(liar.createOnce("direct/c", Buffer.from("x"))).rejects.toMatchObject({ code: "store-checksum-mismatch" });
+    });
+
     test("goes on through 503s", async () => {
       await proxy.configure({ slowDownRate: 0.3 });
       const patient = new RetryingStore(open({ endpoint: proxy.endpoint }), clock, new SystemRandom(), {

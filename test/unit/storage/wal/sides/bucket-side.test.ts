@@ -180,3 +180,16 @@ test("without a device, the ring keeps every batch until the trim, in every lap"
     expect([wal.isOnDevice(kept.at(-1)!.location.lsn), wal.isOnDevice((wal.headLsn - 64) as Lsn)]).toEqual([true, false]);
   }
 });
+
+test("a slow PUT is hedged after the usual p95, and usual ones are not", async () => {
+  const world = await BucketWorld.open();
+  let count = 0;
+  world.bucket.decide = () => (++count % 5 === 0 ? 30 : LATENCY_MS);
+  await world.write(60);
+  expect(world.bucket.of("createOnce")).toHaveLength(60);
+  world.bucket.requests.length = 0;
+  world.bucket.decide = atFirst(1, isPut, "silent");
+  await world.write(1);
+  expect(listPutTimes(world)).toEqual([0, 31]);
+  expect(world.acknowledged).toEqual(upTo(61));
+});

@@ -1,0 +1,85 @@
+/**
+ * The connections to one server. A request takes the one that was used last, so that those of a burst expire.
+ *
+ * Bounds: the store limits its concurrent requests, and a connection without a request lives for `IDLE_MS`.
+ */
+import type { Clock, TimerHandle } from "../../../base/clock.ts";
+import type { HttpAnswer } from "./answer-parser.ts";
+import { type ConnectionOwner, HttpConnection, type HttpRequest, type Server } from "./http-connection.ts";
+
+/** Amazon S3 closes an idle connection after about 20 s. A request that meets the close has an unknown outcome. */
+const IDLE_MS = 15_000;
+const SWEEP_EVERY_MS = 5_000;
+/** After a request has waited so long, the connections that have not been answered since may be dead too. */
+const SUSPECT_AFTER_MS = 500;
+
+export class ConnectionPool {
+  readonly #server: Server;
+  readonly #clock: Clock;
+  /** The longest idle comes first. */
+  readonly #idle: HttpConnection[] = [];
+  /** The oldest request comes first. */
+  readonly #busy = new Set<HttpConnection>();
+  /** It is connecting, and no request waits for it. */
+  #spare: HttpConnection | undefined;
+  #sweep: TimerHandle | undefined;
+
+  readonly #owner: ConnectionOwner = {
+    onIdle: (connection) => {
+      this.#forgetActive(connection);
+      this.#idle.push(connection);
+      this.#sweep ??= this.#clock.schedule(SWEEP_EVERY_MS, () => this.#sweepIdle());
+    },
+    onClosed: (connection) => {
+      this.#forgetActive(connection);
+      const index = this.#idle.indexOf(connection);
+      if (index >= 0) this.#idle.splice(index, 1);
+    },
+  };
+
+  constructor(server: Server, clock: Clock) {
+    this.#server = server;
+    this.#clock = clock;
+  }
+
+  /** As `HttpConnection.send`. */
+  send(request: HttpRequest, signal: AbortSignal): Promise<HttpAnswer> {
+    if (signal.aborted) return Promise.reject(signal.reason);
+    const nowMs = this.#clock.monotonicMs();
+    const oldest = this.#busy.values().next().value;
+    const suspectMs = oldest !== undefined && nowMs - oldest.sinceMs >= SUSPECT_AFTER_MS ? oldest.sinceMs : Number.NEGATIVE_INFINITY;
+    this.#closeIdleUpTo(Math.max(nowMs - IDLE_MS, suspectMs));
+    const connection = this.#idle.pop() ?? this.#spare ?? new HttpConnection(this.#server, this.#clock, this.#owner);
+    this.#forgetActive(connection);
+    this.#busy.add(connection);
+    return connection.send(request, signal);
+  }
+
+  /** Opens a connection unless one is idle for the next `forMs`, so that the next request waits for no handshake. */
+  keepSpare(forMs = 0): void {
+    const newest = this.#idle.at(-1);
+    if (newest !== undefined && this.#clock.monotonicMs() + forMs < newest.sinceMs + IDLE_MS) return;
+    this.#spare ??= new HttpConnection(this.#server, this.#clock, this.#owner);
+  }
+
+  /** Requests that are under way fail. */
+  close(): void {
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+    for (const connection of [...this.#idle, ...this.#busy, this.#spare]) connection?.close();
+  }
+
+  #forgetActive(connection: HttpConnection): void {
+    this.#busy.delete(connection);
+    if (this.#spare === connection) this.#spare = undefined;
+  }
+
+  #sweepIdle(): void {
+    this.#closeIdleUpTo(this.#clock.monotonicMs() - IDLE_MS);
+    this.#sweep = this.#idle.length === 0 ? undefined : this.#clock.schedule(SWEEP_EVERY_MS, () => this.#sweepIdle());
+  }
+
+  #closeIdleUpTo(sinceMs: number): void {
+    while (this.#idle.length > 0 && this.#idle[0]!.sinceMs <= sinceMs) this.#idle[0]!.close();
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Small creates and reads, signed here and sent on connections of the store's own (decision 0033). A request that this file declines
+ * goes through the SDK.
+ *
+ * | What happens                                     | A create                        | A read          |
+ * |--------------------------------------------------|---------------------------------|-----------------|
+ * | a proxy, a large object, or no connection        | is declined                     | is declined     |
+ * | a redirect, or a refusal such as 400 or 403      | is declined, it was not applied | is declined     |
+ * | 408, 409, 412, 416, 429, 5xx, or a missing key   | throws what the SDK would       | the same        |
+ * | the connection breaks, or the answer is not HTTP | throws, its outcome is unknown  | is declined     |
+ *
+ * Invariant: a create that may have been applied is never declined. Only its caller repeats it, and so knows that a copy may come late.
+ */
+import type { S3Client } from "@aws-sdk/client-s3";
+import type { Clock } from "../../../base/clock.ts";
+import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
+import { tryFindProxy } from "../../../base/system/proxy.ts";
+import type { ClientOptions } from "../s3-client.ts";
+import type { Credentials } from "../s3-credentials.ts";
+import { toServiceError } from "../s3-errors.ts";
+import { BadAnswer, type HttpAnswer } from "./answer-parser.ts";
+import { ConnectionPool } from "./connection-pool.ts";
+import { NotConnected } from "./http-connection.ts";
+import { findAddress, type S3Address } from "./s3-address.ts";
+import { S3Signer } from "./s3-signer.ts";
+
+export interface S3DirectOptions extends ClientOptions {
+  readonly client: S3Client;
+  readonly bucket: string;
+  /** What the store puts before each key. */
+  readonly keyPrefix: string;
+  /** As in `ClientTls`. */
+  readonly ca: string | undefined;
+  readonly clock: Clock;
+  /** True: a connection is kept ready beside those in use. */
+  readonly wantsSpare: () => boolean;
+}
+
+interface Route extends S3Address {
+  readonly signer: S3Signer;
+  readonly pool: ConnectionPool;
+}
+
+interface DirectRequest {
+  readonly body?: Uint8Array;
+  readonly checksum?: string;
+  readonly range?: string | undefined;
+  readonly into?: Uint8Array | undefined;
+}
+
+/** These sockets encrypt on the event loop. The runtime's `fetch` has a thread for that, which pays off for larger objects. */
+const MAX_DIRECT_BYTES = 1024 * 1024;
+/** The size of a whole object is not known before. This is enough for those of a WAL. */
+const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
+const MAX_ERROR_BYTES = 64 * 1024;
+/** A refusal may pass, as one of expired credentials does. */
+const REFUSED_FOR_MS = 60_000;
+const UNREACHABLE_FOR_MS = 10_000;
+/** These say nothing against the way in which the request was made. */
+const ORDINARY_FAILURES: ReadonlySet<number> = new Set([408, 409, 412, 416, 429]);
+/** Such a key is the same in a URL. */
+const PLAIN_KEY = /^[\w./-]+$/;
+const HEADER_VALUE = /^[!-~]*$/;
+
+export class S3Direct {
+  readonly #options: S3DirectOptions;
+  #route: Route | undefined;
+  #declinesUntilMs = Number.NEGATIVE_INFINITY;
+  #checkedCredentials: Credentials | undefined;
+  #date = { text: "", ms: Number.NaN };
+
+  constructor(options: S3DirectOptions) {
+    this.#options = options;
+  }
+
+  /** PUT with `If-None-Match: *`. False: declined. `checksum`: the CRC32C as S3 takes it. */
+  async tryCreate(key: string, body: Uint8Array, checksum: string, signal: AbortSignal): Promise<boolean> {
+    return body.length <= MAX_DIRECT_BYTES && (await this.#trySend(key, { body, checksum }, signal)) !== undefined;
+  }
+
+  /** Undefined: declined. `into` is as in `GetOptions`. */
+  async tryGet(
+    key: string,
+    range: { readonly start: number; readonly end: number } | undefined,
+    into: Uint8Array | undefined,
+    signal: AbortSignal,
+  ): Promise<HttpAnswer | undefined> {
+    if (range !== undefined && range.end - range.start > MAX_DIRECT_BYTES) return undefined;
+    return this.#trySend(key, { range: range && `bytes=${range.start}-${range.end - 1}`, into }, signal);
+  }
+
+  /** Has a connection ready for the next `forMs`. Rejects as `findAddress` does. */
+  async warmUp(forMs: number): Promise<void> {
+    const route = this.#isDeclining() ? undefined : await this.#findRoute();
+    if (this.#options.wantsSpare() && !this.#isDeclining()) route?.pool.keepSpare(forMs);
+  }
+
+  close(): void {
+    this.#declineFor(Number.POSITIVE_INFINITY);
+    this.#route?.pool.close();
+  }
+
+  async #trySend(key: string, { body, checksum, range, into }: DirectRequest, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    if (this.#isDeclining() || !PLAIN_KEY.test(key)) return undefined;
+    const { client, sessions, clock, onSent, wantsSpare } = this.#options;
+    const route = this.#route ?? (await this.#findRoute());
+    if (route === undefined) return undefined;
+    const session = sessions && (await sessions.provide());
+    const credentials = session ?? (await client.config.credentials());
+    if (this.#isDeclining() || !this.#fitsHeaders(credentials)) return undefined;
+    const isCreate = body !== undefined;
+    const [method, path, wantsChecksum] = [isCreate ? "PUT" : "GET", route.path + key, !isCreate && range === undefined];
+    // The SDK corrects a wrong clock by the server's Date.
+    const wallMs = clock.wallMs() + client.config.systemClockOffset;
+    const unsigned = { method, host: route.host, path, checksum, isCreate, range, wantsChecksum };
+    const signed = route.signer.sign(unsigned, credentials, session !== undefined, wallMs);
+    const content = isCreate ? `content-type: application/octet-stream\r\ncontent-length: ${body.length}\r\n` : "";
+    const head = `${method} ${path} HTTP/1.1\r\n${signed}user-agent: weir\r\n${content}\r\n`;
+    const maxAnswerBytes = isCreate ? MAX_ERROR_BYTES : range === undefined ? MAX_WHOLE_BYTES : MAX_DIRECT_BYTES;
+    const onAnswer = onSent?.();
+    let answer: HttpAnswer;
+    try {
+      const answered = route.pool.send({ head, body, maxAnswerBytes, into }, signal);
+      if (wantsSpare()) route.pool.keepSpare();
+      answer = await answered;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (error instanceof NotConnected) this.#declineFor(UNREACHABLE_FOR_MS);
+      else if (error instanceof BadAnswer) this.#declineFor(REFUSED_FOR_MS);
+      if (isCreate && !(error instanceof NotConnected)) throw error;
+      return undefined;
+    }
+    onAnswer?.({ serverUrl: route.url.origin, dateMs: this.#parseDate(answer.headers.get("date") ?? "") });
+    return this.#judge(answer, isCreate);
+  }
+
+  #judge(answer: HttpAnswer, isCreate: boolean): HttpAnswer | undefined {
+    const { status, body } = answer;
+    // S3 may report a failure in the body of a 200.
+    if (status < 300 && !(isCreate && body.length > 0 && Buffer.from(body).includes("<Error"))) return answer;
+    const error = toServiceError(answer);
+    if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status) || (!isCreate && error.name === "NoSuchKey")) throw error;
+    this.#declineFor(REFUSED_FOR_MS);
+    return undefined;
+  }
+
+  #isDeclining(): boolean {
+    return this.#options.clock.monotonicMs() < this.#declinesUntilMs;
+  }
+
+  #declineFor(ms: number): void {
+    this.#declinesUntilMs = Math.max(this.#declinesUntilMs, this.#options.clock.monotonicMs() + ms);
+  }
+
+  /** A line break in a credentials file must not become a header. */
+  #fitsHeaders(credentials: Credentials): boolean {
+    if (credentials === this.#checkedCredentials) return true;
+    if (!HEADER_VALUE.test(credentials.accessKeyId + (credentials.sessionToken ?? ""))) return false;
+    this.#checkedCredentials = credentials;
+    return true;
+  }
+
+  #parseDate(text: string): number | undefined {
+    if (text !== this.#date.text) this.#date = { text, ms: Date.parse(text) };
+    return Number.isNaN(this.#date.ms) ? undefined : this.#date.ms;
+  }
+
+  /** Requests do not share a search, because one that waits for credentials may never end. */
+  async #findRoute(): Promise<Route | undefined> {
+    const { client, bucket, keyPrefix, ca, clock } = this.#options;
+    const address = this.#route ?? (await findAddress(client, bucket, keyPrefix));
+    if (this.#route !== undefined) return this.#route;
+    if (address === undefined || tryFindProxy(readProcessEnvironment(), address.url) !== undefined) {
+      this.#declineFor(Number.POSITIVE_INFINITY);
+      return undefined;
+    }
+    const { protocol, hostname, port } = address.url;
+    const isSecure = protocol === "https:";
+    const server = { hostname: hostname.replace(/^\[(.*)\]$/, "$1"), port: Number(port || (isSecure ? 443 : 80)), isSecure, ca };
+    this.#route = { ...address, signer: new S3Signer(address), pool: new ConnectionPool(server, clock) };
+    return this.#route;
+  }
+}

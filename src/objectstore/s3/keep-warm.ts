@@ -1,0 +1,42 @@
+/** Repeats a task as long as anybody holds on, for `ObjectStore.keepWarm`. */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+
+export const WARM_EVERY_MS = 5_000;
+
+export class KeepWarm {
+  readonly #clock: Clock;
+  readonly #warmUp: () => Promise<unknown>;
+  readonly #holds = new Set<object>();
+  #timer: TimerHandle | undefined;
+
+  /** A failure of `warmUp` is ignored. The next request meets it too, and reports it. */
+  constructor(clock: Clock, warmUp: () => Promise<unknown>) {
+    this.#clock = clock;
+    this.#warmUp = warmUp;
+  }
+
+  get isHeld(): boolean {
+    return this.#holds.size > 0;
+  }
+
+  /** Returns the function that lets go. It may be called twice. */
+  hold(): () => void {
+    const hold = {};
+    this.#holds.add(hold);
+    if (this.#holds.size === 1) this.#run();
+    return () => {
+      this.#holds.delete(hold);
+      if (!this.isHeld) this.close();
+    };
+  }
+
+  close(): void {
+    this.#holds.clear();
+    this.#timer?.cancel();
+  }
+
+  #run(): void {
+    this.#timer = this.#clock.schedule(WARM_EVERY_MS, () => this.#run());
+    this.#warmUp().catch(() => {});
+  }
+}
