@@ -22,7 +22,7 @@ import { PeerMetrics } from "../src/peer/peer-metrics.ts";
 import { declareDecoderMetrics } from "../src/schema/decoder/decoder-metrics.ts";
 import { declareConfirmationMetrics } from "../src/storage/wal/confirmations.ts";
 import { BucketMeters } from "../src/storage/wal/sides/bucket-report.ts";
-import { declareMirrorMetrics, declareSideMetrics } from "../src/storage/wal/sides/side-metrics.ts";
+import { declareExpressMetrics, declareMirrorMetrics, declareSideMetrics } from "../src/storage/wal/sides/side-metrics.ts";
 import { VolumeBudget } from "../src/storage/wal/volume/volume-budget.ts";
 import { OLDER_METRIC_NAMES } from "../src/telemetry/older-names.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
@@ -115,6 +115,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
     () => 0,
   );
   declareMirrorMetrics(recorder, () => false);
+  declareExpressMetrics(recorder, () => true);
   new Lease({ getHolderConfirmedMs: () => 0, clock, logger: silent, metrics: recorder, onBug: fail }).close();
   declareConfirmationMetrics(recorder);
   declareDecoderMetrics(recorder, { length: 0, bytes: 0 });

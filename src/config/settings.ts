@@ -34,7 +34,9 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Required by Kafka, optional in Weir. A broker without it takes a number that no broker of the cluster has had, and keeps it with its WAL's device. With `wal=s3:` each start takes a new one.",
   ),
   "broker.id": used("Older name of `node.id`. If both are set, they must be equal."),
-  "broker.rack": used("The zone of the broker, which clients see in Metadata. A mirror with `peer:` keeps its copy in another zone."),
+  "broker.rack": used(
+    "The zone of the broker, which clients see in Metadata. With `peer:` or `express:`, the remote side of its WAL is in another zone.",
+  ),
   "num.partitions": used("Partitions of a topic that is created without a count."),
   "default.replication.factor": used("How many running brokers a new topic lists as replicas. Nothing is copied to them."),
   "min.insync.replicas": used("Reported, without effect. It never makes a write with acks=all fail."),

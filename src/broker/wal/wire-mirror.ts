@@ -8,6 +8,7 @@ import { SideKeeper } from "../../cluster/sides/side-keeper.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
 import { changesSides, isMirror } from "../../config/wal-kinds.ts";
 import { isInUse } from "../../metadata/takeovers/custody.ts";
+import { declareExpressMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { RegisteredParts } from "../parts.ts";
 import type { Service } from "../services.ts";
@@ -30,10 +31,8 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
     ? guardDevice({ ...world, getHangMs: () => hangs.hangMs, onHung: (trouble) => sides.fail(trouble) })
     : undefined;
   const preference = makePreference(inputs);
-  if (config.walRemote?.kind === "express") {
-    const help = "With `express:`: 1 while the WAL's remote side is in a bucket of `zone.buckets`, 0 while the cluster's bucket stands in";
-    world.metrics.observedGauge("weir_wal_side_fast", help, () => Number(preference.isPreferred(sides.listed.side.listing.place)));
-  }
+  if (config.walRemote?.kind === "express")
+    declareExpressMetrics(world.metrics, () => preference.isPreferred(sides.listed.side.listing.place));
   const keeper = new SideKeeper({
     ...world,
     sides,

@@ -29,6 +29,11 @@ export function declareMirrorMetrics(metrics: Metrics, isDegraded: () => boolean
   return { succeeded: count("succeeded"), failed: count("failed") };
 }
 
+export function declareExpressMetrics(metrics: Metrics, isFast: () => boolean): void {
+  const help = "With `express:`: 1 while the WAL's remote side is in a bucket of `zone.buckets`, 0 while the cluster's bucket stands in";
+  metrics.observedGauge("weir_wal_side_fast", help, () => Number(isFast()));
+}
+
 function kindOf(place: SidePlace): (typeof KINDS)[number] {
   if (place.kind === "peer") return "peer";
   return place.store === CLUSTER_STORE ? "cluster-bucket" : "other-bucket";
