@@ -7,7 +7,7 @@
  *                           [--terabytes 0.1] (in the bucket, for the scenario `long-past`)
  *                           [--relay none|reads|all] (the clients are in three zones, and this is `zone.relay`)
  *
- * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device` is a kind too.
+ * SCENARIO is a name, "cuts" for all cuts, or "all". Each runs with each kind of `--wal` that it applies to. `device`, `express` and `mirror-express` are kinds too.
  * `--seconds` is the least time from one round to the next. `--lasts` is the length of a freeze, a cut, an outage or a watch for moves, in seconds.
  * The scenarios of balancing, notices and scaling have their own load and a single round.
  * The exit code is 1 if there is a finding. Times are printed, and are never a finding.
@@ -16,7 +16,7 @@ import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { RELAY_MODES } from "../../src/config/weir-settings.ts";
 import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
-import { parseWalKind, remoteWalKinds, whyNoHosts } from "./hosts/hosts.ts";
+import { parseWalKind, plainWalKinds, whyNoHosts } from "./hosts/hosts.ts";
 import { formatTable, type RunResult, runScenario } from "./hosts/run.ts";
 import { scenarios } from "./hosts/scenarios.ts";
 
@@ -24,7 +24,7 @@ const text = (fallback: string) => ({ type: "string", default: fallback }) as co
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    wal: text(remoteWalKinds.join(",")),
+    wal: text(plainWalKinds.join(",")),
     rounds: text("3"),
     seconds: text("15"),
     lasts: text("20"),

@@ -19,7 +19,7 @@ import { KafkaConnection } from "../support/kafka-connection.ts";
 import { waitUntil } from "./cluster/stage.ts";
 import { Application, everyJavaClient, franzGo, librdkafka } from "./hosts/applications.ts";
 import type { Host, Settings } from "./hosts/host.ts";
-import { Hosts, parseWalKind, remoteWalKinds, type WalKind, whyNoHosts } from "./hosts/hosts.ts";
+import { Hosts, parseWalKind, plainWalKinds, type WalKind, whyNoHosts } from "./hosts/hosts.ts";
 
 const LIBRARIES = [everyJavaClient, librdkafka, franzGo];
 const INTERVAL_MS = 100;
@@ -187,7 +187,7 @@ async function main(): Promise<number> {
   const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
   const { values } = parseArgs({
     options: {
-      wal: text(remoteWalKinds.join(",")),
+      wal: text(plainWalKinds.join(",")),
       "node-id": text("without,with"),
       pace: text(PACES.join(",")),
       rounds: text("1"),

@@ -1,12 +1,17 @@
 /**
  * The program behind `bucket.ts`.
  *
- *   bun bucket-server.ts HOST PORT LATENCY_MS PUT_MS CONTROL_SOCKET
+ *   bun bucket-server.ts HOST PORT SPEED CONTROL_SOCKET
+ *
+ * SPEED is a `BucketSpeed` as JSON.
  */
 import type { Past } from "../../bench/long-history/past.ts";
 import { FakeS3, refusal, type SeenRequest } from "../../support/fake-s3.ts";
+import { delayByModel, LATENCY_MODELS } from "../../support/s3-latency.ts";
+import type { BucketSpeed } from "./bucket.ts";
 
-const [hostname = "", port, latencyMs, putMs, socketPath = ""] = process.argv.slice(2);
+const [hostname = "", port, speedText = "", socketPath = ""] = process.argv.slice(2);
+const speed = JSON.parse(speedText) as BucketSpeed;
 
 const counts: Record<string, number> = {};
 let past: Past | undefined;
@@ -19,7 +24,7 @@ function classify({ method, key, query, body }: SeenRequest): { readonly verb: s
   return { verb: method, key };
 }
 
-const s3 = new FakeS3(undefined, { hostname, port: Number(port), latencyMs: Number(latencyMs) });
+const s3 = new FakeS3(undefined, { hostname, port: Number(port), latencyMs: typeof speed === "string" ? 0 : speed.getMs });
 s3.intercept = (request) => {
   // The list of requests would keep every deleted object in memory.
   s3.requests.length = 0;
@@ -29,7 +34,11 @@ s3.intercept = (request) => {
   counts[kind] = (counts[kind] ?? 0) + 1;
   return refusedPrefix !== undefined && key.startsWith(refusedPrefix) ? refusal(503, "ServiceUnavailable") : past?.answer(request);
 };
-s3.delayMs = (request) => (request.method === "PUT" ? Number(putMs) - Number(latencyMs) : 0) + getAddedMs(request);
+const getUsualMs =
+  typeof speed === "string"
+    ? delayByModel(s3.objects, LATENCY_MODELS[speed])
+    : ({ method }: SeenRequest) => (method === "PUT" ? speed.putMs - speed.getMs : 0);
+s3.delayMs = (request) => getUsualMs(request) + getAddedMs(request);
 
 function getAddedMs({ key, headers }: SeenRequest): number {
   if (delay.walOf === null) return delay.ms;

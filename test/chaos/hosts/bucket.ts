@@ -1,8 +1,10 @@
 /**
- * The hosts' bucket: `support/fake-s3.ts` on a machine of its own, run by `bucket-server.ts`. It is a stand-in that keeps its objects in memory and
+ * A bucket of the hosts: `support/fake-s3.ts` on a machine of its own, run by `bucket-server.ts`. It is a stand-in that keeps its objects in memory and
  * checks no signatures. A real server behind a delaying proxy needs too much of the CPU that the brokers share with it.
  */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import type { LATENCY_MODELS } from "../../support/s3-latency.ts";
 import type { Machine } from "./machine.ts";
 import { startService } from "./service.ts";
 
@@ -13,31 +15,52 @@ export const BUCKET_ENVIRONMENT = { AWS_ACCESS_KEY_ID: "test", AWS_SECRET_ACCESS
 /** "PUT wal" -> how many. The first word is PUT, GET, LIST or DELETE. The second is the first folder below the cluster id. */
 export type RequestCounts = Readonly<Record<string, number>>;
 
+/** Fixed times, or a model of `s3-latency.ts`. */
+export type BucketSpeed = { readonly getMs: number; readonly putMs: number } | keyof typeof LATENCY_MODELS;
+
 export class Bucket {
   readonly machine: Machine;
   readonly endpoint: string;
   readonly #socketPath: string;
+  readonly #speed: BucketSpeed;
+  /** Of the servers that were lost. */
+  #earlierCounts: RequestCounts = {};
 
-  private constructor(machine: Machine, folder: string) {
+  private constructor(machine: Machine, folder: string, speed: BucketSpeed) {
+    this.#speed = speed;
     this.machine = machine;
     this.endpoint = `http://${machine.address}:${PORT}`;
-    this.#socketPath = join(folder, "bucket.socket");
+    this.#socketPath = join(folder, `${machine.name}.socket`);
   }
 
-  static async start(machine: Machine, folder: string, latencyMs: number, putMs = latencyMs): Promise<Bucket> {
-    const bucket = new Bucket(machine, folder);
-    await startService(machine, "bucket-server.ts", [machine.address, `${PORT}`, `${latencyMs}`, `${putMs}`, bucket.#socketPath]);
+  static async start(machine: Machine, folder: string, speed: BucketSpeed): Promise<Bucket> {
+    const bucket = new Bucket(machine, folder, speed);
+    await bucket.startEmpty();
     return bucket;
+  }
+
+  /** Its objects are gone, and requests get no answer. */
+  async lose(): Promise<void> {
+    this.#earlierCounts = await this.readCounts();
+    await this.machine.crash();
+  }
+
+  /** Boots its machine. After `lose` it has the same address. */
+  async startEmpty(): Promise<void> {
+    const { machine } = this;
+    rmSync(this.#socketPath, { force: true });
+    await machine.boot();
+    await startService(machine, "bucket-server.ts", [machine.address, `${PORT}`, JSON.stringify(this.#speed), this.#socketPath]);
   }
 
   /** A value for `object.store` or for a side of `wal`. The server has one bucket, so places differ by their prefix. */
   urlOf(prefix: string): string {
-    return `s3://bucket/${prefix}?region=us-east-1&endpoint=${this.endpoint}&pathStyle=true`;
+    return `s3://${this.machine.name}/${prefix}?region=us-east-1&endpoint=${this.endpoint}&pathStyle=true`;
   }
 
   /** Since its start. */
-  readCounts(): Promise<RequestCounts> {
-    return this.#ask("counts") as Promise<RequestCounts>;
+  async readCounts(): Promise<RequestCounts> {
+    return addCounts(this.#earlierCounts, this.machine.state === "off" ? {} : ((await this.#ask("counts")) as RequestCounts));
   }
 
   /** Key, with its prefix -> bytes. */
@@ -68,6 +91,12 @@ export class Bucket {
 /** The requests of all kinds that begin with one of the verbs. */
 export function countRequests(counts: RequestCounts, ...verbs: readonly string[]): number {
   return Object.entries(counts).reduce((sum, [kind, count]) => sum + (verbs.some((verb) => kind.startsWith(verb)) ? count : 0), 0);
+}
+
+export function addCounts(...all: readonly RequestCounts[]): RequestCounts {
+  const sums: Record<string, number> = {};
+  for (const [kind, count] of all.flatMap((counts) => Object.entries(counts))) sums[kind] = (sums[kind] ?? 0) + count;
+  return sums;
 }
 
 /** The requests between two readings. Kinds without any are left out. */

@@ -8,13 +8,15 @@ import { basename, join } from "node:path";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process.ts";
-import { BUCKET_ENVIRONMENT, Bucket } from "./bucket.ts";
+import { addCounts, BUCKET_ENVIRONMENT, Bucket, type BucketSpeed, type RequestCounts } from "./bucket.ts";
 import { Gateway } from "./gateway.ts";
 import { type BrokerOptions, Host, HTTP_PORT, KAFKA_PORT, type Settings } from "./host.ts";
 import { DISK, Machine } from "./machine.ts";
 import { canMakeNamespaces, noNamespaces } from "./namespaces.ts";
 import { type Crossing, Network } from "./network.ts";
 
+/** The fast buckets have this number and the next two. */
+const FAST_BUCKETS_MEMBER = 247;
 /** The machines for clients in the zones have this number and the next two. */
 const ZONE_CLIENTS_MEMBER = 250;
 const BUCKET_MEMBER = 253;
@@ -32,6 +34,8 @@ export const walSettings = {
   s3: { wal: "s3:" },
   peer: { wal: `mirror:${DEVICE},peer:` },
   "mirror-s3": { wal: `mirror:${DEVICE},s3:` },
+  express: { wal: "express:" },
+  "mirror-express": { wal: `mirror:${DEVICE},express:` },
   device: { wal: DEVICE, "cluster.brokers": "many", "advertised.host": "route" },
 } as const satisfies Record<string, Settings>;
 
@@ -39,6 +43,12 @@ export type WalKind = keyof typeof walSettings;
 export const walKinds = Object.keys(walSettings) as readonly WalKind[];
 
 export const remoteWalKinds = walKinds.filter((kind) => kind !== "device");
+/** The remote kinds that need no fast buckets. Programs run these by default. */
+export const plainWalKinds = remoteWalKinds.filter((kind) => !isExpress(walSettings[kind].wal));
+
+function isExpress(wal: string | undefined): boolean {
+  return wal?.endsWith("express:") === true;
+}
 
 export function parseWalKind(text: string): WalKind {
   const kind = walKinds.find((candidate) => candidate === text);
@@ -58,12 +68,18 @@ export interface HostsOptions extends BrokerOptions {
   readonly bucketLatencyMs?: number;
   /** Each zone has its own part of the network and a machine for clients. The bucket takes 50 ms for a PUT, and 25 ms otherwise. */
   readonly zones?: boolean;
+  /**
+   * Each zone has a fast bucket, and brokers have `zone.buckets`. All buckets then take the times of their model in `s3-latency.ts`.
+   * Default: only for the kinds with `express:`.
+   */
+  readonly fastBuckets?: boolean;
 }
 
 interface Parts {
   readonly folder: string;
   readonly network: Network;
   readonly bucket: Bucket;
+  readonly fastBuckets: ReadonlyMap<string, Bucket>;
   readonly clients: Machine;
   readonly zoneClients: ReadonlyMap<string, Machine>;
   readonly gateway: Gateway;
@@ -72,6 +88,8 @@ interface Parts {
 
 export class Hosts {
   readonly bucket: Bucket;
+  /** By zone. They are in no zone of the network, so their bytes do not count as crossing. */
+  readonly fastBuckets: ReadonlyMap<string, Bucket>;
   /** The machine for clients and commands. */
   readonly clients: Machine;
   /** HOST:PORT of a load balancer before the brokers that are ready. */
@@ -83,6 +101,7 @@ export class Hosts {
 
   private constructor(parts: Parts, options: HostsOptions) {
     this.bucket = parts.bucket;
+    this.fastBuckets = parts.fastBuckets;
     this.clients = parts.clients;
     this.bootstrap = parts.gateway.bootstrap;
     this.#parts = parts;
@@ -104,16 +123,15 @@ export class Hosts {
     for (const machine of zoneClients.values()) await machine.boot();
     const store = cleanup.use(new Machine("bucket", BUCKET_MEMBER, network, folder));
     const clients = cleanup.use(new Machine("clients", CLIENTS_MEMBER, network, folder));
-    await store.boot();
     await clients.boot();
-    const [bucket, gateway] = await Promise.all([
-      zones.length > 0
-        ? Bucket.start(store, folder, ZONES_BUCKET.getMs, ZONES_BUCKET.putMs)
-        : Bucket.start(store, folder, options.bucketLatencyMs ?? 20),
-      Gateway.start(clients, folder),
-    ]);
+    const [bucket, gateway] = await Promise.all([Bucket.start(store, folder, chooseSpeed(options)), Gateway.start(clients, folder)]);
     cleanup.use(gateway);
-    return new Hosts({ folder, network, bucket, clients, zoneClients, gateway, cleanup: cleanup.move() }, options);
+    const fastBuckets = new Map<string, Bucket>();
+    for (const [index, zone] of (hasFastBuckets(options) ? ZONES : []).entries()) {
+      const machine = cleanup.use(new Machine(`bucket-${zone}`, FAST_BUCKETS_MEMBER + index, network, folder));
+      fastBuckets.set(zone, await Bucket.start(machine, folder, "fast"));
+    }
+    return new Hosts({ folder, network, bucket, fastBuckets, clients, zoneClients, gateway, cleanup: cleanup.move() }, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -145,14 +163,20 @@ export class Hosts {
     return this.#parts.network.readCrossings();
   }
 
+  /** Of all fast buckets together. */
+  async readFastCounts(): Promise<RequestCounts> {
+    return addCounts(...(await Promise.all([...this.fastBuckets.values()].map((bucket) => bucket.readCounts()))));
+  }
+
   /** Boots an empty host with a new address. Its broker is not started. The default zone is the one with the fewest hosts. */
   async add(zone: string = this.#getSmallestZone()): Promise<Host> {
     const { folder, network, gateway } = this.#parts;
     const member = this.all.length + 1;
-    if (member >= ZONE_CLIENTS_MEMBER) throw new Error(`the network has addresses for only ${ZONE_CLIENTS_MEMBER - 1} hosts`);
+    if (member >= FAST_BUCKETS_MEMBER) throw new Error(`the network has addresses for only ${FAST_BUCKETS_MEMBER - 1} hosts`);
     network.place(member, zone);
     const settings = {
       "object.store": this.bucket.urlOf(CLUSTER_PREFIX),
+      "zone.buckets": [...this.fastBuckets].map(([name, bucket]) => `${name}=${bucket.urlOf(CLUSTER_PREFIX)}`).join(",") || undefined,
       listeners: `PLAINTEXT://:${KAFKA_PORT}`,
       "http.listener": `0.0.0.0:${HTTP_PORT}`,
       ...walSettings[this.#options.wal],
@@ -171,12 +195,17 @@ export class Hosts {
     return added;
   }
 
-  /** Whether every mirror with `peer:` has a holder, if there is another host. It begins on a bucket side, and returns to one while no holder qualifies. */
+  /**
+   * Whether every mirror with `peer:` has a holder, if there is another host, and every WAL with `express:` has a fast bucket. Both begin
+   * in the cluster's bucket, and return to it while nothing else qualifies.
+   */
   async hasHolders(): Promise<boolean> {
-    const mirrors = this.present.filter((host) => host.wal === walSettings.peer.wal);
-    if (this.present.length === 1) return true;
-    const pages = await Promise.all(mirrors.map((host) => host.get("/metrics")));
-    return pages.every(({ text }) => text.includes('weir_wal_side{kind="peer"} 1'));
+    const shows = async (host: Host, sample: string): Promise<boolean> => (await host.get("/metrics")).text.includes(`\n${sample} 1`);
+    const hasHolder = (host: Host): Promise<boolean> | boolean => {
+      if (isExpress(host.wal)) return shows(host, "weir_wal_side_fast");
+      return host.wal !== walSettings.peer.wal || this.present.length === 1 || shows(host, 'weir_wal_side{kind="peer"}');
+    };
+    return (await Promise.all(this.present.map(hasHolder))).every((has) => has);
   }
 
   /** Whether the load balancer accepts connections. */
@@ -212,6 +241,17 @@ export class Hosts {
     const count = (zone: string): number => this.present.filter((host) => host.zone === zone).length;
     return ZONES.reduce((smallest, zone) => (count(zone) < count(smallest) ? zone : smallest));
   }
+}
+
+function hasFastBuckets({ fastBuckets, wal }: HostsOptions): boolean {
+  return fastBuckets ?? isExpress(walSettings[wal].wal);
+}
+
+/** Of the cluster's bucket. */
+function chooseSpeed(options: HostsOptions): BucketSpeed {
+  if (hasFastBuckets(options)) return "cluster";
+  const { zones, bucketLatencyMs = 20 } = options;
+  return zones === true ? ZONES_BUCKET : { getMs: bucketLatencyMs, putMs: bucketLatencyMs };
 }
 
 /** Removes the folder if this process is killed. The second of delay lets the hosts' processes end first. */

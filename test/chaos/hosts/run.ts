@@ -6,7 +6,7 @@ import { readMachineBusySeconds } from "../../bench/process-usage.ts";
 import { summarize } from "../../bench/statistics.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { LoadClients, largestRecordBytes, valueBytes } from "../cluster/load-clients.ts";
-import { subtractCounts } from "./bucket.ts";
+import { type RequestCounts, subtractCounts } from "./bucket.ts";
 import { Hosts, type WalKind } from "./hosts.ts";
 import { SHAPED_START } from "./shaped-load.ts";
 import { type Figures, type RunOptions, type Scenario, Stage, sleepUntil } from "./stage.ts";
@@ -61,11 +61,17 @@ async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptio
   };
 
   const [began, busyBefore, countsBefore] = [performance.now(), readMachineBusySeconds(), await hosts.bucket.readCounts()];
+  const fastCountsBefore = await hosts.readFastCounts();
   await runRounds(stage, scenario, rounds).catch(noteFailure);
   const seconds = (performance.now() - began) / 1000;
   const cpuLoad = (readMachineBusySeconds() - busyBefore) / seconds / availableParallelism();
-  const requests = Object.entries(subtractCounts(await hosts.bucket.readCounts(), countsBefore));
-  say(`  requests a second: ${requests.map(([kind, count]) => `${kind} ${(count / seconds).toFixed(1)}`).join(", ")}`);
+  const formatRates = (after: RequestCounts, before: RequestCounts): string =>
+    Object.entries(subtractCounts(after, before))
+      .map(([kind, count]) => `${kind} ${(count / seconds).toFixed(1)}`)
+      .join(", ");
+  say(`  requests a second: ${formatRates(await hosts.bucket.readCounts(), countsBefore)}`);
+  if (hosts.fastBuckets.size > 0) say(`  and to the fast buckets: ${formatRates(await hosts.readFastCounts(), fastCountsBefore)}`);
+  say(`  the machine was ${Math.round(cpuLoad * 100)} % busy`);
 
   // Without a limit, the clients wait minutes for a cluster that does not recover.
   const limit = rounds.length < options.rounds && stage.findings.length > 0 ? setTimeout(() => clients.end(), BROKEN_FINISH_MS) : undefined;

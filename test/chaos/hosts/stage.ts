@@ -138,7 +138,7 @@ export class Stage {
       if (view.brokers.length !== present.length || view.leaderless > 0 || !present.every(hasShare)) {
         throw new Error(`the brokers are ${JSON.stringify(view.addresses)}, and they lead ${JSON.stringify(view.leaders)}`);
       }
-      if (!(await this.hosts.hasHolders())) throw new Error("a mirror has no holder");
+      if (!(await this.hosts.hasHolders())) throw new Error("a WAL has no holder or no fast bucket");
       return (await this.clients.figures()).following === partitions;
     });
   }

@@ -1,17 +1,19 @@
 /** Hosts that are lost, freeze or crash. Where one host is harmed, it is the controller in every third round, beginning with the first. */
 import { waitUntil } from "../../cluster/stage.ts";
+import type { Bucket } from "../bucket.ts";
 import type { Host } from "../host.ts";
 import { remoteWalKinds, walKinds } from "../hosts.ts";
 import { type Figures, type Scenario, type Stage, sleepUntil } from "../stage.ts";
 
 export const pickVictim = (stage: Stage, round: number) => stage.pick(round % 3 === 1);
 
-/** In even rounds the replacements start at once. Otherwise they start when the others have taken over. */
-export async function loseAndReplace(stage: Stage, victims: readonly Host[], round: number): Promise<Figures> {
+/** In even rounds the replacements start at once. Otherwise they start when the others have taken over. `bucket` is lost too, and returns empty. */
+export async function loseAndReplace(stage: Stage, victims: readonly Host[], round: number, bucket?: Bucket): Promise<Figures> {
   const replace = () => Promise.all(victims.map(async ({ zone }) => (await stage.hosts.add(zone)).start()));
-  const began = await stage.inject(() => Promise.all(victims.map((victim) => victim.crash())));
+  const began = await stage.inject(() => Promise.all([bucket?.lose(), ...victims.map((victim) => victim.crash())]));
   const erased = Promise.all(victims.map((victim) => victim.lose()));
   const [figures] = await Promise.all([stage.measureRecovery(began), erased, round % 2 === 0 ? replace() : undefined]);
+  await bucket?.startEmpty();
   if (round % 2 !== 0) await replace();
   return figures;
 }
@@ -24,9 +26,10 @@ export async function loseOne(stage: Stage, round: number): Promise<Figures> {
 
 export async function loseZone(stage: Stage, round: number): Promise<Figures> {
   const { host, title } = await pickVictim(stage, round);
-  stage.options.say(`  ${host.zone} is lost, with ${title}`);
+  const bucket = stage.hosts.fastBuckets.get(host.zone);
+  stage.options.say(`  ${host.zone} is lost, with ${title}${bucket === undefined ? "" : " and its fast bucket"}`);
   const victims = stage.hosts.present.filter(({ zone }) => zone === host.zone);
-  return await loseAndReplace(stage, victims, round);
+  return await loseAndReplace(stage, victims, round, bucket);
 }
 
 /** In even rounds the host's kernel is silent too, as in a paused virtual machine. */
@@ -74,7 +77,11 @@ export const losses: Readonly<Record<string, Scenario>> = {
   lost: { about: "a host is lost and replaced", wals: remoteWalKinds, round: loseOne },
   frozen: { about: "a host is frozen and goes on", wals: remoteWalKinds, round: freezeOne },
   zone: { about: "six hosts in three zones lose a zone", wals: remoteWalKinds, hosts: 6, round: loseZone },
-  "all-lost": { about: "all hosts are lost, and one empty host starts", wals: ["s3", "mirror-s3"], round: loseAll },
+  "all-lost": {
+    about: "all hosts are lost, and one empty host starts",
+    wals: ["s3", "mirror-s3", "express", "mirror-express"],
+    round: loseAll,
+  },
   crash: {
     about: "a host crashes and returns at once with its disk",
     wals: walKinds,

@@ -3,7 +3,7 @@ import { realpathSync } from "node:fs";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import { weirExecutable } from "../../../support/weir-process.ts";
 import { type BrokerOptions, type Host, KAFKA_PORT } from "../host.ts";
-import { type Hosts, remoteWalKinds, WAL_FILE, type WalKind, walSettings } from "../hosts.ts";
+import { type Hosts, plainWalKinds, WAL_FILE, type WalKind, walSettings } from "../hosts.ts";
 import type { Figures, RunOptions, Scenario, Stage } from "../stage.ts";
 import { loseAndReplace } from "./losses.ts";
 
@@ -96,7 +96,7 @@ async function upgrade(stage: Stage): Promise<void> {
 /** From devices to the kind of the run, on to the next kind, and back. */
 async function changeKinds(stage: Stage, round: number): Promise<Figures> {
   const { hosts, options } = stage;
-  const next = remoteWalKinds.find((_, index) => remoteWalKinds.at(index - 1) === options.wal) ?? options.wal;
+  const next = plainWalKinds.find((_, index) => plainWalKinds.at(index - 1) === options.wal) ?? options.wal;
   const changeTo = (kind: WalKind, step: number) => roll(stage, `to ${kind}`, () => withKind(kind), hosts.present[(round + step) % HOSTS]);
   const toRemote = await changeTo(options.wal, 0);
 
@@ -116,7 +116,7 @@ async function changeKinds(stage: Stage, round: number): Promise<Figures> {
 
 export const upgradeScenario: Scenario = {
   about: "a cluster of an earlier release is upgraded, and changes its kind of WAL",
-  wals: remoteWalKinds,
+  wals: plainWalKinds,
   needsEarlier: true,
   start: startEarlier,
   prepare: upgrade,
