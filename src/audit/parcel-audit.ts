@@ -1,16 +1,19 @@
 /**
  * The objects below `parcels/`. Nothing durable refers to one, so none can be missing or corrupt. Those of a running broker are temporary.
- * Those of an ended epoch are orphans.
+ * Those of an ended epoch are orphans. They lie in the cluster's bucket, and in the buckets of zones that the metadata log notes.
  */
-import { Trouble } from "../base/trouble.ts";
+import { keepTrouble, Trouble } from "../base/trouble.ts";
 import { allows } from "../metadata/cluster-format.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { PARCEL_PREFIX, parseParcelKey } from "../metadata/log/keys.ts";
 import { hasEnded, isAwaitingSweep } from "../metadata/tables/ended-epochs.ts";
-import type { ObjectInfo } from "../objectstore/object-store.ts";
+import { PARCEL_BUCKETS, readParcelBuckets } from "../metadata/tables/parcel-buckets.ts";
+import { listWholeFolder, type ObjectInfo, type ObjectStore } from "../objectstore/object-store.ts";
+import { ScopedStore } from "../objectstore/scoped-store.ts";
 import { type AuditedCluster, listPages } from "./audited-cluster.ts";
 import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";
 import { refuseOtherCluster } from "./object-report.ts";
+import type { WalAuditOptions } from "./wal-audit.ts";
 
 export interface ParcelReport {
   readonly key: string;
@@ -26,30 +29,67 @@ export interface ParcelReport {
   readonly damage: readonly string[];
 }
 
-/** Answers the temporary ones, or undefined if there are none. Rejects with a Trouble. */
-export async function auditParcels({ store, log }: AuditedCluster, report: ReportFinding): Promise<ObjectCount | undefined> {
+/** The count is that of the temporary ones. */
+export interface ParcelSummary extends ObjectCount {
+  /** Why buckets of zones could not be listed. */
+  readonly unlisted: string[];
+}
+
+type OpenSideStore = WalAuditOptions["openSideStore"];
+
+/** Undefined: there is nothing to tell. Rejects with a Trouble of the cluster's bucket. */
+export async function auditParcels(
+  cluster: AuditedCluster,
+  report: ReportFinding,
+  openSideStore: OpenSideStore,
+): Promise<ParcelSummary | undefined> {
+  const { store, log } = cluster;
   const before = log.image;
   if (!allows(before, "zones")) return undefined;
-  const listed: ObjectInfo[] = [];
-  for await (const objects of listPages(store, PARCEL_PREFIX)) listed.push(...objects);
-  if (listed.length === 0) return undefined;
-  // A writer may have registered during the listing.
-  await log.readToEnd();
-  const temporary = { objects: 0, bytes: 0 };
-  for (const { key, sizeBytes } of listed) {
-    const detail = explainOrphan(key, before, log.image);
-    if (detail === undefined) countObject(temporary, sizeBytes);
-    else report({ finding: "orphaned", key, sizeBytes, detail, unreadable: [] });
+  const summary: ParcelSummary = { objects: 0, bytes: 0, unlisted: [] };
+  const listed: { objects: readonly ObjectInfo[]; where: string; isSwept: (epoch: number) => boolean }[] = [];
+  for await (const objects of listPages(store, PARCEL_PREFIX)) {
+    listed.push({ objects, where: "", isSwept: (epoch) => isAwaitingSweep(epoch, before) });
   }
-  return temporary.objects === 0 ? undefined : temporary;
+  for (const place of new Set(readParcelBuckets(before).values())) {
+    const isSwept = (epoch: number): boolean => PARCEL_BUCKETS.get(before, epoch) === place;
+    await withZoneBucket(cluster, openSideStore, place, async (bucket) => {
+      for await (const objects of listWholeFolder(bucket, PARCEL_PREFIX))
+        listed.push({ objects, where: `in ${bucket.description}, `, isSwept });
+    }).catch((error: unknown) => summary.unlisted.push(keepTrouble(error).message));
+  }
+  // A writer may have registered during the listing.
+  if (listed.length > 0) await log.readToEnd();
+  for (const { objects, where, isSwept } of listed) {
+    for (const { key, sizeBytes } of objects) {
+      const detail = explainOrphan(key, before, log.image, isSwept);
+      if (detail === undefined) countObject(summary, sizeBytes);
+      else report({ finding: "orphaned", key, sizeBytes, detail: where + detail, unreadable: [] });
+    }
+  }
+  return summary.objects + summary.unlisted.length === 0 ? undefined : summary;
+}
+
+async function withZoneBucket<Result>(
+  { clusterId }: AuditedCluster,
+  openSideStore: OpenSideStore,
+  place: string,
+  use: (bucket: ObjectStore) => Promise<Result>,
+): Promise<Result> {
+  const opened = await openSideStore(place);
+  try {
+    return await use(new ScopedStore(opened, clusterId));
+  } finally {
+    await opened.close();
+  }
 }
 
 /** Undefined: it is none. A writer that has ended during the listing may have deleted its parcels since. */
-function explainOrphan(key: string, before: ClusterImage, after: ClusterImage): string | undefined {
+function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, isSwept: (epoch: number) => boolean): string | undefined {
   const epoch = parseParcelKey(key)?.brokerEpoch;
   if (epoch === undefined || epoch > after.slot) return "no broker of this cluster wrote it; it can be deleted";
   if (!hasEnded(epoch, before)) return undefined;
-  const end = isAwaitingSweep(epoch, before) ? "a running broker deletes it within about an hour" : "it can be deleted";
+  const end = isSwept(epoch) ? "a running broker deletes it within about an hour" : "it can be deleted";
   return `it is a parcel of a broker that has stopped; ${end}`;
 }
 
@@ -62,13 +102,16 @@ export function tryParseParcelPath(text: string, clusterId: string): string | un
 }
 
 /** `key` is a parcel's. Rejects with a Trouble, "object-missing" when it is not there. */
-export async function reportParcel(key: string, { store, log: { image } }: AuditedCluster): Promise<ParcelReport> {
-  const info = await store.head(key);
+export async function reportParcel(key: string, cluster: AuditedCluster, openSideStore: OpenSideStore): Promise<ParcelReport> {
+  const { image } = cluster.log;
+  const { brokerEpoch } = parseParcelKey(key)!;
+  const place = PARCEL_BUCKETS.get(image, brokerEpoch);
+  let info = await cluster.store.head(key);
+  if (place !== undefined) info ??= await withZoneBucket(cluster, openSideStore, place, (bucket) => bucket.head(key));
   if (info === undefined) {
     const message = `${key} is not in the bucket. Brokers delete their parcels after a minute`;
     throw new Trouble({ code: "object-missing", message, retryable: false });
   }
-  const { brokerEpoch } = parseParcelKey(key)!;
   const writer = hasEnded(brokerEpoch, image) ? undefined : image.brokers().find((broker) => broker.brokerEpoch === brokerEpoch);
   const { sizeBytes, lastModifiedMs: writtenMs } = info;
   const use = writer === undefined ? "orphaned" : "temporary";

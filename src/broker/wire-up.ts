@@ -267,6 +267,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const security = services.add("begun", wireSecurity(parts, early.logins));
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));
+  services.add("ended", relay?.zoneStores);
   const figures = wireFigures(parts, cluster, status);
   services.add("handed-over", figures?.sampler);
   const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures });

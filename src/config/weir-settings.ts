@@ -394,7 +394,7 @@ export const WEIR_SETTINGS = [
     "zone.parcel.ms",
     "int",
     "100",
-    "The least time between two parcels of a broker, unless one is full. Parcels carry records to other zones through the bucket. A lower value means less latency and more requests to the bucket.",
+    "The least time between two parcels of a broker, unless one is full. Parcels carry records to other zones through the bucket. A lower value means less latency and more requests to the bucket. For a bucket of `zone.buckets` the default is 5. While the cluster's bucket stands in for that, it gets at least 100.",
     { min: 0, max: 1000 },
   ),
   ours(

@@ -33,4 +33,6 @@ export const OwnResourceType = {
   QUARANTINE: 215,
   /** One resource: below which count the object keys of each broker epoch are settled (`tables/settled-counts.ts`). */
   SETTLED_COUNT: 216,
+  /** By broker epoch: the zone's bucket that its parcels lie in (`tables/parcel-buckets.ts`). */
+  PARCEL_BUCKET: 217,
 } as const;

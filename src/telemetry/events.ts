@@ -25,6 +25,10 @@ export const EVENTS = {
   "decoder.bug": "A schema or a record was refused because of a bug in Weir. Report the line, which has the stack.",
   "parcels.failing": "A parcel could not be stored in time. Relayed records cross zones directly until the object store answers again.",
   "parcels.working": "Parcels are stored again.",
+  "parcels.zone-bucket-failing":
+    "The bucket of this broker's zone fails or is slow. Parcels go to the cluster's bucket, so relayed records take longer.",
+  "parcels.zone-bucket-working": "Parcels go to the bucket of this broker's zone again.",
+  "parcels.zone-bucket-unused": "`zone.buckets` is set, but parcels go to the cluster's bucket. The message says why.",
   "parcels.unreadable": "A parcel of another broker is missing, damaged or late. That broker sends the records directly.",
   "relay.read-failed": "A relay could not read the segment objects that the owner named. The owner reads them instead.",
   "relay.gone":

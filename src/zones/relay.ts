@@ -9,8 +9,10 @@ import { STREAM_BYTE } from "./lanes/lane-messages.ts";
 import type { OpenLaneHandler } from "./lanes/owner-lane.ts";
 import { OwnerLinks } from "./lanes/owner-links.ts";
 import { RelayGuests } from "./lanes/relay-guests.ts";
+import { choosePaces } from "./parcels/parcel-pace.ts";
 import { ParcelReader } from "./parcels/parcel-reader.ts";
 import { ParcelWriter, type ParcelWriterOptions } from "./parcels/parcel-writer.ts";
+import { ZoneStores, type ZoneStoresOptions } from "./parcels/zone-stores.ts";
 import { ReachWatch, type ReachWatchOptions } from "./reach-watch.ts";
 import { RelayBuffers } from "./relay-buffers.ts";
 import { RelayRoutes, type RelayRoutesOptions } from "./relay-routes.ts";
@@ -18,11 +20,12 @@ import { RelayedSlices } from "./relayed-slices.ts";
 import { StrandedReaders, type StrandedReadersOptions } from "./stranded-readers.ts";
 
 export interface RelayOptions
-  extends Omit<ParcelWriterOptions, "intervalMs" | "buffers">,
+  extends Omit<ParcelWriterOptions, "paces" | "buffers">,
+    Pick<ZoneStoresOptions, "openSideStore">,
     Pick<RelayRoutesOptions, "topicRules" | "isDown">,
     Pick<StrandedReadersOptions, "renewTerms"> {
   readonly config: Config;
-  readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"];
+  readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
   readonly peers: PeerNetwork;
   /** This broker has relayed so many bytes of records, in one request. */
   readonly countWork: (bytes: number) => void;
@@ -48,6 +51,8 @@ export class Relay {
   readonly links: OwnerLinks;
   readonly writer: ParcelWriter;
   readonly reader: ParcelReader;
+  /** They outlast `close`, because the writer deletes its parcels after it. */
+  readonly zoneStores: ZoneStores;
   readonly stranded: StrandedReaders;
   readonly buffers: RelayBuffers;
   readonly budgets: RelayBudgets;
@@ -69,9 +74,11 @@ export class Relay {
     this.links = new OwnerLinks(options);
     const buffers = new RelayBuffers(options.clock, options.poisonReused);
     this.buffers = buffers;
-    this.writer = new ParcelWriter({ ...options, buffers, intervalMs: config.getNumber("zone.parcel.ms") });
+    const zoneStores = new ZoneStores(options);
+    this.zoneStores = zoneStores;
+    this.writer = new ParcelWriter({ ...options, buffers, paces: choosePaces(config, zoneStores.hasOwn) });
     this.stranded = new StrandedReaders(options);
-    this.reader = new ParcelReader({ ...options, buffers });
+    this.reader = new ParcelReader({ ...options, buffers, zoneStores });
     this.budgets = { outgoing: this.#makeBudget(), shipping: this.#makeBudget() };
     this.fetched = new RelayedSlices(this.#makeBudget(), buffers, options.clock);
     const help =
@@ -85,6 +92,13 @@ export class Relay {
     const getPauseMs = (): number | undefined =>
       this.routes.isInUse || !this.links.isEmpty || !this.stranded.isEmpty ? CHECK_EVERY_MS : undefined;
     const checks = [() => this.#check(), () => reach.check(), () => this.stranded.check()].map((run) => this.#tasks.every(getPauseMs, run));
+    const lacksZoneBucket = (): boolean => config.zoneBuckets.length > 0 && !this.writer.hasZoneBucket;
+    checks.push(
+      this.#tasks.every(
+        () => (lacksZoneBucket() ? getPauseMs() : undefined),
+        () => this.#takeZoneBucket(),
+      ),
+    );
     metadata.onChange(() => {
       for (const check of checks) check.wake();
     });
@@ -137,6 +151,11 @@ export class Relay {
   #check(): void {
     this.routes.refresh();
     this.links.check();
+  }
+
+  async #takeZoneBucket(): Promise<void> {
+    const store = await this.zoneStores.tryOpenOwn();
+    if (store !== undefined) this.writer.useZoneBucket(store);
   }
 
   #makeBudget(): MemoryBudget {

@@ -3,7 +3,8 @@
  * operation must end, and each workload checks that what was acknowledged is there.
  */
 import { assert } from "../../src/base/assert.ts";
-import { readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
+import { hasEnded, readEndedEpochs } from "../../src/metadata/tables/ended-epochs.ts";
+import { readParcelBuckets } from "../../src/metadata/tables/parcel-buckets.ts";
 import { CLOCK_TOLERANCE_MS } from "../../src/objectstore/checked-clock.ts";
 import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { BucketAudit } from "./checkers/bucket-audit.ts";
@@ -200,7 +201,7 @@ class Simulation {
       find: hasPages ? (anomaly, detail) => this.#history.find(anomaly, detail) : find,
     });
     if (hasPages) bucket.watchers.push(new PageTallies((name) => this.#history.tally(name)));
-    this.#audit = new BucketAudit(bucket, this.#objects, auditor, find);
+    this.#audit = new BucketAudit(bucket, this.#objects, auditor, find, this.#hosts?.fastBuckets ?? []);
   }
 
   #makeContext(): WorkloadContext {
@@ -373,7 +374,12 @@ class Simulation {
   /** A takeover may have ended an epoch or retired a WAL just now. The image notes each one until it was swept. */
   async #awaitSweeps(hosts: SimHosts, sleep: (ms: number) => Promise<void>): Promise<void> {
     const endMs = this.#scheduler.nowMs + LIVENESS_BOUND_MS;
-    const isDue = async (): Promise<boolean> => (await hosts.audit()).length > 0 || readEndedEpochs(hosts.image!).length > 0;
+    const hasParcelsLeft = (): boolean =>
+      readParcelBuckets(hosts.image!)
+        .keys()
+        .some((epoch) => hasEnded(epoch, hosts.image!));
+    const isDue = async (): Promise<boolean> =>
+      (await hosts.audit()).length > 0 || hasParcelsLeft() || readEndedEpochs(hosts.image!).length > 0;
     while ((await isDue()) && this.#scheduler.nowMs < endMs) await sleep(1_000);
     for (const key of await hosts.audit()) this.#history.find("unswept-object", `${key} is still there`);
   }

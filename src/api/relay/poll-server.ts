@@ -21,8 +21,6 @@ interface PolledTarget extends FetchTarget, PollPosition {
 
 /** A larger answer would need several parcels, and gains nothing. */
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
-/** An answer of this size is not read again for the records that arrive while its parcel is open. */
-const WORTH_A_PARCEL_BYTES = 4 * 1024 * 1024;
 
 export class PollServer {
   readonly #services: ApiServices;
@@ -91,7 +89,7 @@ export class PollServer {
     const needsParcel = read.reads.some(
       ({ log, slice }) => log !== undefined && slice !== undefined && !this.#shipper.isShipped(log, slice),
     );
-    const closing = needsParcel && !isDirect && !read.isUrgent && read.bytes < WORTH_A_PARCEL_BYTES && this.#relay.writer.whenClosing();
+    const closing = needsParcel && !isDirect && !read.isUrgent && this.#relay.writer.whenClosing(read.bytes);
     if (!closing) return read;
     releaseRead(read);
     await closing;

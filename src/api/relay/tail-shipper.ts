@@ -23,6 +23,8 @@ interface Piece {
   readonly positions: readonly number[];
   readonly place: Promise<ParcelPlace | undefined>;
   readonly expiresMs: number;
+  /** No offset of this piece or of an older one of its partition is as high. A partition may have thousands of pieces. */
+  readonly reachOffset: number;
 }
 
 /** The beginning of a slice that lies in parcels already. */
@@ -86,7 +88,9 @@ export class TailShipper {
     const places: Shipped["places"] = [];
     let offset = slice.firstOffset;
     let sizeBytes = 0;
-    for (const { offsets, positions, place } of (this.#isInTail(log, slice) && this.#pieces.get(keyOf(log))) || []) {
+    const pieces = (this.#isInTail(log, slice) && this.#pieces.get(keyOf(log))) || [];
+    const firstUseful = pieces.findLastIndex(({ reachOffset }) => reachOffset <= offset) + 1;
+    for (const { offsets, positions, place } of pieces.slice(firstUseful)) {
       const first = offset < offsets.at(-1)! && offset < slice.nextOffset ? offsets.indexOf(offset) : -1;
       if (first < 0) continue;
       const end = offsets.findLastIndex((border) => border <= slice.nextOffset);
@@ -106,8 +110,9 @@ export class TailShipper {
       positions.push(at);
     }
     const expiresMs = this.#services.clock.monotonicMs() + SHARED_MS;
-    const piece = { key, offsets: [...offsets, nextOffset], positions: [...positions, batches.length], place, expiresMs };
     const pieces = this.#pieces.get(key) ?? [];
+    const reachOffset = Math.max(nextOffset, pieces.at(-1)?.reachOffset ?? 0);
+    const piece = { key, offsets: [...offsets, nextOffset], positions: [...positions, batches.length], place, expiresMs, reachOffset };
     pieces.push(piece);
     this.#pieces.set(key, pieces);
     this.#byAge.add(piece);

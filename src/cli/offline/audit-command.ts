@@ -3,7 +3,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AuditSummary, auditBucket } from "../../audit/bucket-audit.ts";
 import { describeFinding, type Finding, type ObjectCount } from "../../audit/findings.ts";
 import { countLiveBytes, type LiveBytes } from "../../audit/live-bytes.ts";
-import { auditParcels } from "../../audit/parcel-audit.ts";
+import { auditParcels, type ParcelSummary } from "../../audit/parcel-audit.ts";
 import { type ScrubState, scrubBucket } from "../../audit/scrub.ts";
 import { auditWals, type WalSummary } from "../../audit/wal-audit.ts";
 import { codeOf, invalidValue, messageOf, mistake, type Trouble } from "../../base/trouble.ts";
@@ -47,9 +47,8 @@ export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output,
     const summary = await auditBucket({ cluster, clock, report, onProgress: showText });
     const wal = await auditWals({ cluster, openSideStore, report });
     if (wal !== undefined && output !== "json") print(renderWals(wal));
-    const parcels = await auditParcels(cluster, report);
-    if (parcels !== undefined && output !== "json")
-      print(`parcels: ${showCount(parcels, " objects")} of running brokers, kept for a minute\n`);
+    const parcels = await auditParcels(cluster, report, openSideStore);
+    if (parcels !== undefined && output !== "json") print(renderParcels(parcels));
     const live = countsLiveBytes ? await countLiveBytes({ cluster, crc32c: world.crc32c, onProgress: showText }) : undefined;
     let verified: Readonly<ObjectCount> | undefined;
     if (isScrubbed) {
@@ -99,6 +98,11 @@ function render(
 function renderWals({ inUse, awaitingSweep, fences, unlisted }: WalSummary): string {
   const objects = `WALs: ${showCount(inUse, " objects")} in use, ${showCount(awaitingSweep)} awaiting the sweep, ${fences} fences`;
   return [`${objects} (empty, and kept for ever)\n`, ...unlisted.map((reason) => `not listed: ${reason}\n`)].join("");
+}
+
+function renderParcels(parcels: ParcelSummary): string {
+  const objects = `parcels: ${showCount(parcels, " objects")} of running brokers, kept for a minute\n`;
+  return [objects, ...parcels.unlisted.map((reason) => `not listed: ${reason}\n`)].join("");
 }
 
 function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string {

@@ -18,7 +18,7 @@ const WORK = { upload: "uploading new records", merge: "merging others", page: "
 
 /** Gives the exit code. Rejects with a Trouble. */
 export function inspectObject(keyText: string, options: StartOptions, output: OutputForm): Promise<number> {
-  return withBucket(options, async ({ cluster, world }) => {
+  return withBucket(options, async ({ cluster, world, openSideStore }) => {
     const walKey = tryParseWalKey(keyText);
     if (walKey !== undefined) {
       const report = await reportWalObject(walKey, cluster, world.crc32c);
@@ -26,7 +26,7 @@ export function inspectObject(keyText: string, options: StartOptions, output: Ou
     }
     const parcelKey = tryParseParcelPath(keyText, cluster.clusterId);
     if (parcelKey !== undefined) {
-      const report = await reportParcel(parcelKey, cluster);
+      const report = await reportParcel(parcelKey, cluster, openSideStore);
       return show({ ...report, key: `${cluster.clusterId}/${report.key}` }, output, renderParcel);
     }
     const report = await reportObject(parseObjectKey(keyText, cluster.clusterId), cluster, world, makeProgress(world.clock));

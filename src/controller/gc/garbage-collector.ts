@@ -28,6 +28,7 @@ import { DueObjects } from "./due-objects.ts";
 import { HiddenExpiry } from "./hidden-expiry.ts";
 import { OrphanSweep } from "./orphan-sweep.ts";
 import { deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+import { ParcelSweep } from "./parcel-sweep.ts";
 import { chooseReplaced, REPLACED_PER_PAGE } from "./replaced-paging.ts";
 import { UncleanedExpiry } from "./uncleaned-expiry.ts";
 import { WalSweep, type WalSweepDependencies } from "./wal-sweep.ts";
@@ -74,6 +75,7 @@ export class GarbageCollector {
   readonly #tasks: PeriodicTasks;
   readonly #orphans: OrphanSweep;
   readonly #wals: WalSweep | undefined;
+  readonly #parcels: ParcelSweep | undefined;
   readonly #uncleaned: UncleanedExpiry;
   readonly #hidden: HiddenExpiry;
   readonly #pages: DeadPages;
@@ -106,6 +108,7 @@ export class GarbageCollector {
     const { isReigning, isStandingIn, openSideStore } = dependencies;
     this.#orphans = new OrphanSweep({ ...dependencies, isInCharge: () => isReigning() || isStandingIn() });
     this.#wals = openSideStore && new WalSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
+    this.#parcels = openSideStore && new ParcelSweep({ ...dependencies, openSideStore, isInCharge: isStandingIn });
     this.#uncleaned = new UncleanedExpiry(dependencies);
     this.#hidden = new HiddenExpiry(dependencies);
   }
@@ -113,6 +116,7 @@ export class GarbageCollector {
   close(): void {
     this.#orphans.close();
     this.#wals?.close();
+    this.#parcels?.close();
     this.#uncleaned.close();
     this.#hidden.close();
     this.#tasks.close();

@@ -1,4 +1,4 @@
-/** Deletes this broker's parcels a minute after they were written. The orphan sweep deletes those that a broker leaves behind. */
+/** Deletes this broker's parcels a minute after they were written. The sweeps of `controller/gc/` delete those that a broker leaves behind. */
 import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -15,9 +15,9 @@ export interface ParcelBinOptions {
 
 const KEPT_MS = 60_000;
 const DELETE_EVERY_MS = 10_000;
-/** One request. At full speed a broker writes half as many between two deletions. */
+/** One request. */
 const KEYS_AT_ONCE = 1_000;
-/** If deletions fail for so long, the oldest parcels are left to the orphan sweep. */
+/** If deletions fail for so long, the oldest parcels are left to the sweep. */
 const KEYS_MAX = 100_000;
 const LAST_DELETION_MS = 1_000;
 
@@ -47,17 +47,23 @@ export class ParcelBin {
     this.#tasks.close();
   }
 
+  /** What is not deleted within a second is left to the sweep. */
   deleteAll(): Promise<void> {
     return this.#deleteDue(Number.POSITIVE_INFINITY, LAST_DELETION_MS);
   }
 
-  async #deleteDue(byMs: number, deadlineMs: number): Promise<void> {
-    const { store, logger } = this.#options;
-    const due = [...this.#dueMs].filter(([, dueMs]) => dueMs <= byMs).map(([key]) => key);
+  async #deleteDue(byMs: number, withinMs: number): Promise<void> {
+    const { store, clock, logger } = this.#options;
+    const endMs = clock.monotonicMs() + withinMs;
+    const due: string[] = [];
+    for (const [key, dueMs] of this.#dueMs) {
+      if (dueMs > byMs) break;
+      due.push(key);
+    }
     try {
-      while (due.length > 0) {
+      while (due.length > 0 && clock.monotonicMs() < endMs) {
         const keys = due.splice(0, KEYS_AT_ONCE);
-        const kept = await store.delete(keys, { deadlineMs });
+        const kept = await store.delete(keys, { deadlineMs: withinMs });
         const left = new Set(kept.map(({ key }) => key));
         for (const key of keys) if (!left.has(key)) this.#dueMs.delete(key);
         if (kept[0] !== undefined) throw kept[0].trouble;

@@ -4,12 +4,17 @@
  *
  *   0   8   magic "WEIRPCL1"
  *   8       sections, each made of the items for one reader. A reader gets its whole section with one request.
+ *
+ * In a message, the place of an item in a zone's bucket begins with a 0, which is no broker epoch. That needs the cluster format `zoneParcels`.
  */
 import type { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 
 export const PARCEL_MAGIC = "WEIRPCL1";
+const IN_ZONE_BUCKET = 0;
 
 export interface ParcelPlace {
+  /** True: in the bucket that the metadata log notes for `brokerEpoch`. False: in the cluster's bucket. */
+  readonly isInZoneBucket: boolean;
   /** With `number`, the parcel's key. */
   readonly brokerEpoch: number;
   readonly number: number;
@@ -22,6 +27,7 @@ export interface ParcelPlace {
 }
 
 export function writePlace(w: ByteWriter, place: ParcelPlace): void {
+  if (place.isInZoneBucket) w.varint(IN_ZONE_BUCKET);
   for (const value of [place.brokerEpoch, place.number, place.sectionAt, place.sectionBytes]) w.varint(value);
   w.u32(place.sectionCrc);
   w.varint(place.at);
@@ -29,9 +35,12 @@ export function writePlace(w: ByteWriter, place: ParcelPlace): void {
 }
 
 export function readPlace(r: ByteReader): ParcelPlace {
-  const section = { brokerEpoch: r.varint(), number: r.varint(), sectionAt: r.varint(), sectionBytes: r.varint(), sectionCrc: r.u32() };
+  const first = r.varint();
+  const isInZoneBucket = first === IN_ZONE_BUCKET;
+  const brokerEpoch = isInZoneBucket ? r.varint() : first;
+  const section = { isInZoneBucket, brokerEpoch, number: r.varint(), sectionAt: r.varint(), sectionBytes: r.varint(), sectionCrc: r.u32() };
   return { ...section, at: r.varint(), sizeBytes: r.varint() };
 }
 
-/** A parcel that is not written or read by then is given up, and its bytes go over the connection between the brokers. */
+/** No bucket gets longer to write or read a parcel. */
 export const PARCEL_DEADLINE_MS = 2_000;

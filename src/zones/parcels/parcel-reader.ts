@@ -2,17 +2,20 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
-import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import { Trouble } from "../../base/trouble.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
-import { PARCEL_DEADLINE_MS, type ParcelPlace } from "./parcel-place.ts";
+import { HedgedCalls } from "./hedged-calls.ts";
+import { CLUSTER_PACE, ZONE_PACE } from "./parcel-pace.ts";
+import type { ParcelPlace } from "./parcel-place.ts";
+import type { ZoneStores } from "./zone-stores.ts";
 
 export interface ParcelReaderOptions {
   /** The cluster's folder. */
   readonly store: Pick<ObjectStore, "get">;
+  readonly zoneStores: Pick<ZoneStores, "openOfEpoch">;
   readonly buffers: RelayBuffers;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
@@ -29,17 +32,21 @@ interface Section {
 }
 
 const CACHE_BYTES = 32 * 1024 * 1024;
+/** What a section counts at least, so that the cache has few entries also when parcels are small. */
+const SECTION_BYTES_MIN = 16 * 1024;
 const CACHE_IDLE_MS = 10_000;
 
 export class ParcelReader {
   readonly #options: ParcelReaderOptions;
   readonly #failures: Counter;
+  readonly #calls: Readonly<Record<"cluster" | "zone", HedgedCalls>>;
   readonly #cached = new LruCache<Section>(CACHE_BYTES, { onDropped: release });
   readonly #reading = new Map<string, Section>();
   #idleTimer: TimerHandle | undefined;
 
   constructor(options: ParcelReaderOptions) {
     this.#options = options;
+    this.#calls = { cluster: new HedgedCalls(options.clock, CLUSTER_PACE.gets), zone: new HedgedCalls(options.clock, ZONE_PACE.gets) };
     const help = "Parcels that could not be stored or read in time.";
     this.#failures = options.metrics.counter("weir_parcel_failures_total", help, { step: "read" });
   }
@@ -69,26 +76,27 @@ export class ParcelReader {
   }
 
   #keep(name: string, section: Section): void {
-    this.#cached.set(name, section, section.memory.bytes.length);
+    this.#cached.set(name, section, Math.max(SECTION_BYTES_MIN, section.memory.bytes.length));
     this.#idleTimer?.cancel();
     this.#idleTimer = this.#options.clock.schedule(CACHE_IDLE_MS, () => this.#cached.clear());
   }
 
-  async #readSection({ brokerEpoch, number, sectionAt, sectionBytes, sectionCrc }: ParcelPlace, into: Uint8Array): Promise<boolean> {
-    const { store, clock, crc32c } = this.#options;
-    const key = parcelKey(brokerEpoch, number);
-    const timeout = new CallTimeout(clock, PARCEL_DEADLINE_MS, undefined);
-    try {
-      const bytes = await store.get(key, { start: sectionAt, end: sectionAt + sectionBytes }, { signal: timeout.signal, into });
-      if (bytes === undefined) return this.#fail(key, "it does not exist");
-      if (bytes.buffer !== into.buffer) into.set(bytes);
-      return crc32c(into, 0, into.length) === sectionCrc || this.#fail(key, "its checksum is wrong");
-    } catch (error) {
-      if (!(error instanceof Trouble) && !timeout.expired) throw error;
-      return this.#fail(key, messageOf(error));
-    } finally {
-      timeout.dispose();
-    }
+  async #readSection(place: ParcelPlace, into: Uint8Array): Promise<boolean> {
+    const { store, zoneStores, crc32c } = this.#options;
+    const { isInZoneBucket, brokerEpoch, sectionAt, sectionBytes, sectionCrc } = place;
+    const key = parcelKey(brokerEpoch, place.number);
+    const range = { start: sectionAt, end: sectionAt + sectionBytes };
+    const get = async (signal: AbortSignal, isSecond: boolean): Promise<Uint8Array | undefined> => {
+      const bucket = isInZoneBucket ? await zoneStores.openOfEpoch(brokerEpoch, signal) : store;
+      return bucket.get(key, range, isSecond ? { signal } : { signal, into });
+    };
+    const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
+    // The first request may write to `into` until then.
+    await settled;
+    if (answer instanceof Trouble) return this.#fail(key, answer.message);
+    if (answer === undefined) return this.#fail(key, "it does not exist");
+    if (answer.buffer !== into.buffer) into.set(answer);
+    return crc32c(into, 0, into.length) === sectionCrc || this.#fail(key, "its checksum is wrong");
   }
 
   #fail(key: string, reason: string): false {

@@ -1,26 +1,26 @@
 /**
- * Gathers items into parcels (`parcel-place.ts`) and stores them. A parcel is closed `intervalMs` after the one before it, or when it is
+ * Gathers items into parcels (`parcel-place.ts`) and stores them. A parcel is closed a fixed time after the one before it, or when it is
  * full. So a busy broker pays for a fixed number of requests, and a quiet one does not wait.
  *
- * After a failure no item waits for the bucket, until an empty parcel has been stored again. Callers bound the bytes that they add.
+ * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each at its own pace. If neither
+ * works, no item waits. Callers bound the bytes that they add.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { messageOf, Trouble } from "../../base/trouble.ts";
-import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
-import { ParcelBin } from "./parcel-bin.ts";
-import { PARCEL_DEADLINE_MS, PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
+import { ParcelBucket } from "./parcel-bucket.ts";
+import { CLUSTER_PACE, type ParcelPace } from "./parcel-pace.ts";
+import { PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
 
 export interface ParcelWriterOptions {
   /** The cluster's folder. */
   readonly store: ObjectStore;
   readonly buffers: RelayBuffers;
   readonly brokerEpoch: number;
-  readonly intervalMs: number;
+  readonly paces: Readonly<Record<"cluster" | "zone", ParcelPace>>;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
   readonly logger: Logger;
@@ -37,68 +37,104 @@ interface Item {
   readonly resolve: (place: ParcelPlace | undefined) => void;
 }
 
-export const FULL_BYTES = 8 * 1024 * 1024;
-/** One slow request holds up every lane behind it, so a second one is sent. */
-const HEDGE_AFTER_MS = 300;
+export const FULL_BYTES = CLUSTER_PACE.fullBytes;
 
 export class ParcelWriter {
   readonly #options: ParcelWriterOptions;
-  readonly #bin: ParcelBin;
-  readonly #counters: Readonly<Record<"parcels" | "bytes" | "failures", Counter>>;
+  readonly #counters: Readonly<Record<"parcels" | "inZone" | "bytes" | "failures", Counter>>;
+  readonly #cluster: ParcelBucket;
+  #zone: ParcelBucket | undefined;
   #items: Item[] = [];
   #itemBytes = 0;
   #closing: PromiseWithResolvers<void> | undefined;
   #timer: TimerHandle | undefined;
   #closedMs = Number.NEGATIVE_INFINITY;
   #number = 0;
-  #isFailing = false;
   #isStopped = false;
 
   constructor(options: ParcelWriterOptions) {
-    const { metrics } = options;
+    const { metrics, logger } = options;
     this.#options = options;
-    this.#bin = new ParcelBin(options);
+    this.#cluster = new ParcelBucket({
+      ...options,
+      pace: options.paces.cluster,
+      onFailing: (reason) => this.#warn("parcels.failing", `relayed records cross zones directly, because ${reason}`),
+      onWorking: () => logger.info("parcels.working", "parcels are stored again, and records stay within their zones"),
+    });
     this.#counters = {
       parcels: metrics.counter("weir_parcels_total", "Parcels that this broker has stored for brokers in other zones."),
+      inZone: metrics.counter(
+        "weir_zone_bucket_parcels_total",
+        "The part of `weir_parcels_total` that went to the bucket of this broker's zone.",
+      ),
       bytes: metrics.counter("weir_parcel_bytes_total", "Bytes of the parcels that this broker has stored."),
       failures: metrics.counter("weir_parcel_failures_total", "Parcels that could not be stored or read in time.", { step: "write" }),
     };
   }
 
-  /** Undefined: the bytes are not in the bucket. They must not change until then. */
+  get hasZoneBucket(): boolean {
+    return this.#zone !== undefined;
+  }
+
+  /** Once, when the metadata log notes the bucket. `store`: the cluster's folder there. */
+  useZoneBucket(store: ObjectStore): void {
+    if (this.#isStopped) return;
+    const { paces, logger } = this.#options;
+    this.#zone = new ParcelBucket({
+      ...this.#options,
+      store,
+      pace: paces.zone,
+      onFailing: (reason) =>
+        this.#warn("parcels.zone-bucket-failing", `parcels go to the cluster's bucket, which is slower, because ${reason}`),
+      onWorking: () => logger.info("parcels.zone-bucket-working", "parcels go to the bucket of this broker's zone again"),
+    });
+  }
+
+  /** Undefined: the bytes are not in a bucket. They must not change until then. */
   add(section: number, bytes: Uint8Array): Promise<ParcelPlace | undefined> {
     if (this.#isStopped) return Promise.resolve(undefined);
-    if (this.#isFailing) {
-      if (this.#options.clock.monotonicMs() - this.#closedMs > PARCEL_DEADLINE_MS) this.#store([]);
+    if (this.#zone?.isProbeDue === true) this.#store(this.#zone, []);
+    const bucket = this.#getBucket();
+    if (bucket.isFailing) {
+      if (bucket.isProbeDue) this.#store(bucket, []);
       return Promise.resolve(undefined);
     }
     const { promise, resolve } = Promise.withResolvers<ParcelPlace | undefined>();
     this.#items.push({ section, bytes, resolve });
     this.#itemBytes += bytes.length;
-    if (this.#itemBytes >= FULL_BYTES) this.#close();
+    if (this.#itemBytes >= bucket.pace.fullBytes) this.#close();
     else void this.#planClosing();
     return promise;
   }
 
-  /** Resolves when the open parcel is due. What is added in that turn still gets in. Undefined: an item would not wait. */
-  whenClosing(): Promise<void> | undefined {
-    return this.#isFailing || this.#isStopped || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
+  /**
+   * Resolves when the open parcel is due. What is added in that turn still gets in. Undefined: an item of that size would not wait, or
+   * is worth a parcel of its own.
+   */
+  whenClosing(sizeBytes: number): Promise<void> | undefined {
+    const { isFailing, pace } = this.#getBucket();
+    return isFailing || this.#isStopped || sizeBytes >= pace.fullBytes / 2 || this.#getWaitMs() === 0 ? undefined : this.#planClosing();
   }
 
   /** Nothing more is stored or deleted. */
   stop(): void {
     this.#isStopped = true;
-    this.#bin.stop();
+    this.#cluster.bin.stop();
+    this.#zone?.bin.stop();
     for (const { resolve } of this.#takeItems()) resolve(undefined);
   }
 
   /** After `stop`, in an orderly end. */
-  deleteAll(): Promise<void> {
-    return this.#bin.deleteAll();
+  async deleteAll(): Promise<void> {
+    await Promise.all([this.#cluster.bin.deleteAll(), this.#zone?.bin.deleteAll()]);
+  }
+
+  #getBucket(): ParcelBucket {
+    return this.#zone?.isFailing === false ? this.#zone : this.#cluster;
   }
 
   #getWaitMs(): number {
-    return Math.max(0, this.#closedMs + this.#options.intervalMs - this.#options.clock.monotonicMs());
+    return Math.max(0, this.#closedMs + this.#getBucket().pace.intervalMs - this.#options.clock.monotonicMs());
   }
 
   #planClosing(): Promise<void> {
@@ -106,18 +142,24 @@ export class ParcelWriter {
     const { clock } = this.#options;
     const closing = Promise.withResolvers<void>();
     this.#closing = closing;
-    this.#timer = clock.schedule(this.#getWaitMs(), () => {
+    const closeAfterTurn = (): void => {
       closing.resolve();
       clock.defer(() => {
         if (this.#closing === closing) this.#close();
       });
-    });
+    };
+    const waitMs = this.#getWaitMs();
+    // Even a timer of 0 ms takes a millisecond.
+    if (waitMs === 0) closeAfterTurn();
+    else this.#timer = clock.schedule(waitMs, closeAfterTurn);
     return closing.promise;
   }
 
   #close(): void {
     const items = this.#takeItems();
-    if (items.length > 0) this.#store(items);
+    if (items.length === 0) return;
+    this.#closedMs = this.#options.clock.monotonicMs();
+    this.#store(this.#getBucket(), items);
   }
 
   #takeItems(): Item[] {
@@ -130,20 +172,20 @@ export class ParcelWriter {
     return items;
   }
 
-  #store(items: readonly Item[]): void {
-    const { brokerEpoch, clock, onBug } = this.#options;
-    this.#closedMs = clock.monotonicMs();
+  #store(bucket: ParcelBucket, items: readonly Item[]): void {
+    const { brokerEpoch, onBug } = this.#options;
+    const isInZoneBucket = bucket === this.#zone;
     this.#number += 1;
-    const key = parcelKey(brokerEpoch, this.#number);
-    const { parcel, places } = this.#pack(items, this.#number);
-    this.#bin.add(key);
+    const { parcel, places } = this.#pack(items, this.#number, isInZoneBucket);
+    const sizeBytes = parcel.bytes.length;
     const tell = (isStored: boolean): void => {
+      this.#count(isStored, sizeBytes, isInZoneBucket);
       for (const [{ resolve }, place] of places) resolve(isStored ? place : undefined);
     };
-    this.#put(key, parcel).then(tell).catch(onBug);
+    bucket.put(parcelKey(brokerEpoch, this.#number), parcel).then(tell).catch(onBug);
   }
 
-  #pack(items: readonly Item[], number: number): { parcel: LentBytes; places: Map<Item, ParcelPlace> } {
+  #pack(items: readonly Item[], number: number, isInZoneBucket: boolean): { parcel: LentBytes; places: Map<Item, ParcelPlace> } {
     const { brokerEpoch, crc32c, buffers } = this.#options;
     const lent = buffers.take(items.reduce((sum, { bytes }) => sum + bytes.length, PARCEL_MAGIC.length));
     const parcel = lent.bytes;
@@ -157,48 +199,22 @@ export class ParcelWriter {
         sectionBytes += bytes.length;
         return sectionBytes - bytes.length;
       });
-      const section = { brokerEpoch, number, sectionAt, sectionBytes, sectionCrc: crc32c(parcel, sectionAt, sectionAt + sectionBytes) };
+      const sectionCrc = crc32c(parcel, sectionAt, sectionAt + sectionBytes);
+      const section = { isInZoneBucket, brokerEpoch, number, sectionAt, sectionBytes, sectionCrc };
       for (const [index, item] of ofSection.entries()) places.set(item, { ...section, at: starts[index]!, sizeBytes: item.bytes.length });
       sectionAt += sectionBytes;
     }
     return { parcel: lent, places };
   }
 
-  async #put(key: string, { bytes: parcel, giveBack }: LentBytes): Promise<boolean> {
-    const { store, clock } = this.#options;
-    const sizeBytes = parcel.length;
-    const settled = new AbortController();
-    const timeout = new CallTimeout(clock, PARCEL_DEADLINE_MS, settled.signal);
-    const put = (): Promise<void> => store.put(key, parcel, { signal: timeout.signal });
-    const puts = [put(), clock.sleep(HEDGE_AFTER_MS, timeout.signal).then(put)];
-    if (store.keepsNoBytes === true) void Promise.allSettled(puts).then(giveBack);
-    try {
-      await Promise.any(puts);
-      this.#noteStored(sizeBytes);
-      return true;
-    } catch (error) {
-      const [first] = (error as AggregateError).errors as unknown[];
-      if (!(first instanceof Trouble) && !timeout.expired) throw first;
-      this.#noteFailure(first);
-      return false;
-    } finally {
-      settled.abort();
-      timeout.dispose();
-    }
+  #count(isStored: boolean, sizeBytes: number, isInZoneBucket: boolean): void {
+    const { parcels, inZone, bytes, failures } = this.#counters;
+    (isStored ? parcels : failures).add(1);
+    if (isStored) bytes.add(sizeBytes);
+    if (isStored && isInZoneBucket) inZone.add(1);
   }
 
-  #noteStored(sizeBytes: number): void {
-    this.#counters.parcels.add(1);
-    this.#counters.bytes.add(sizeBytes);
-    if (this.#isFailing) this.#options.logger.info("parcels.working", "parcels are stored again, and records stay within their zones");
-    this.#isFailing = false;
-  }
-
-  #noteFailure(error: unknown): void {
-    this.#counters.failures.add(1);
-    if (this.#isFailing || this.#isStopped) return;
-    this.#isFailing = true;
-    const message = `relayed records cross zones directly, because a parcel could not be stored: ${messageOf(error)}`;
-    this.#options.logger.warn("parcels.failing", message);
+  #warn(event: "parcels.failing" | "parcels.zone-bucket-failing", message: string): void {
+    if (!this.#isStopped) this.#options.logger.warn(event, message);
   }
 }

@@ -33,9 +33,9 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "parcel-awaited-for-ever",
     harm: "relayed topics stand still while the bucket does",
-    file: "src/zones/parcels/parcel-writer.ts",
-    find: "new CallTimeout(clock, PARCEL_DEADLINE_MS, settled.signal)",
-    replace: "new CallTimeout(clock, 600_000, settled.signal)",
+    file: "src/zones/parcels/hedged-calls.ts",
+    find: "schedule(deadlineMs, giveUp)",
+    replace: "schedule(600_000, giveUp)",
     tests: OUTAGES,
   },
   {
@@ -57,8 +57,8 @@ export const RELAY_RULES: readonly Mutant[] = [
   {
     name: "parcels-kept",
     harm: "parcels stay for as long as their broker runs",
-    file: "src/zones/parcels/parcel-writer.ts",
-    find: "    this.#bin.add(key);\n",
+    file: "src/zones/parcels/parcel-bucket.ts",
+    find: "    this.bin.add(key);\n",
     replace: "",
     tests: OUTAGES,
   },

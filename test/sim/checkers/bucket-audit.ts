@@ -32,6 +32,7 @@ import { ScopedStore } from "../../../src/objectstore/scoped-store.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
 import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
+import type { FastBucket } from "../world/fast-bucket.ts";
 import type { SimProcess } from "../world/process.ts";
 import { SimJobs } from "../world/sim-world.ts";
 import type { ObjectWatch } from "./object-watch.ts";
@@ -46,10 +47,12 @@ export class BucketAudit {
   private readonly objects: ObjectWatch;
   private readonly auditor: SimProcess;
   private readonly find: Find;
+  readonly #fastBuckets: readonly FastBucket[];
   /** What only rises, by name, as last seen. */
   private readonly seen = new Map<string, number>();
 
-  constructor(bucket: MemoryStore, objects: ObjectWatch, auditor: SimProcess, find: Find) {
+  constructor(bucket: MemoryStore, objects: ObjectWatch, auditor: SimProcess, find: Find, fastBuckets: readonly FastBucket[]) {
+    this.#fastBuckets = fastBuckets;
     this.objects = objects;
     this.bucket = bucket;
     this.auditor = auditor;
@@ -93,7 +96,7 @@ export class BucketAudit {
       this.find(`${finding.finding}-object`, describeFinding(finding));
     };
     await auditBucket({ cluster, clock, report, onProgress: () => {} });
-    await auditParcels(cluster, report);
+    await auditParcels(cluster, report, async (store) => this.#fastBuckets.find((fast) => fast.store === store)!);
     await scrubBucket({ cluster, world, bytesPerSecond: Number.POSITIVE_INFINITY, state: undefined, save: () => {}, report, known });
   }
 

@@ -30,6 +30,9 @@ export interface ZonesOptions {
   readonly kind?: WalKindName;
   readonly mode?: string;
   readonly sizes?: Partial<Sizes>;
+  readonly settings?: readonly string[];
+  /** In the order of `zones`. */
+  readonly hostSettings?: readonly (readonly string[])[];
   /** As in `ScriptedHostsOptions`. */
   readonly fastZones?: readonly string[];
 }
@@ -40,8 +43,8 @@ export type Pending<Answer> = () => Answer | undefined;
 export class ScriptedZones extends ScriptedHosts {
   readonly #clients: ScriptedClient[] = [];
 
-  constructor({ zones = ["a", "b", "c"], kind = "s3", mode = "all", sizes = {}, ...rest }: ZonesOptions = {}) {
-    super({ hosts: zones.map((zone) => ({ kind, zone })), sizes, ...rest });
+  constructor({ zones = ["a", "b", "c"], kind = "s3", mode = "all", hostSettings = [], ...rest }: ZonesOptions = {}) {
+    super({ hosts: zones.map((zone, at) => ({ kind, zone, settings: hostSettings[at] ?? [] })), ...rest });
     const options = { partitions: zones.length, configs: { "weir.zone.relay": mode } };
     expect(this.ask(1, (connection) => createTopicRaw(connection, TOPIC, options)).errorCode).toBe(0);
     this.run(500);

@@ -24,11 +24,21 @@ const POLL: Poll = {
 };
 const ends = { highWatermark: 90, lastStableOffset: 80, logStartOffset: 5 };
 const quiet: PollNews = { handle: 0, errorCode: 0, ends, divergingEpoch: undefined, aborted: [], records: undefined };
-const place = { brokerEpoch: 5, number: 1000, sectionAt: 8, sectionBytes: 700_000, sectionCrc: 0xfffffffe, at: 65_536, sizeBytes: 65_536 };
+const place = {
+  isInZoneBucket: false,
+  brokerEpoch: 5,
+  number: 1000,
+  sectionAt: 8,
+  sectionBytes: 700_000,
+  sectionCrc: 0xfffffffe,
+  at: 65_536,
+  sizeBytes: 65_536,
+};
 const range = { objectKey: "data/5-a-1-00", baseOffset: 0, endOffset: 70, maxTimestampMs: -1, sizeBytes: 0 };
 const inParcel: PollNews = { ...quiet, records: { firstOffset: 70, nextOffset: 80, content: [place] } };
 const ANSWER: readonly PollNews[] = [
   inParcel,
+  { ...quiet, records: { firstOffset: 70, nextOffset: 80, content: [{ ...place, isInZoneBucket: true }, place] } },
   { ...quiet, errorCode: -1, ends: undefined },
   { ...quiet, divergingEpoch: { epoch: 2, endOffset: 60 } },
   { ...quiet, aborted: [{ producerId: 9, firstOffset: 71 }], records: { firstOffset: 70, nextOffset: 80, content: Uint8Array.of(1, 2) } },

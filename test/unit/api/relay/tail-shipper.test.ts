@@ -23,7 +23,7 @@ function setUp() {
   const parcels: Uint8Array[] = [];
   const add = async (_: number, bytes: Uint8Array): Promise<ParcelPlace | undefined> => {
     if (state.isFailing) return undefined;
-    const section = { brokerEpoch: 1, sectionAt: 8, sectionBytes: bytes.length, sectionCrc: 0 };
+    const section = { isInZoneBucket: false, brokerEpoch: 1, sectionAt: 8, sectionBytes: bytes.length, sectionCrc: 0 };
     return { ...section, number: parcels.push(bytes) - 1, at: 0, sizeBytes: bytes.length };
   };
   const ranges = { getCommittedEnd: () => state.committedEnd } as unknown as CommittedRangesPort;

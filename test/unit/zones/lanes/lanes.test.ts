@@ -16,6 +16,7 @@ import { BusyClock } from "../busy-clock.ts";
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (bytes: Uint8Array | string): string => (typeof bytes === "string" ? bytes : new TextDecoder().decode(bytes));
 const placeOf = (number: number): ParcelPlace => ({
+  isInZoneBucket: false,
   brokerEpoch: 1,
   number,
   sectionAt: 8,

@@ -1,8 +1,10 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
+import { ByteWriter } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
-import type { ParcelPlace } from "../../../../src/zones/parcels/parcel-place.ts";
+import { CLUSTER_PACE, choosePaces, ZONE_PACE } from "../../../../src/zones/parcels/parcel-pace.ts";
+import { type ParcelPlace, writePlace } from "../../../../src/zones/parcels/parcel-place.ts";
 import { ParcelReader } from "../../../../src/zones/parcels/parcel-reader.ts";
 import { ParcelWriter } from "../../../../src/zones/parcels/parcel-writer.ts";
 import { RelayBuffers } from "../../../../src/zones/relay-buffers.ts";
@@ -14,6 +16,21 @@ import { BusyClock } from "../busy-clock.ts";
 const crc32c = (bytes: Uint8Array, start: number, end: number): number => Bun.hash.crc32(bytes.subarray(start, end));
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (bytes: Uint8Array | undefined) => bytes && new TextDecoder().decode(bytes);
+
+/** A request takes the next of `delaysMs`, or else `usualMs`. */
+function makeZoneBucket(clock: BusyClock) {
+  const store: ObjectStore = new MemoryStore(clock);
+  const zone = { store, requests: 0, usualMs: 0, delaysMs: [] as number[] };
+  const [put, get] = [store.put.bind(store), store.get.bind(store)];
+  const wait = async (signal: AbortSignal | undefined): Promise<void> => {
+    zone.requests += 1;
+    const delayMs = zone.delaysMs.shift() ?? zone.usualMs;
+    if (delayMs > 0) await clock.sleep(delayMs, signal);
+  };
+  store.put = (key, bytes, options) => wait(options?.signal).then(() => put(key, bytes, options));
+  store.get = (key, range, options) => wait(options?.signal).then(() => get(key, range, options));
+  return zone;
+}
 
 function setUp() {
   const clock = new BusyClock();
@@ -34,19 +51,20 @@ function setUp() {
     return get(key, range, options);
   };
   const parts = { buffers: new RelayBuffers(clock, true), store, clock, logger, crc32c, metrics: NO_METRICS, onBug };
-  const writer = new ParcelWriter({ ...parts, brokerEpoch: 7, intervalMs: 100 });
+  const writer = new ParcelWriter({ ...parts, brokerEpoch: 7, paces: { cluster: CLUSTER_PACE, zone: ZONE_PACE } });
+  const zone = makeZoneBucket(clock);
   const add = async (section: number, text: string, afterMs: number) => {
     const place = writer.add(section, bytesOf(text));
     await clock.advance(afterMs);
     return Bun.peek.status(place) === "pending" ? "pending" : await place;
   };
   const listKeys = async () => (await store.list("parcels/")).objects.map(({ key }) => key);
-  const reader = new ParcelReader(parts);
+  const reader = new ParcelReader({ ...parts, zoneStores: { openOfEpoch: async () => zone.store } });
   const read = async (place: ParcelPlace) => {
     const target = new Uint8Array(place.sizeBytes);
     return (await reader.read(place, target)) ? target : undefined;
   };
-  return { clock, logger, store, requests, faults, writer, read, add, listKeys };
+  return { clock, logger, store, requests, faults, writer, read, add, listKeys, zone };
 }
 
 describe("parcels", () => {
@@ -65,7 +83,7 @@ describe("parcels", () => {
   test("what is added when the parcel is due still gets in, and a full parcel leaves at once", async () => {
     const { clock, writer, add } = setUp();
     await add(1, "first", 1);
-    const late = writer.whenClosing()?.then(() => writer.add(1, bytesOf("late")));
+    const late = writer.whenClosing(4)?.then(() => writer.add(1, bytesOf("late")));
     await clock.advance(100);
     expect(await late).toMatchObject({ number: 2 });
     expect(await writer.add(1, new Uint8Array(8 * 1024 * 1024))).toMatchObject({ number: 3 });
@@ -121,5 +139,76 @@ describe("parcels", () => {
     writer.stop();
     await writer.deleteAll();
     expect([await listKeys(), clock.timerCount]).toEqual([[], 0]);
+  });
+});
+
+describe("parcels in a zone's bucket", () => {
+  function setUpZone() {
+    const parts = setUp();
+    parts.writer.useZoneBucket(parts.zone.store);
+    return parts;
+  }
+
+  test("the first leaves at once, later ones after 5 ms or with 512 KiB, and their PUTs overlap", async () => {
+    const { clock, writer, zone, requests, read, add } = setUpZone();
+    zone.usualMs = 10;
+    const first = writer.add(1, bytesOf("one"));
+    await clock.settle();
+    expect(zone.requests).toBe(1);
+    expect([await add(1, "two", 4), zone.requests]).toEqual(["pending", 1]);
+    expect([await add(1, "three", 1), zone.requests]).toEqual(["pending", 2]);
+    void writer.add(1, new Uint8Array(512 * 1024));
+    expect([zone.requests, Bun.peek.status(first)]).toEqual([3, "pending"]);
+    await clock.advance(10);
+    zone.usualMs = 0;
+    expect([textOf(await read((await first)!)), requests]).toEqual(["one", { puts: 0, gets: 0 }]);
+  });
+
+  test("a slow PUT and a slow GET are hedged within milliseconds", async () => {
+    const { clock, zone, read, add } = setUpZone();
+    zone.delaysMs.push(900, 0, 900);
+    const reading = read((await add(1, "one", 20)) as ParcelPlace);
+    await clock.advance(20);
+    expect([Bun.peek.status(reading), textOf(await reading)]).toEqual(["fulfilled", "one"]);
+  });
+
+  test("few PUTs are hedged when all are late", async () => {
+    const { zone, add } = setUpZone();
+    zone.usualMs = 30;
+    for (let count = 0; count < 100; count++) await add(1, "one", 40);
+    expect(zone.requests).toBeWithin(110, 121);
+  });
+
+  test("while the bucket is slow they go to the cluster's bucket at its pace", async () => {
+    const { zone, logger, requests, add } = setUpZone();
+    const addFor = async (ms: number): Promise<void> => {
+      for (let count = 0; count < ms / 20; count++) await add(1, "one", 20);
+    };
+    zone.usualMs = 400;
+    await addFor(2_000);
+    expect(logger.names()).toEqual([]);
+    await addFor(1_000);
+    requests.puts = 0;
+    await addFor(3_000);
+    expect([requests.puts, logger.names()]).toEqual([30, ["parcels.zone-bucket-failing"]]);
+    zone.usualMs = 0;
+    await addFor(2_200);
+    expect(await add(1, "one", 10)).toMatchObject({ isInZoneBucket: true });
+  });
+
+  test.each([
+    [undefined, true, 5, 100],
+    [1, true, 1, 100],
+    [500, true, 500, 500],
+    [1, false, 1, 1],
+  ])("zone.parcel.ms=%p, with a zone's bucket %p: %d ms there, and %d ms in the cluster's", (set, hasZoneBucket, zoneMs, clusterMs) => {
+    const { zone, cluster } = choosePaces({ getNumber: () => set ?? 100, isSet: () => set !== undefined }, hasZoneBucket);
+    expect([zone.intervalMs, cluster.intervalMs]).toEqual([zoneMs, clusterMs]);
+  });
+
+  test("a place in the cluster's bucket has the bytes that earlier releases read", () => {
+    const w = new ByteWriter(16);
+    writePlace(w, { isInZoneBucket: false, brokerEpoch: 7, number: 2, sectionAt: 8, sectionBytes: 9, sectionCrc: 0, at: 3, sizeBytes: 4 });
+    expect([...w.view()]).toEqual([7, 2, 8, 9, 0, 0, 0, 0, 3, 4]);
   });
 });

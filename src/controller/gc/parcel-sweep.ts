@@ -1,0 +1,138 @@
+/**
+ * Deletes the parcels that ended broker epochs have left in the buckets of zones (`metadata/tables/parcel-buckets.ts`). Each epoch is swept
+ * twice, because a process that does not know yet that it was replaced may still write. The log notes the first sweep, so any broker can
+ * make the second. That one removes the note. Parcels in the cluster's bucket belong to `orphan-sweep.ts`.
+ *
+ * Buckets are swept side by side, because one that is down answers only at a deadline.
+ */
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
+import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+import type { ConfigChange } from "../../metadata/cluster-metadata.ts";
+import { parcelPrefix } from "../../metadata/log/keys.ts";
+import { hasEnded } from "../../metadata/tables/ended-epochs.ts";
+import { PARCEL_BUCKETS, PARCEL_SWEEPS, readParcelBuckets } from "../../metadata/tables/parcel-buckets.ts";
+import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
+import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { type DeletionResult, deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
+import { getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
+import type { WalSweepDependencies } from "./wal-sweep.ts";
+
+export type ParcelSweepDependencies = Omit<WalSweepDependencies, "store">;
+
+/** What comes next for one ended epoch. */
+interface Chore {
+  readonly epoch: number;
+  readonly store: string;
+  readonly isLast: boolean;
+  dueMs: number;
+}
+
+export class ParcelSweep {
+  readonly #deps: ParcelSweepDependencies;
+  readonly #tasks: PeriodicTasks;
+  readonly #passes: PeriodicTask;
+  readonly #readBuckets = PARCEL_BUCKETS.derive(readParcelBuckets);
+  /** By epoch. */
+  #chores = new Map<number, Chore>();
+
+  constructor(dependencies: ParcelSweepDependencies) {
+    this.#deps = dependencies;
+    this.#tasks = new PeriodicTasks(dependencies);
+    this.#passes = this.#tasks.every(
+      () => this.#getPauseMs(),
+      () => this.#pass(),
+    );
+    dependencies.log.onImage(() => this.#plan());
+    this.#plan();
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+
+  #plan(): void {
+    const { log, clock, sweepIntervalMs } = this.#deps;
+    const { image } = log;
+    const buckets = this.#readBuckets(image);
+    if (buckets.size === 0 && this.#chores.size === 0) return;
+    // This runs for each slot, and `hasEnded` looks at all brokers.
+    const running = new Set(image.brokers().flatMap(({ brokerEpoch, isFenced }) => (isFenced ? [] : brokerEpoch)));
+    const chores = new Map<number, Chore>();
+    for (const [epoch, store] of buckets) {
+      if (running.has(epoch) || !hasEnded(epoch, image)) continue;
+      const firstAtMs = PARCEL_SWEEPS.get(image, epoch);
+      const isLast = firstAtMs !== undefined;
+      const pauseMs = isLast ? getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock) : getFirstSweepPauseMs(sweepIntervalMs);
+      const before = this.#chores.get(epoch);
+      chores.set(epoch, before?.isLast === isLast ? before : { epoch, store, isLast, dueMs: clock.monotonicMs() + pauseMs });
+    }
+    this.#chores = chores;
+    this.#passes.reschedule();
+  }
+
+  #getPauseMs(): number | undefined {
+    if (this.#chores.size === 0 || !this.#deps.isInCharge()) return undefined;
+    const dueMs = this.#chores.values().reduce((first, chore) => Math.min(first, chore.dueMs), Number.POSITIVE_INFINITY);
+    return Math.max(0, dueMs - this.#deps.clock.monotonicMs());
+  }
+
+  async #pass(): Promise<void> {
+    const { clock, graceMs, sweepIntervalMs } = this.#deps;
+    const due = [...this.#chores.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs());
+    const sweep = async ([store, chores]: [string, Chore[]]): Promise<void> => {
+      if (await this.#sweepBucket(store, chores)) await Promise.all(chores.map((chore) => this.#note(chore)));
+    };
+    await Promise.all(
+      Array.from(
+        Map.groupBy(due, ({ store }) => store),
+        sweep,
+      ),
+    );
+    // A chore that is done has been replaced by the next one.
+    for (const chore of due) chore.dueMs = clock.monotonicMs() + Math.min(graceMs, sweepIntervalMs);
+  }
+
+  /** False when parcels may be left. */
+  async #sweepBucket(place: string, chores: readonly Chore[]): Promise<boolean> {
+    const { log, clock, logger, openSideStore } = this.#deps;
+    const { signal } = this.#tasks;
+    let opened: ObjectStore | undefined;
+    let result: DeletionResult;
+    try {
+      opened = await openSideStore(place);
+      const store = new ScopedStore(opened, log.image.clusterId);
+      result = await deletePaced(listParcels(store, chores, signal), { store, clock, signal, mayGoOn: () => !signal.aborted });
+    } catch (error) {
+      result = { deletedCount: 0, keptCount: 0, trouble: keepTrouble(error) };
+    } finally {
+      await opened?.close();
+    }
+    if (signal.aborted) return false;
+    // An operator may delete a bucket that no broker uses any more.
+    if (result.trouble?.code === "store-no-bucket") return true;
+    logDeletionTrouble(logger, result, "parcels of stopped brokers");
+    if (result.deletedCount > 0) {
+      logger.info("objects.orphans-deleted", "parcels of stopped brokers were deleted", { count: result.deletedCount });
+    }
+    return result.trouble === undefined;
+  }
+
+  /** What the controller refuses or does not receive shows in the image, and is planned again. */
+  async #note({ epoch, isLast }: Chore): Promise<void> {
+    const { log, clock, channel } = this.#deps;
+    const { image } = log;
+    // Another broker may have swept meanwhile.
+    if (PARCEL_BUCKETS.get(image, epoch) === undefined) return;
+    const sweptAtMs = isLast ? undefined : Math.round(clock.latestWallMs());
+    const bucket = PARCEL_BUCKETS.change(image, String(epoch), [[epoch, isLast ? undefined : PARCEL_BUCKETS.get(image, epoch)]]);
+    const { sets } = PARCEL_SWEEPS.change(image, String(epoch), [[epoch, sweptAtMs]]);
+    const change: ConfigChange = { ...bucket, sets: [...bucket.sets, ...sets] };
+    await channel.submit({ kind: "alter-configs", change }).catch(ignoreTrouble);
+  }
+}
+
+async function* listParcels(store: ObjectStore, chores: readonly Chore[], signal: AbortSignal): AsyncGenerator<readonly string[]> {
+  for (const { epoch } of chores) {
+    for await (const objects of listWholeFolder(store, parcelPrefix(epoch), { signal })) yield objects.map(({ key }) => key);
+  }
+}

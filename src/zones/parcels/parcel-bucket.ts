@@ -1,0 +1,84 @@
+/** One bucket that this broker stores parcels in. After a failure it is not used, until an empty parcel has been stored in time. */
+import type { Clock } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { LentBytes } from "../relay-buffers.ts";
+import { getTransferMs, HedgedCalls } from "./hedged-calls.ts";
+import { ParcelBin, type ParcelBinOptions } from "./parcel-bin.ts";
+import type { ParcelPace } from "./parcel-pace.ts";
+
+export interface ParcelBucketOptions extends ParcelBinOptions {
+  readonly pace: ParcelPace;
+  readonly onFailing: (reason: string) => void;
+  readonly onWorking: () => void;
+}
+
+const PROBE_EVERY_MS = 2_000;
+/** Both must hold, so that neither a pause of this process nor a short one of the bucket counts as a slow bucket. */
+const SLOW_FOR_MS = 2_000;
+const SLOW_PUTS = 5;
+
+export class ParcelBucket {
+  readonly pace: ParcelPace;
+  readonly bin: ParcelBin;
+  readonly #options: ParcelBucketOptions;
+  readonly #store: ObjectStore;
+  readonly #clock: Clock;
+  readonly #calls: HedgedCalls;
+  #isFailing = false;
+  #sentMs = Number.NEGATIVE_INFINITY;
+  /** The slow PUTs since the last one that was not, and when the first of them ended. */
+  #slow: { count: number; readonly sinceMs: number } | undefined;
+
+  constructor(options: ParcelBucketOptions) {
+    this.#options = options;
+    this.#store = options.store;
+    this.#clock = options.clock;
+    this.pace = options.pace;
+    this.bin = new ParcelBin(options);
+    this.#calls = new HedgedCalls(options.clock, options.pace.puts);
+  }
+
+  get isFailing(): boolean {
+    return this.#isFailing;
+  }
+
+  get isProbeDue(): boolean {
+    return this.#isFailing && this.#clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
+  }
+
+  /** False: the parcel may not be there. */
+  async put(key: string, { bytes, giveBack }: LentBytes): Promise<boolean> {
+    const sentMs = this.#clock.monotonicMs();
+    const isProbe = this.#isFailing;
+    this.#sentMs = sentMs;
+    this.bin.add(key);
+    const { answer, settled } = await this.#calls.call(bytes.length, (signal) => this.#store.put(key, bytes, { signal }));
+    if (this.#store.keepsNoBytes === true) void settled.then(giveBack);
+    if (answer instanceof Trouble) this.#fail(`a parcel could not be stored: ${answer.message}`);
+    else if (this.#clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
+    else this.#noteInTime(isProbe);
+    return !(answer instanceof Trouble);
+  }
+
+  #noteInTime(isProbe: boolean): void {
+    this.#slow = undefined;
+    if (!isProbe || !this.#isFailing) return;
+    this.#isFailing = false;
+    this.#options.onWorking();
+  }
+
+  #noteSlow(): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#slow ??= { count: 0, sinceMs: nowMs };
+    this.#slow.count += 1;
+    if (this.#slow.count < SLOW_PUTS || nowMs - this.#slow.sinceMs < SLOW_FOR_MS) return;
+    this.#fail(`each parcel takes more than ${this.pace.slowMs} ms`);
+  }
+
+  #fail(reason: string): void {
+    if (this.#isFailing) return;
+    this.#isFailing = true;
+    this.#options.onFailing(reason);
+  }
+}

@@ -1,0 +1,43 @@
+/** The times and sizes of parcels. They belong to the bucket, because a request to the cluster's bucket costs far more than one to a fast one. */
+import type { Config } from "../../config/config.ts";
+import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
+import type { CallTimes } from "./hedged-calls.ts";
+import { PARCEL_DEADLINE_MS } from "./parcel-place.ts";
+
+export interface ParcelPace {
+  /** A parcel is closed so long after the one before it, or when it has `fullBytes`. */
+  readonly intervalMs: number;
+  readonly fullBytes: number;
+  readonly puts: CallTimes;
+  readonly gets: CallTimes;
+  /** A bucket whose PUTs keep taking longer is left. */
+  readonly slowMs: number;
+}
+
+export const CLUSTER_PACE: ParcelPace = {
+  intervalMs: 100,
+  fullBytes: 8 * 1024 * 1024,
+  puts: { deadlineMs: PARCEL_DEADLINE_MS, hedgeAfterMs: 300, hedgedShare: 1 },
+  gets: { deadlineMs: PARCEL_DEADLINE_MS, hedgeAfterMs: undefined, hedgedShare: 0 },
+  slowMs: Number.POSITIVE_INFINITY,
+};
+
+/** The hedge comes a little after a fast bucket's p99. The deadline leaves room for a first connection and its session. */
+const ZONE_CALLS: CallTimes = { deadlineMs: PARCEL_DEADLINE_MS / 2, hedgeAfterMs: 12, hedgedShare: 0.1 };
+
+export const ZONE_PACE: ParcelPace = {
+  intervalMs: FAST_BUCKET_PACE.intervalMs,
+  fullBytes: FAST_BUCKET_PACE.sendBytes,
+  puts: ZONE_CALLS,
+  gets: ZONE_CALLS,
+  slowMs: CLUSTER_PACE.intervalMs,
+};
+
+/** `zone.parcel.ms` is meant for the bucket that the broker prefers. It never speeds up the cluster's bucket while that stands in. */
+export function choosePaces(config: Pick<Config, "getNumber" | "isSet">, hasZoneBucket: boolean): Record<"cluster" | "zone", ParcelPace> {
+  const intervalMs = config.getNumber("zone.parcel.ms");
+  return {
+    cluster: { ...CLUSTER_PACE, intervalMs: hasZoneBucket ? Math.max(intervalMs, CLUSTER_PACE.intervalMs) : intervalMs },
+    zone: config.isSet("zone.parcel.ms") ? { ...ZONE_PACE, intervalMs } : ZONE_PACE,
+  };
+}

@@ -1,0 +1,102 @@
+/**
+ * The buckets of zones that parcels lie in. Only the metadata log says which bucket that is for a broker epoch. So brokers may disagree
+ * about `zone.buckets`, and no message of a peer makes this broker open a URL.
+ */
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import { abortableWait } from "../../base/waits/abortable-wait.ts";
+import type { Config } from "../../config/config.ts";
+import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { PARCEL_BUCKETS } from "../../metadata/tables/parcel-buckets.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+
+export interface ZoneStoresOptions {
+  readonly config: Pick<Config, "rack" | "zoneBuckets">;
+  readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs" | "readOn">;
+  readonly brokerEpoch: number;
+  /** As in `World`. */
+  readonly openSideStore: (store: string) => Promise<ObjectStore>;
+  readonly logger: Logger;
+  readonly onBug: (error: unknown) => void;
+}
+
+const NOTE_DEADLINE_MS = 5_000;
+
+export class ZoneStores {
+  readonly #options: ZoneStoresOptions;
+  /** The bucket of this broker's zone. */
+  readonly #own: string | undefined;
+  /** The cluster's folder in each bucket. */
+  readonly #opened = new Map<string, Promise<ObjectStore>>();
+  readonly #stores: ObjectStore[] = [];
+  #toldReason: string | undefined;
+  #isClosed = false;
+
+  constructor(options: ZoneStoresOptions) {
+    const { rack, zoneBuckets } = options.config;
+    this.#options = options;
+    this.#own = zoneBuckets.find(({ zone }) => zone === rack)?.store;
+  }
+
+  get hasOwn(): boolean {
+    return this.#own !== undefined;
+  }
+
+  /** The bucket of this broker's zone, once the log notes it. Undefined: not now. The log line says why, once for each reason. */
+  async tryOpenOwn(): Promise<ObjectStore | undefined> {
+    const { config, metadata, brokerEpoch } = this.#options;
+    const own = this.#own;
+    if (config.zoneBuckets.length === 0) return undefined;
+    if (own === undefined) return this.#tell(`zone.buckets names no bucket for the zone ${config.rack}.`);
+    if (!allows(metadata.image, "zoneParcels")) return this.#tell(describeFormatNeed("zoneParcels", "relaying through zone.buckets"));
+    if (PARCEL_BUCKETS.get(metadata.image, brokerEpoch) !== own) {
+      const note = PARCEL_BUCKETS.change(metadata.image, String(brokerEpoch), [[brokerEpoch, own]]);
+      const outcomes = await metadata.alterConfigs([note], NOTE_DEADLINE_MS).catch(ignoreTrouble);
+      if (outcomes?.[0] !== "done") return undefined;
+    }
+    return this.#open(own).catch((error: unknown) => {
+      if (!(error instanceof Trouble)) throw error;
+      return this.#tell(error.message);
+    });
+  }
+
+  /** Where the parcels of that epoch lie. Rejects with a Trouble, or with the reason of `signal`. */
+  async openOfEpoch(brokerEpoch: number, signal: AbortSignal): Promise<ObjectStore> {
+    const { metadata } = this.#options;
+    if (PARCEL_BUCKETS.get(metadata.image, brokerEpoch) === undefined) {
+      await abortableWait<unknown>(signal, (resolve, reject) => {
+        Promise.resolve(metadata.readOn()).then(resolve, reject);
+        return () => {};
+      });
+    }
+    const store = PARCEL_BUCKETS.get(metadata.image, brokerEpoch);
+    if (store !== undefined) return this.#open(store);
+    throw new Trouble({ code: "parcel-bucket-unknown", message: "the metadata log names no bucket for its writer", retryable: true });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const store of this.#stores.splice(0)) store.close().catch(this.#options.onBug);
+  }
+
+  #open(place: string): Promise<ObjectStore> {
+    const { openSideStore, metadata } = this.#options;
+    return this.#opened.getOrInsertComputed(place, () => {
+      const opening = openSideStore(place).then((store) => {
+        this.#stores.push(store);
+        if (this.#isClosed) this.close();
+        return new ScopedStore(store, metadata.image.clusterId);
+      });
+      opening.catch(() => this.#opened.delete(place));
+      return opening;
+    });
+  }
+
+  #tell(reason: string): undefined {
+    if (reason === this.#toldReason) return;
+    this.#toldReason = reason;
+    this.#options.logger.warn("parcels.zone-bucket-unused", `parcels go to the cluster's bucket, which is slower: ${reason}`);
+  }
+}
