@@ -33,7 +33,7 @@ export interface ClusterAdminOptions {
   readonly clock: Clock;
   /** How this broker checks its clients. */
   readonly stance: AuthorizerMode;
-  readonly config: Pick<Config, "objectStore" | "walRemote">;
+  readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
   readonly describeBalance: ClusterAdmin["describeBalance"];
   readonly uploadTopics: ClusterAdmin["uploadTopics"];
 }
@@ -155,7 +155,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   describeWals(brokers: readonly BrokerReport[]): ReadonlyMap<number, WalReport> {
-    return reportWals(this.#options.metadata.image, this.#options.config.objectStore, brokers);
+    const { metadata, config } = this.#options;
+    return reportWals(metadata.image, config.objectStore, brokers, config.zoneBuckets);
   }
 
   async listStances(deadlineMs: number): Promise<ReadonlyMap<number, string | undefined>> {

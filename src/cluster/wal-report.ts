@@ -1,5 +1,5 @@
 /** What an operator needs to know of a broker's WAL: where its records are, which loss they survive now, and what waits for it. */
-import type { WalRemoteConfig } from "../config/config.ts";
+import type { WalRemoteConfig, ZoneBucket } from "../config/config.ts";
 import { findSideStore, parseObjectStore } from "../config/places.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
 import { statusOf } from "../metadata/broker-status.ts";
@@ -16,6 +16,7 @@ export type ReportedImage = Pick<ClusterImage, "getBroker" | "getMember" | "getC
 interface Evidence {
   readonly image: ReportedImage;
   readonly objectStore: StorePlace;
+  readonly zoneBuckets: readonly ZoneBucket[];
   /** By node id. */
   readonly reports: ReadonlyMap<number, BrokerReport>;
 }
@@ -29,8 +30,9 @@ export function reportWals(
   image: ReportedImage,
   objectStore: StorePlace,
   brokers: readonly BrokerReport[],
+  zoneBuckets: readonly ZoneBucket[] = [],
 ): ReadonlyMap<number, WalReport> {
-  const evidence = { image, objectStore, reports: new Map(brokers.map((report) => [report.nodeId, report])) };
+  const evidence = { image, objectStore, zoneBuckets, reports: new Map(brokers.map((report) => [report.nodeId, report])) };
   const waiting = findWaiting(evidence);
   return new Map(brokers.map((report) => [report.nodeId, { ...reportWal(evidence, report), waiting: waiting.get(report.nodeId) ?? [] }]));
 }
@@ -81,13 +83,16 @@ function judgeCopy({ image, reports }: Evidence, report: BrokerReport, holderId:
     : { survives: "zone", caveat: null, degraded: null };
 }
 
-function judgeBucket({ objectStore }: Evidence, report: BrokerReport, store: string, isOnlySide: boolean): Protection {
+function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: BrokerReport, store: string, isOnlySide: boolean): Protection {
   const isZoneBucket = report.walRemote?.kind === "express" && store !== CLUSTER_STORE;
   const keptIn = isZoneBucket ? "zone" : findSideStore(store, objectStore).keptIn;
   const degraded = describeFallback(report.walRemote, store, objectStore);
   if (keptIn === "memory") return { survives: "nothing", caveat: "object.store is in memory", degraded };
   if (keptIn === "directory") return { survives: "all-machines", caveat: "only if the directory of object.store survives", degraded };
   if (keptIn === "region") return { survives: "all-machines", caveat: null, degraded };
+  const rack = image.getBroker(report.nodeId)?.rack;
+  const [own, used] = [zoneBuckets.find(({ zone }) => zone === rack), zoneBuckets.find((bucket) => bucket.store === store)];
+  if (!isOnlySide && own !== undefined && used !== undefined && own !== used) return { survives: "all-machines", caveat: null, degraded };
   const caveat = isOnlySide ? "not the loss of the bucket's zone" : "the loss of the bucket's zone only if the device is in another one";
   return { survives: "all-machines", caveat, degraded };
 }

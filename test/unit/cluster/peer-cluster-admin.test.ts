@@ -65,7 +65,11 @@ class Stage {
       uploadTopics: () => Promise.resolve(),
       nodeId,
       clock: this.clock,
-      config: { objectStore: parseObjectStore("memory:", "the test"), walRemote: nodeId === 2 ? { kind: "peer" } : undefined },
+      config: {
+        zoneBuckets: [],
+        objectStore: parseObjectStore("memory:", "the test"),
+        walRemote: nodeId === 2 ? { kind: "peer" } : undefined,
+      },
       stance: nodeId === 1 ? "open" : "acls",
     });
   }

@@ -18,6 +18,7 @@ interface Spec extends Partial<Pick<BrokerReport, "condition" | "walRemote">>, P
 }
 
 const IN_CLUSTER_BUCKET = { kind: "bucket", store: "" } as const;
+const ZONE_BUCKETS = ["a", "b"].map((zone) => ({ zone, store: `s3://${zone}${zone}/weir` }));
 const ON_TWO = { kind: "peer", nodeId: 2 } as const;
 
 /** The columns WAL, SIDES, SURVIVES and NOTE of broker 1. */
@@ -39,7 +40,10 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
     const { condition = "serving", walRemote } = at(broker.nodeId);
     return { ...broker, condition, walRemote, walPlace: nameWal(image, broker as unknown as BrokerState) } as unknown as BrokerReport;
   });
-  return [reports[0]?.walPlace, ...renderWalCells(reportWals(image, parseObjectStore(store, "object.store"), reports).get(1) ?? {})];
+  return [
+    reports[0]?.walPlace,
+    ...renderWalCells(reportWals(image, parseObjectStore(store, "object.store"), reports, ZONE_BUCKETS).get(1) ?? {}),
+  ];
 }
 
 test("a device survives its process, and memory nothing", () => {
@@ -57,6 +61,11 @@ test("express: is degraded in the cluster's bucket, and a bucket of zone.buckets
   const broker = { place: "memory:", walRemote: { kind: "express" } } as const;
   expect(show([{ ...broker, side: IN_CLUSTER_BUCKET }])[3]).toContain("instead of a fast bucket of another zone");
   expect(show([{ ...broker, side: { kind: "bucket", store: "s3://bb/weir" } }])[3]).toBe("not the loss of the bucket's zone");
+});
+
+test("a mirror with express: has no caveat only if zone.buckets names its zone, and another one for its bucket", () => {
+  const noteOf = (rack: string) => show([{ rack, walRemote: { kind: "express" }, side: { kind: "bucket", store: "s3://bb/weir" } }])[3];
+  expect(["a", "b", "unlisted"].map((rack) => noteOf(rack) === "")).toEqual([true, false, false]);
 });
 
 test("a bucket's own limits are named", () => {
