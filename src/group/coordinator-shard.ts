@@ -41,6 +41,7 @@ import {
 } from "./group-records.ts";
 import { GroupStateRecords } from "./group-state-records.ts";
 import {
+  type ClientZone,
   type CommitKind,
   type CommitRequest,
   type CommittedOffset,
@@ -277,7 +278,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return promise;
   }
 
-  heartbeat(groupId: string, identity: MemberIdentity, generation: number): GroupError | undefined {
+  heartbeat(groupId: string, identity: MemberIdentity & ClientZone, generation: number): GroupError | undefined {
     const group = this.#groups.get(groupId);
     if (group?.kind === "consumer") return this.kinds.consumer.beatClassic(group, identity, generation);
     return group?.kind === "classic" ? group.heartbeat(identity, generation) : "unknown-member";

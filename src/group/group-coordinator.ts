@@ -28,6 +28,7 @@ import { describeGroup } from "./describe-group.ts";
 import type { GroupKinds } from "./group-kinds.ts";
 import { declareGroupMetrics, type GroupMetrics } from "./group-metrics.ts";
 import {
+  type ClientZone,
   type CommitRequest,
   type CommittedOffset,
   type GroupDescription,
@@ -124,6 +125,7 @@ export class GroupCoordinator {
     this.#metrics = declareGroupMetrics(metrics, {
       countGroups: (type, state) => this.#sum((shard) => countGroups(shard, type, state)),
       countMembers: () => this.#sum(countMembers),
+      countCrossing: () => this.#sum(countCrossing),
       countOffsets: () => this.#sum((shard) => shard.offsets.count),
       countPending: () => this.#sum((shard) => shard.pending.count),
       countLoading: () => this.#shards.openingCount + this.#sum((shard) => (shard.state === "loading" ? 1 : 0)),
@@ -252,7 +254,7 @@ export class GroupCoordinator {
     return shard instanceof CoordinatorShard ? shard.sync(request) : refuseSync(shard);
   }
 
-  async heartbeat(groupId: string, identity: MemberIdentity, generation: number): Promise<GroupError | undefined> {
+  async heartbeat(groupId: string, identity: MemberIdentity & ClientZone, generation: number): Promise<GroupError | undefined> {
     const shard = await this.#shardOf(groupId);
     return shard instanceof CoordinatorShard ? shard.heartbeat(groupId, identity, generation) : shard;
   }
@@ -363,6 +365,12 @@ function countGroups(shard: CoordinatorShard, type: GroupType, state: string): n
 function countMembers(shard: CoordinatorShard): number {
   let count = 0;
   for (const group of shard.groups()) count += group.kind === "classic" ? group.roster.size : group.size;
+  return count;
+}
+
+function countCrossing(shard: CoordinatorShard): number {
+  let count = 0;
+  for (const group of shard.groups()) if (group.kind !== "classic") count += group.zones.crossing;
   return count;
 }
 

@@ -10,6 +10,7 @@ export interface GroupMetrics {
   readonly expiredOffsets: Counter;
   readonly rebalances: Counter;
   readonly completedRebalances: Counter;
+  readonly zoneRebalances: Counter;
   readonly expiredMembers: Counter;
   readonly unreadableRecords: Counter;
 }
@@ -17,6 +18,7 @@ export interface GroupMetrics {
 export interface GroupCounts {
   countGroups(type: GroupType, state: string): number;
   countMembers(): number;
+  countCrossing(): number;
   countOffsets(): number;
   countPending(): number;
   countLoading(): number;
@@ -41,6 +43,11 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts): Grou
       metrics.observedGauge(name, `${what} coordinated here, by state.`, () => counts.countGroups(type, state), { state });
   }
   metrics.observedGauge("weir_group_members", "Members of the groups coordinated here.", () => counts.countMembers());
+  metrics.observedGauge(
+    "weir_group_cross_zone_partitions",
+    "Partitions that are assigned to a member in another zone than their owner, in the consumer, share and streams groups coordinated here.",
+    () => counts.countCrossing(),
+  );
   metrics.observedGauge("weir_group_offsets", "Committed offsets kept for the groups coordinated here.", () => counts.countOffsets());
   metrics.observedGauge("weir_group_offsets_pending", "Partitions whose committed offset waits for a transaction to end.", () =>
     counts.countPending(),
@@ -63,6 +70,10 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts): Grou
     expiredOffsets: metrics.counter("weir_group_offsets_expired_total", "Committed offsets removed because their retention ended."),
     rebalances: metrics.counter("weir_group_rebalances_total", "Rebalances started."),
     completedRebalances: metrics.counter("weir_group_rebalances_completed_total", "Rebalances whose assignment was stored."),
+    zoneRebalances: metrics.counter(
+      "weir_group_zone_rebalances_total",
+      "Rebalances started only to give members the partitions of their zone.",
+    ),
     expiredMembers: metrics.counter(
       "weir_group_members_expired_total",
       "Members removed because they sent no heartbeat, JoinGroup or SyncGroup in time.",

@@ -59,7 +59,12 @@ export interface ClientIdentity {
   readonly clientHost: string;
 }
 
-export interface JoinRequest extends ClientIdentity {
+export interface ClientZone {
+  /** By the client's id, listener or address. No record keeps it. */
+  readonly zone?: string | undefined;
+}
+
+export interface JoinRequest extends ClientIdentity, ClientZone {
   readonly groupId: string;
   /** "" for a client that has none yet. */
   readonly memberId: string;

@@ -172,6 +172,8 @@ export const EVENTS = {
   "group.member-expired": "A member was removed from its group, because it did not send a heartbeat, join or sync in time.",
   "group.deleted": "A group was deleted by a client, or because it was empty and had no offsets left.",
   "group.converted": "A group was converted online from the classic to the consumer protocol, or back. Its members keep their partitions.",
+  "group.zone-rebalance":
+    "A group is assigned again, because members or owners of partitions are in other zones now. Of `assigned` partitions, `local` are in their member's zone, and `possible` will be.",
   "group.share-state-lost":
     "Partitions of a share group have no state any more, because a WAL was lost or `__share_group_state` was deleted. They begin again at `share.auto.offset.reset`. To choose another start, stop the members and run `weir group reset`.",
   "group.share-state-waits":

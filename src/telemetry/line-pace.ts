@@ -76,6 +76,7 @@ const CLIENTS_CHANGES: readonly EventName[] = [
   "group.member-expired",
   "group.deleted",
   "group.converted",
+  "group.zone-rebalance",
   "transaction.timed-out",
 ];
 

@@ -4,7 +4,7 @@
  * 1. `zone=NAME` as a part of the client id.
  * 2. `listener.name.NAME.zone`.
  * 3. The longest prefix in `zone.subnets` that has the client's address.
- * 4. `client.rack`, which only Fetch carries.
+ * 4. `client.rack`, which only Fetch carries. A group's coordinator uses the rack of a member in the same way.
  *
  * The result may be any text that a client sent. Nothing here asks whether that zone has a broker.
  */

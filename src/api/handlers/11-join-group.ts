@@ -39,6 +39,7 @@ export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupRes
       groupInstanceId: request.groupInstanceId ?? undefined,
       clientId: context.clientId ?? "",
       clientHost: clientHostOf(context),
+      zone: this.services.clientZones.find(context),
       protocolType,
       protocols,
       sessionTimeoutMs,

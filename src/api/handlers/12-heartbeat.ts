@@ -22,7 +22,7 @@ export class HeartbeatHandler extends BaseHandler<HeartbeatRequest, HeartbeatRes
     const { groupId, memberId, groupInstanceId, generationId } = request;
     if (!isAllowed(this.services, context, RIGHTS[12].group, groupId)) return newHeartbeatResponse({ errorCode: RIGHTS[12].group.refusal });
     if (groupId === "") return newHeartbeatResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
-    const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined };
+    const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined, zone: this.services.clientZones.find(context) };
     const error = await this.services.groups.heartbeat(groupId, identity, generationId);
     return newHeartbeatResponse({ errorCode: error === "loading" ? ErrorCodes.NONE : groupErrorCode(error) });
   }

@@ -41,6 +41,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<ShareGroupHeartbeatR
         rackId: request.rackId ?? undefined,
         clientId: context.clientId ?? "",
         clientHost: clientHostOf(context),
+        zone: this.services.clientZones.find(context),
         topics: request.subscribedTopicNames ?? undefined,
       }),
     );

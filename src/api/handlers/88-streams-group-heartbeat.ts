@@ -43,7 +43,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
     const services = this.services;
     const error = findStreamsUnserved(services) ?? this.#findRefusal(request, context) ?? findInvalid(request);
     if (error !== undefined) return newStreamsGroupHeartbeatResponse(error);
-    const heartbeat = toHeartbeat(request, context);
+    const heartbeat = { ...toHeartbeat(request, context), zone: services.clientZones.find(context) };
     const answer = await services.groups.ask(request.groupId, (kinds) =>
       kinds.streams.heartbeat(heartbeat, keepsTopologyDescriptions(services)),
     );

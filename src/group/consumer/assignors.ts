@@ -5,9 +5,12 @@
  * come together. `uniform` gives every member as many partitions as any other that could take them, or some that others could take who
  * could then give theirs, give or take one, and moves as few as it can.
  *
- * Both give every partition of a subscribed topic to exactly one member that is subscribed to it. Racks are not looked at.
+ * Both give every partition of a subscribed topic to exactly one member that is subscribed to it.
+ * With known zones, `../zones/local-partitions.ts` then exchanges partitions between members. A range is then no longer contiguous.
  */
 import { assert } from "../../base/assert.ts";
+import type { Zones } from "../zones/group-zones.ts";
+import { localizeRange, localizeUniform } from "../zones/local-partitions.ts";
 import { type Assignment, NO_ASSIGNMENT } from "./consumer-group-types.ts";
 
 export interface AssignorMember {
@@ -22,7 +25,7 @@ export interface AssignorMember {
 /** Partitions of a topic. */
 export type PartitionCounts = ReadonlyMap<string, number>;
 
-export type Assignor = (members: readonly AssignorMember[], counts: PartitionCounts) => Map<string, Assignment>;
+export type Assignor = (members: readonly AssignorMember[], counts: PartitionCounts, zones?: Zones) => Map<string, Assignment>;
 
 export const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
   ["uniform", assignUniform],
@@ -31,7 +34,7 @@ export const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
 
 // --- range ---
 
-export function assignRange(members: readonly AssignorMember[], counts: PartitionCounts): Map<string, Assignment> {
+export function assignRange(members: readonly AssignorMember[], counts: PartitionCounts, zones?: Zones): Map<string, Assignment> {
   const subscribers = new Map<string, number>();
   for (const { topicIds } of members) for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
   const ranges = new Map<string, { next: number; readonly quota: number; extra: number }>();
@@ -57,7 +60,7 @@ export function assignRange(members: readonly AssignorMember[], counts: Partitio
     }
     assignments.set(memberId, assignment);
   }
-  return assignments;
+  return localizeRange(members, assignments, counts, zones);
 }
 
 /** Static members first: their ids last. */
@@ -86,7 +89,7 @@ interface LoosePartition {
   readonly partition: number;
 }
 
-export function assignUniform(members: readonly AssignorMember[], counts: PartitionCounts): Map<string, Assignment> {
+export function assignUniform(members: readonly AssignorMember[], counts: PartitionCounts, zones?: Zones): Map<string, Assignment> {
   const first = members[0];
   if (first === undefined) return new Map();
   const isHomogeneous = members.every(({ topicIds }) => isSameSet(topicIds, first.topicIds));
@@ -97,7 +100,7 @@ export function assignUniform(members: readonly AssignorMember[], counts: Partit
     placeByLoad(slots, taken, counts);
     balance(slots);
   }
-  return new Map(slots.map((slot) => [slot.member.memberId, toAssignment(slot)]));
+  return localizeUniform(members, new Map(slots.map((slot) => [slot.member.memberId, toAssignment(slot)])), zones);
 }
 
 /** Everybody keeps what it had of what it subscribes to, each partition once. Gives back what is taken. */

@@ -60,6 +60,7 @@ export function planJoin(
         classic: { sessionTimeoutMs: request.sessionTimeoutMs, protocols: copyProtocols(request.protocols) },
       },
       owned: toTopicIds(subscription.owned, context.getTopic),
+      zone: request.zone,
       downgrades,
     },
     context,

@@ -2,7 +2,7 @@
  * Words of the consumer protocol (KIP-848): what a member says of itself, what it owns, and the changes that the log holds of a group.
  * Everything here is a value: a change replaces, nothing is altered in place.
  */
-import type { ClientIdentity, MemberProtocol } from "../group-types.ts";
+import type { ClientIdentity, ClientZone, MemberProtocol } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 
 export { isRefusal, LEAVE_EPOCH, LEFT_STATIC_EPOCH, type Refusal } from "../members/member-types.ts";
@@ -26,7 +26,7 @@ export interface ClassicMembership {
 /** What a member says of itself (record ConsumerGroupMemberMetadata). */
 export interface MemberSubscription extends ClientIdentity {
   readonly instanceId: string | undefined;
-  /** Kept and described; placement ignores it. */
+  /** The member's zone, unless its connection has one. */
   readonly rackId: string | undefined;
   readonly rebalanceTimeoutMs: number;
   /** Sorted, without repetition. */
@@ -88,7 +88,7 @@ export interface Viewer {
 }
 
 /** Undefined is "as before". */
-export interface ConsumerHeartbeat extends ClientIdentity {
+export interface ConsumerHeartbeat extends ClientIdentity, ClientZone {
   /** Undefined: there is no authorizer. */
   readonly viewer?: Viewer | undefined;
   readonly groupId: string;

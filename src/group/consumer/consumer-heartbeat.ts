@@ -24,7 +24,8 @@ import {
   takePlace,
 } from "../members/member-plans.ts";
 import { type Plan as MemberPlan, refuse } from "../members/member-types.ts";
-import { ASSIGNORS, type AssignorMember } from "./assignors.ts";
+import type { FindOwnerZone, Zones } from "../zones/group-zones.ts";
+import { ASSIGNORS, type Assignor, type AssignorMember } from "./assignors.ts";
 import { type ConsumerGroup, hasLeft, preferredAssignor } from "./consumer-group.ts";
 import {
   type Assignment,
@@ -58,6 +59,7 @@ export interface PlanContext extends PatternContext {
   readonly assignmentIntervalMs: number;
   getTopic(name: string): HashedTopic | undefined;
   getTopicById(topicId: string): HashedTopic | undefined;
+  readonly findOwnerZone: FindOwnerZone;
 }
 
 export type Plan<Answer> = MemberPlan<ConsumerWords, Answer>;
@@ -71,6 +73,8 @@ export interface MemberUpdate {
   readonly replaced: ConsumerMember | undefined;
   readonly subscription: MemberSubscription;
   readonly owned: Assignment | undefined;
+  /** Of its connection. */
+  readonly zone: string | undefined;
   /**
    * The group is classic once the member is in it: its epoch stays, nobody makes a target any more, and a member with another subscription
    * keeps what it has until it is given some.
@@ -98,7 +102,7 @@ export function planHeartbeat(group: ConsumerGroup, request: ConsumerHeartbeat, 
       "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.",
     );
   }
-  const update = { memberId, before, replaced, subscription: mergeSubscription(base?.subscription, request), owned };
+  const update = { memberId, before, replaced, subscription: mergeSubscription(base?.subscription, request), owned, zone: request.zone };
   const planned = planMember(group, update, context);
   if (isRefusal(planned)) return planned;
   const { progress } = planned.answer;
@@ -301,15 +305,11 @@ function planTarget(
   if (epoch <= group.targetEpoch || !isTargetDue(group, context))
     return { epoch: group.targetEpoch, assignment: group.getTarget(beforeId) };
   const ids = new SubscribedIds(patterns, context, group.viewers);
-  const members: AssignorMember[] = [];
-  for (const each of group.members()) {
-    if (each.memberId !== beforeId && each.memberId !== memberId)
-      members.push(ids.describe(each.memberId, each.subscription, group.getTarget(each.memberId)));
-  }
+  const others = [...group.members()].filter((each) => each.memberId !== beforeId && each.memberId !== memberId);
+  const members = others.map((each) => ids.describe(each.memberId, each.subscription, group.getTarget(each.memberId)));
   members.push(ids.describe(memberId, update.subscription, group.getTarget(beforeId)));
-  const assignor = ASSIGNORS.get(assignorName);
-  assert(assignor !== undefined, "the preferred assignor is none of ours");
-  const assignments = assignor(members, ids.counts);
+  const zones = group.zones.find([...others, update], context.findOwnerZone, update);
+  const assignments = getAssignor(assignorName)(members, ids.counts, zones);
   for (const [id, assignment] of assignments) {
     const isKnown = id === memberId && replaced !== undefined ? true : group.targets().has(id);
     const known = group.getTarget(id === memberId ? beforeId : id);
@@ -317,6 +317,19 @@ function planTarget(
   }
   changes.push({ kind: "target-epoch", value: { epoch, timestampMs: context.nowMs } });
   return { epoch, assignment: assignments.get(memberId) ?? NO_ASSIGNMENT };
+}
+
+/** The targets that the members would get now. */
+export function proposeTargets(group: ConsumerGroup, zones: Zones, context: PlanContext): Map<string, Assignment> {
+  const ids = new SubscribedIds(group.patterns(), context, group.viewers);
+  const members = Array.from(group.members(), (each) => ids.describe(each.memberId, each.subscription, group.getTarget(each.memberId)));
+  return getAssignor(preferredAssignor(group.assignorCounts()) ?? context.defaultAssignor)(members, ids.counts, zones);
+}
+
+function getAssignor(name: string): Assignor {
+  const assignor = ASSIGNORS.get(name);
+  assert(assignor !== undefined, "the preferred assignor is none of ours");
+  return assignor;
 }
 
 /** Topic ids of subscriptions; members with the same subscription share one set. */

@@ -9,6 +9,7 @@ import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";
 import {
+  type ClientZone,
   type GroupError,
   type JoinAnswer,
   type JoinRequest,
@@ -22,10 +23,12 @@ import {
 import { findLeaving } from "../members/member-plans.ts";
 import { refuse } from "../members/member-types.ts";
 import { type FoundGroup, type KnownGroup, ShardGroups, type ShardGroupsOptions } from "../members/shard-groups.ts";
+import { readOwnerZones, type Zones } from "../zones/group-zones.ts";
 import { describeSync, findClassicMember, findSyncError, hasToJoinAgain, planJoin } from "./classic-members.ts";
 import { ConsumerGroup } from "./consumer-group.ts";
 import { decodeChange, encodeChange } from "./consumer-group-records.ts";
 import {
+  type Assignment,
   type ConsumerGroupDescription,
   type ConsumerHeartbeat,
   type ConsumerMember,
@@ -34,9 +37,10 @@ import {
   isRefusal,
   type Refusal,
 } from "./consumer-group-types.ts";
-import { type PlanContext, planHeartbeat, planRemoval, planStaticLeave } from "./consumer-heartbeat.ts";
+import { type PlanContext, planHeartbeat, planRemoval, planStaticLeave, proposeTargets } from "./consumer-heartbeat.ts";
 import { canDowngrade, describeDowngraded, downgradesByJoin, migrationPolicyOf, planUpgrade } from "./group-conversion.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
+import { eachAssigned } from "./topic-partitions.ts";
 
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
   /** Of groups that become classic. */
@@ -86,6 +90,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
     if (isRefusal(found)) return found;
     const { group, records } = found;
     if (request.viewer !== undefined) group.viewers.set(memberId, request.viewer);
+    this.reviewZones(group);
     const plan = planHeartbeat(group, request, this.#context(group.groupId));
     if (isRefusal(plan)) {
       if (group.getMember(memberId) === undefined) group.viewers.delete(memberId);
@@ -98,6 +103,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
       this.startSession(group, memberId);
       const member = group.getMember(memberId);
       if (member !== undefined && member.progress !== before) this.#startRebalance(group, member);
+      group.zones.hear(request);
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} sent a heartbeat`);
     });
     return failure === undefined ? plan.answer : refuse(failure, "");
@@ -145,6 +151,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
     const epochBefore = group.epoch;
     const written = this.commit(group, plan.changes, [], () => {
       group.isMetadataStale = false;
+      group.zones.hear({ memberId, zone: request.zone });
       const timers = group.timersOf(memberId);
       timers.join?.cancel();
       this.startSession(group, memberId);
@@ -174,11 +181,12 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
   }
 
   /** A Heartbeat of the classic protocol. */
-  beatClassic(group: ConsumerGroup, identity: MemberIdentity, generation: number): GroupError | undefined {
+  beatClassic(group: ConsumerGroup, identity: MemberIdentity & ClientZone, generation: number): GroupError | undefined {
     const member = findClassicMember(group, identity);
     if (typeof member === "string") return member;
     if (generation !== member.progress.epoch) return "illegal-generation";
     this.startSession(group, member.memberId);
+    group.zones.hear(identity);
     if (!hasToJoinAgain(group, member, this.#context(group.groupId))) return undefined;
     this.#awaitJoin(group, member);
     return "rebalance-in-progress";
@@ -245,6 +253,14 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
     return this.commit(group, changes, [], () => this.noteRebalance(group, `members ${why}`));
   }
 
+  protected proposeTargets(group: ConsumerGroup, zones: Zones): ReadonlyMap<string, Assignment> {
+    return proposeTargets(group, zones, this.#context(group.groupId));
+  }
+
+  protected listPartitions(_group: ConsumerGroup, target: Assignment): Iterable<readonly [string, number]> {
+    return eachAssigned(target);
+  }
+
   // --- time ---
 
   protected sessionTimeoutMs(group: ConsumerGroup, member: ConsumerMember): number {
@@ -291,6 +307,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup> {
       assignmentIntervalMs: this.setting(groupId, "consumer.assignment.interval.ms"),
       getTopic: (name) => image.getTopic(name),
       getTopicById: (topicId) => image.getTopicById(topicId),
+      findOwnerZone: readOwnerZones(image),
     };
   }
 

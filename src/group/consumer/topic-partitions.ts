@@ -75,3 +75,7 @@ export function unionOf(a: OwnedPartitions, b: OwnedPartitions): OwnedPartitions
   for (const [topicId, partitions] of b) union.set(topicId, new Map([...(union.get(topicId) ?? []), ...partitions]));
   return union;
 }
+
+export function* eachAssigned(assignment: Assignment): Generator<readonly [topicId: string, partition: number], void> {
+  for (const [topicId, partitions] of assignment) for (const partition of partitions) yield [topicId, partition];
+}

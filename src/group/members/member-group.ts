@@ -6,6 +6,7 @@
  */
 import type { Timer } from "../../coordinator/timer-queue.ts";
 import type { CommitKind, CommittedPartition, Committer, GroupError, GroupRecord, GroupType, OffsetFetcher } from "../group-types.ts";
+import { GroupZones } from "../zones/group-zones.ts";
 import type { Change, CommonChange, GroupWords, Member } from "./member-types.ts";
 
 /** The timers of a member, each made when it is first needed. */
@@ -30,6 +31,7 @@ export abstract class MemberGroup<W extends GroupWords> {
   abstract readonly protocolType: string;
   readonly groupId: string;
   readonly timers = new Map<string, MemberTimers>();
+  readonly zones = new GroupZones();
   /** The topics may have changed since the hash was made. */
   isMetadataStale = true;
   readonly #blanks: Blanks<W>;
@@ -143,6 +145,7 @@ export abstract class MemberGroup<W extends GroupWords> {
 
   protected removeMember(memberId: string): void {
     this.cancelTimers(memberId);
+    this.zones.forget(memberId);
     const member = this.#members.get(memberId);
     if (member === undefined) return;
     this.#count(memberId, member.subscription, -1);

@@ -15,7 +15,7 @@ export interface TargetEpoch {
 /** What differs between the types of groups. */
 export interface GroupWords {
   /** What a member says of itself. */
-  readonly subscription: { readonly clientId: string; readonly instanceId?: string | undefined };
+  readonly subscription: { readonly clientId: string; readonly instanceId?: string | undefined; readonly rackId: string | undefined };
   /** What a member is to have. */
   readonly target: object;
   /** How far a member has come towards its target. */

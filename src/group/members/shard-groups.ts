@@ -13,7 +13,9 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import type { GroupMetrics } from "../group-metrics.ts";
 import { encodeGroupTombstone } from "../group-records.ts";
 import type { GroupError, GroupRecord, GroupType } from "../group-types.ts";
+import { type Readings, readOwnerZones, ZONE_REBALANCE_INTERVAL_MS, type Zones } from "../zones/group-zones.ts";
 import type { MemberGroup } from "./member-group.ts";
+import { isTargetDue } from "./member-plans.ts";
 import { type Change, type Decoded, type GroupWords, isRefusal, type Member, type Refusal, refuse } from "./member-types.ts";
 import { mayReplace } from "./replacements.ts";
 
@@ -61,6 +63,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected abstract sessionTimeoutMs(group: G, member: Member<W>): number;
   /** `why` continues "members ...". */
   protected abstract remove(group: G, members: readonly Member<W>[], why: string): Promise<GroupError | undefined>;
+  /** What the assignor would give the members now. */
+  protected abstract proposeTargets(group: G, zones: Zones): ReadonlyMap<string, W["target"]>;
+  /** The partitions that a member with this target reads. */
+  protected abstract listPartitions(group: G, target: W["target"]): Iterable<readonly [topicId: string, partition: number]>;
 
   // --- load ---
 
@@ -179,6 +185,35 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     const { logger, metrics } = this.#options;
     metrics.rebalances.add(1);
     logger.debug("group.rebalancing", reason, { group: group.groupId, generation: group.epoch, members: group.size });
+  }
+
+  /** Before a heartbeat is planned. If the assignor can give more members the partitions of their zone, the group's epoch rises. */
+  protected reviewZones(group: G): void {
+    const { logger, metrics, wallMs, image } = this.#options;
+    const nowMs = wallMs();
+    if (!group.zones.isReviewDue(nowMs) || group.epoch > group.targetEpoch || !this.isCurrent(group)) return;
+    const { targetEpoch } = group;
+    const isTargetOld = isTargetDue(group, { nowMs, assignmentIntervalMs: ZONE_REBALANCE_INTERVAL_MS });
+    const members = [...group.members()];
+    const read = (getTarget: (memberId: string) => W["target"] | undefined): Readings =>
+      members.map(({ memberId }) => {
+        const target = getTarget(memberId);
+        return [memberId, target === undefined ? [] : this.listPartitions(group, target)];
+      });
+    const listTargets = () => read((memberId) => group.getTarget(memberId));
+    const propose = (zones: Zones) => {
+      const targets = this.proposeTargets(group, zones);
+      return read((memberId) => targets.get(memberId));
+    };
+    const gain = group.zones.review({ members, targetEpoch, isTargetOld, listTargets, propose }, readOwnerZones(image()), nowMs);
+    if (gain === undefined) return;
+    // The heartbeat's answer waits for this record, and reports its failure.
+    void this.commit(group, [{ kind: "group-epoch", value: { ...group.epochRecord, epoch: group.epoch + 1 } }], [], () => {
+      metrics.zoneRebalances.add(1);
+      const message = "the group is assigned again, so that more members read in their own zone";
+      logger.info("group.zone-rebalance", message, { group: group.groupId, generation: group.epoch, ...gain });
+      this.noteRebalance(group, "partitions or members are in other zones");
+    });
   }
 
   // --- time ---

@@ -3,16 +3,18 @@
  *
  * Neighbours: `../members/shard-groups.ts` (writes, sessions), `share-heartbeat.ts` (the plans), `state-keeper.ts` (the partitions' state).
  */
-import type { HeartbeatAnswer } from "../consumer/consumer-group-types.ts";
+import type { Assignment, HeartbeatAnswer } from "../consumer/consumer-group-types.ts";
+import { eachAssigned } from "../consumer/topic-partitions.ts";
 import type { GroupError } from "../group-types.ts";
 import { findLeaving } from "../members/member-plans.ts";
 import { isRefusal, LEAVE_EPOCH, type Refusal, refuse } from "../members/member-types.ts";
 import { ShardGroups, type ShardGroupsOptions } from "../members/shard-groups.ts";
 import type { ShardOptions } from "../shard-options.ts";
+import { readOwnerZones, type Zones } from "../zones/group-zones.ts";
 import { ShareGroup } from "./share-group.ts";
 import { decodeShareChange } from "./share-group-records.ts";
 import type { NamedPartitions, NewStart, ShareGroupDescription, ShareHeartbeat, ShareMember, ShareWords } from "./share-group-types.ts";
-import { planShareHeartbeat, planShareRemoval, type ShareContext } from "./share-heartbeat.ts";
+import { assignShares, planShareHeartbeat, planShareRemoval, type ShareContext } from "./share-heartbeat.ts";
 import { StateCalls } from "./state-calls.ts";
 import { listTopicIds, NO_STATES } from "./state-index.ts";
 import { StateKeeper } from "./state-keeper.ts";
@@ -77,11 +79,13 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
     const found = this.findOrCreate(groupId, memberEpoch === 0);
     if (isRefusal(found)) return found;
     const { group } = found;
+    this.reviewZones(group);
     const plan = planShareHeartbeat(group, request, this.#context(groupId));
     if (isRefusal(plan)) return plan;
     const epochBefore = group.epoch;
     const failure = await this.commit(group, plan.changes, [], () => {
       group.isMetadataStale = false;
+      group.zones.hear(request);
       this.startSession(group, memberId);
       this.#keeper.watchForLoss(group, this.#options.wallMs());
       if (group.epoch !== epochBefore) this.noteRebalance(group, `member ${memberId} sent a heartbeat`);
@@ -105,6 +109,14 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
     return this.commit(group, changes, [], () => this.noteRebalance(group, `members ${why}`));
   }
 
+  protected proposeTargets(group: ShareGroup, zones: Zones): ReadonlyMap<string, Assignment> {
+    return assignShares(group, [...group.members()], zones, this.#context(group.groupId));
+  }
+
+  protected listPartitions(_group: ShareGroup, target: Assignment): Iterable<readonly [string, number]> {
+    return eachAssigned(target);
+  }
+
   protected sessionTimeoutMs({ groupId }: ShareGroup): number {
     return this.setting(groupId, "share.session.timeout.ms");
   }
@@ -118,6 +130,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup> {
       heartbeatIntervalMs: this.setting(groupId, "share.heartbeat.interval.ms"),
       assignmentIntervalMs: this.setting(groupId, "share.assignment.interval.ms"),
       getTopic: (name) => image.getTopic(name),
+      findOwnerZone: readOwnerZones(image),
     };
   }
 

@@ -1,10 +1,10 @@
 /** Words of share groups (KIP-932). Members share partitions, so they give nothing up before another member gets it. */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
-import type { ClientIdentity } from "../group-types.ts";
+import type { ClientIdentity, ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 
 export interface ShareSubscription extends ClientIdentity {
-  /** Kept and described; placement ignores it. */
+  /** The member's zone, unless its connection has one. */
   readonly rackId: string | undefined;
   /** Sorted, without repetition. */
   readonly topics: readonly string[];
@@ -44,7 +44,7 @@ export type ShareMember = Member<ShareWords>;
 export type ShareChange = Change<ShareWords>;
 
 /** Undefined is "as before". */
-export interface ShareHeartbeat extends ClientIdentity {
+export interface ShareHeartbeat extends ClientIdentity, ClientZone {
   readonly groupId: string;
   readonly memberId: string;
   /** 0 joins, -1 leaves. */

@@ -19,6 +19,7 @@ import {
   sortedUnique,
 } from "../members/member-plans.ts";
 import { type Plan, type Refusal, refuse } from "../members/member-types.ts";
+import type { FindOwnerZone, Speaker, Zones } from "../zones/group-zones.ts";
 import { NO_SHARE_PROGRESS, type ShareGroup } from "./share-group.ts";
 import type { ShareChange, ShareHeartbeat, ShareMember, ShareProgress, ShareSubscription, ShareWords } from "./share-group-types.ts";
 import { assignSimple } from "./simple-assignor.ts";
@@ -31,6 +32,7 @@ export interface ShareContext {
   /** Between two targets. */
   readonly assignmentIntervalMs: number;
   getTopic(name: string): HashedTopic | undefined;
+  readonly findOwnerZone: FindOwnerZone;
 }
 
 interface Target {
@@ -69,7 +71,7 @@ export function planShareHeartbeat(
   }
 
   const known = before?.progress ?? NO_SHARE_PROGRESS;
-  const target = planTarget(group, { memberId, subscription, progress: known }, epoch, context, changes);
+  const target = planTarget(group, { memberId, subscription, progress: known, zone: request.zone }, epoch, context, changes);
   const isDue = target.epoch !== known.epoch || epoch !== group.epoch;
   const progress = isDue ? reconcile(known, target, findTopics(subscription.topics, context)) : known;
   if (progress !== known) changes.push({ kind: "progress", memberId, value: progress });
@@ -132,23 +134,38 @@ function hasUnassigned(group: ShareGroup, topics: readonly HashedTopic[]): boole
   });
 }
 
-function planTarget(group: ShareGroup, updated: ShareMember, epoch: number, context: ShareContext, changes: ShareChange[]): Target {
+function planTarget(
+  group: ShareGroup,
+  updated: ShareMember & Speaker,
+  epoch: number,
+  context: ShareContext,
+  changes: ShareChange[],
+): Target {
   if (epoch <= group.targetEpoch || !isTargetDue(group, context))
     return { epoch: group.targetEpoch, assignment: group.getTarget(updated.memberId) };
-  const assignable = new Map<string, readonly number[]>();
-  const others = [...group.members()].filter(({ memberId }) => memberId !== updated.memberId);
-  const members = [...others, updated].map(({ memberId, subscription }) => {
-    const topicIds = new Set(findTopics(subscription.topics, context).map(({ topicId }) => topicId));
-    for (const topicId of topicIds) assignable.set(topicId, group.index.initialized.get(topicId)?.partitions ?? []);
-    return { memberId, topicIds, before: group.getTarget(memberId) };
-  });
-  const assignments = assignSimple(members, assignable);
+  const members = [...[...group.members()].filter(({ memberId }) => memberId !== updated.memberId), updated];
+  const assignments = assignShares(group, members, group.zones.find(members, context.findOwnerZone, updated), context);
   for (const [memberId, value] of assignments) {
     const known = group.targets().get(memberId);
     if (known === undefined || !isSameAssignment(known, value)) changes.push({ kind: "target", memberId, value });
   }
   changes.push({ kind: "target-epoch", value: { epoch, timestampMs: context.nowMs } });
   return { epoch, assignment: assignments.get(updated.memberId) ?? NO_ASSIGNMENT };
+}
+
+export function assignShares(
+  group: ShareGroup,
+  members: readonly ShareMember[],
+  zones: Zones | undefined,
+  context: ShareContext,
+): Map<string, Assignment> {
+  const assignable = new Map<string, readonly number[]>();
+  const subscribers = members.map(({ memberId, subscription }) => {
+    const topicIds = new Set(findTopics(subscription.topics, context).map(({ topicId }) => topicId));
+    for (const topicId of topicIds) assignable.set(topicId, group.index.initialized.get(topicId)?.partitions ?? []);
+    return { memberId, topicIds, before: group.getTarget(memberId) };
+  });
+  return assignSimple(subscribers, assignable, zones);
 }
 
 /** The same object when nothing changes. The target may be older than the member's subscription. */

@@ -1,8 +1,11 @@
 /**
  * The assignor `simple` of share groups (KIP-932). With M members and P partitions, each partition goes to ceil(M / P) members, and the members'
  * counts differ by at most one. Members keep what they have where that allows it. If subscriptions differ, this holds for each topic on its own.
+ * With known zones, `../zones/local-partitions.ts` then exchanges partitions between members.
  */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
+import type { Zones } from "../zones/group-zones.ts";
+import { localizeSimple } from "../zones/local-partitions.ts";
 import type { SharePartition } from "./share-group-types.ts";
 
 export const SIMPLE_ASSIGNOR = "simple";
@@ -14,7 +17,7 @@ export interface SimpleMember {
 }
 
 /** `assignable`: the partitions of every topic that a member names. */
-export function assignSimple(members: readonly SimpleMember[], assignable: Assignment): Map<string, Assignment> {
+export function assignSimple(members: readonly SimpleMember[], assignable: Assignment, zones?: Zones): Map<string, Assignment> {
   const assignments = new Map(members.map(({ memberId }) => [memberId, new Map<string, number[]>()]));
   const isUniform = members.every(({ topicIds }) => topicIds.size === assignable.size);
   for (const topics of isUniform ? [assignable] : Array.from(assignable, (topic) => new Map([topic]))) {
@@ -28,7 +31,7 @@ export function assignSimple(members: readonly SimpleMember[], assignable: Assig
       }
     }
   }
-  return assignments;
+  return localizeSimple(members, assignments, zones);
 }
 
 interface Place extends SharePartition {

@@ -6,11 +6,20 @@ import type { GroupError } from "../group-types.ts";
 import { findLeaving, refuseUnknown } from "../members/member-plans.ts";
 import { isRefusal, type Refusal, refuse } from "../members/member-types.ts";
 import { ShardGroups, type ShardGroupsOptions } from "../members/shard-groups.ts";
+import { readOwnerZones, type Zones } from "../zones/group-zones.ts";
 import { StreamsGroup } from "./streams-group.ts";
 import { decodeStreamsChange } from "./streams-group-records.ts";
 import type { StreamsAnswer, StreamsHeartbeat, StreamsMember, StreamsWords, TaskOffsets } from "./streams-group-types.ts";
-import { planDelayedTargets, planHeartbeat, planRemoval, planStaticLeave, type StreamsContext } from "./streams-heartbeat.ts";
-import type { Tasks } from "./tasks.ts";
+import {
+  listInputIds,
+  planDelayedTargets,
+  planHeartbeat,
+  planRemoval,
+  planStaticLeave,
+  proposeTargets,
+  type StreamsContext,
+} from "./streams-heartbeat.ts";
+import { splitTaskId, type Tasks } from "./tasks.ts";
 import type { Topology } from "./topology.ts";
 
 export interface DescribedStreamsMember extends StreamsMember, TaskOffsets {
@@ -68,6 +77,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     const found = this.findOrCreate(groupId, memberEpoch === 0);
     if (isRefusal(found)) return found;
     const { group, records } = found;
+    this.reviewZones(group);
     const delayMs =
       group.size === 0 && group.initialDelay?.isStarted !== true ? this.setting(groupId, "streams.initial.rebalance.delay.ms") : 0;
     const plan = planHeartbeat(group, request, this.#context(groupId, delayMs > 0 || group.initialDelay?.isStarted === true));
@@ -77,6 +87,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     let needsDescription = false;
     const failure = await this.commit(group, plan.changes, records, () => {
       const member = group.getMember(memberId)!;
+      group.zones.hear(request);
       group.taskOffsets.set(memberId, plan.taskOffsets);
       group.endpointsEpoch = plan.answer.endpointsEpoch;
       if (request.asksForShutdown) this.#noteShutdown(group, memberId);
@@ -106,6 +117,23 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
       if (members.some(({ subscription }) => subscription.endpoint !== undefined)) group.endpointsEpoch += 1;
       this.noteRebalance(group, `members ${why}`);
     });
+  }
+
+  protected proposeTargets(group: StreamsGroup, zones: Zones): ReadonlyMap<string, Tasks> {
+    return proposeTargets(group, zones, this.#context(group.groupId, false));
+  }
+
+  protected *listPartitions(group: StreamsGroup, { active }: Tasks): Iterable<readonly [string, number]> {
+    const image = this.#options.image();
+    const inputIds = new Map<string, readonly string[]>();
+    const findInputIds = (id: string): readonly string[] => {
+      const part = group.topology?.subtopologies.find(({ subtopologyId }) => subtopologyId === id);
+      return part === undefined ? [] : listInputIds(part, (name) => image.getTopic(name));
+    };
+    for (const task of active) {
+      const { subtopologyId, partition } = splitTaskId(task);
+      for (const topicId of inputIds.getOrInsertComputed(subtopologyId, findInputIds)) yield [topicId, partition];
+    }
   }
 
   #noteShutdown(group: StreamsGroup, memberId: string): void {
@@ -189,6 +217,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
       standbyReplicas: this.setting(groupId, "streams.num.standby.replicas"),
       rackTags: tags.split(",").flatMap((tag) => tag.trim() || []),
       getTopic: (name) => image.getTopic(name),
+      findOwnerZone: readOwnerZones(image),
     };
   }
 }

@@ -4,8 +4,11 @@
  * 1. Each task is active on one member, and a process has a task at most once.
  * 2. The members' numbers of active tasks differ by at most one.
  * 3. A task stays where it is. If it must move, it goes to a process that has its state.
- * 4. Standby tasks even out the members' totals.
+ * 4. A task without state, or whose state its new process lacks anyway, goes to a member in the zone of its input. That can also move it.
+ * 5. Standby tasks even out the members' totals.
  */
+import type { Zones } from "../zones/group-zones.ts";
+import { findHome, type Item, placeInZones, type Zone } from "../zones/zone-placement.ts";
 import { type TaskId, type Tasks, toTaskId } from "./tasks.ts";
 
 export interface AssignedMember {
@@ -20,6 +23,8 @@ export interface AssignedSubtopology {
   readonly subtopologyId: string;
   readonly taskCount: number;
   readonly isStateful: boolean;
+  /** Of the topics that it reads. Only zones need them. */
+  readonly inputIds?: readonly string[];
 }
 
 interface Process {
@@ -30,12 +35,14 @@ interface Process {
 interface Thread {
   readonly member: AssignedMember;
   readonly process: Process;
+  readonly zone: Zone;
   readonly active: Set<TaskId>;
   readonly standby: Set<TaskId>;
 }
 
-interface Task {
+interface Task extends Item {
   readonly id: TaskId;
+  readonly subtopologyId: string;
   readonly partition: number;
   readonly isStateful: boolean;
   /** Threads that had it, or report its state. The most recent state comes first. */
@@ -46,6 +53,7 @@ export function assignSticky(
   members: readonly AssignedMember[],
   subtopologies: readonly AssignedSubtopology[],
   standbyReplicas: number,
+  zones?: Zones,
 ): Map<string, Tasks> {
   if (members.length === 0) return new Map();
   const processes = new Map<string, Process>();
@@ -53,23 +61,27 @@ export function assignSticky(
     .toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1))
     .map((member) => {
       const process = processes.getOrInsertComputed(member.processId, () => ({ threads: [], tasks: new Set() }));
-      const thread: Thread = { member, process, active: new Set(), standby: new Set() };
+      const thread: Thread = { member, process, zone: zones?.ofMember(member.memberId), active: new Set(), standby: new Set() };
       process.threads.push(thread);
       return thread;
     });
-  const tasks = listTasks(subtopologies, threads);
+  const tasks = listTasks(subtopologies, threads, zones);
   assignActive(tasks, threads);
+  if (zones !== undefined) moveIntoZones(tasks, threads);
   assignStandby(tasks, threads, Math.min(standbyReplicas, processes.size - 1));
   return new Map(threads.map(({ member, active, standby }) => [member.memberId, { active, standby }]));
 }
 
 /** Subtopology by subtopology, those with state first: dealt out in this order, each is spread over all members. */
-function listTasks(subtopologies: readonly AssignedSubtopology[], threads: readonly Thread[]): Task[] {
+function listTasks(subtopologies: readonly AssignedSubtopology[], threads: readonly Thread[], zones: Zones | undefined): Task[] {
   const tasks = new Map<TaskId, Task>();
-  for (const { subtopologyId, taskCount, isStateful } of subtopologies.toSorted((a, b) => Number(b.isStateful) - Number(a.isStateful))) {
+  for (const { subtopologyId, taskCount, isStateful, inputIds = [] } of subtopologies.toSorted(
+    (a, b) => Number(b.isStateful) - Number(a.isStateful),
+  )) {
     for (let partition = 0; partition < taskCount; partition++) {
       const id = toTaskId(subtopologyId, partition);
-      tasks.set(id, { id, partition, isStateful, warm: [] });
+      const inputZones = zones === undefined ? [] : inputIds.map((topicId) => zones.ofPartition(topicId, partition));
+      tasks.set(id, { id, subtopologyId, partition, isStateful, zones: inputZones, warm: [] });
     }
   }
   for (const thread of threads) {
@@ -97,16 +109,60 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
     placed.add(task);
   };
 
-  // A member with too many tasks keeps some of each subtopology. It gives up first what a member with too few has the state of.
+  // A member with too many tasks keeps some of each subtopology. It gives up first what a member with too few has the state of,
+  // and then the tasks of other zones.
   const needy = new Set(threads.filter(({ member }) => member.previous.active.size < share).map(({ process }) => process));
   const isWanted = ({ id, warm }: Task): number =>
     Number(warm.some(({ member, process }) => needy.has(process) && !member.previous.active.has(id)));
-  for (const task of tasks.toSorted((a, b) => isWanted(a) - isWanted(b) || a.partition - b.partition)) {
+  const foreign = new Set(tasks.filter(isInOtherZone));
+  const isForeign = (task: Task): number => Number(foreign.has(task));
+  for (const task of tasks.toSorted((a, b) => isWanted(a) - isWanted(b) || isForeign(a) - isForeign(b) || a.partition - b.partition)) {
     const [owner] = task.warm;
     if (owner?.member.previous.active.has(task.id) === true && hasRoom(owner)) give(task, owner);
   }
   for (const task of tasks) if (!placed.has(task)) give(task, findWarm(task, hasRoom));
   for (const task of tasks) if (!placed.has(task)) give(task, findLeastLoaded(threads, hasRoom));
+}
+
+/** Than the thread that had it. */
+function isInOtherZone(task: Task): boolean {
+  const [home, zone] = [findHome(task), task.warm[0]?.zone];
+  return home !== undefined && zone !== undefined && home !== zone;
+}
+
+/** Within each subtopology, so that each stays spread over the members. */
+function moveIntoZones(all: readonly Task[], threads: readonly Thread[]): void {
+  const share = Math.floor(all.length / threads.length);
+  const byId = new Map(all.map((task) => [task.id, task]));
+  const sortOut = (ids: Iterable<TaskId>) =>
+    Map.groupBy(
+      Iterator.from(ids).flatMap((id) => (byId.has(id) ? [byId.get(id)!] : [])),
+      (task) => task.subtopologyId,
+    );
+  const seats = threads.map((thread) => ({ thread, now: sortOut(thread.active), before: sortOut(thread.member.previous.active) }));
+  for (const [subtopologyId, { length }] of Map.groupBy(all, (task) => task.subtopologyId)) {
+    const most = Math.ceil(length / threads.length);
+    const holders = seats.map(({ thread, now, before }) => {
+      const held = now.get(subtopologyId) ?? [];
+      const items = held.filter(({ isStateful, warm }) => !isStateful || !warm.some(({ process }) => process === thread.process));
+      const hasExtra = thread.active.size > share && items.length > 0;
+      const takesExtra = hasExtra || (thread.active.size === share && held.length < most);
+      return {
+        thread,
+        zone: thread.zone,
+        items,
+        before: before.get(subtopologyId) ?? [],
+        least: items.length - Number(hasExtra),
+        takesExtra,
+      };
+    });
+    const placed = placeInZones(holders);
+    if (placed === undefined) continue;
+    for (const { thread, items } of holders)
+      for (const { id } of items) for (const set of [thread.active, thread.process.tasks]) set.delete(id);
+    for (const [index, { thread }] of holders.entries())
+      for (const { id } of placed[index]!) for (const set of [thread.active, thread.process.tasks]) set.add(id);
+  }
 }
 
 function assignStandby(all: readonly Task[], threads: readonly Thread[], replicas: number): void {

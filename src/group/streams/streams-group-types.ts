@@ -1,4 +1,5 @@
 /** Words of streams groups (KIP-1071). */
+import type { ClientZone } from "../group-types.ts";
 import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 import type { HeldTasks, TaskId, TaskList, Tasks } from "./tasks.ts";
 import type { TopicInfo, Topology } from "./topology.ts";
@@ -86,7 +87,7 @@ export interface TaskOffset {
 }
 
 /** Undefined: the same as in the member's last heartbeat. */
-export interface StreamsHeartbeat {
+export interface StreamsHeartbeat extends ClientZone {
   readonly groupId: string;
   readonly memberId: string;
   readonly memberEpoch: number;

@@ -6,6 +6,7 @@
  */
 import { findFull, isTargetDue, memberTombstones, takePlace } from "../members/member-plans.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type Plan, type Refusal, refuse } from "../members/member-types.ts";
+import type { FindOwnerZone, Zones } from "../zones/group-zones.ts";
 import { type ConfiguredTopology, configureTopology, type GetTopic } from "./configured-topology.ts";
 import { listEndpoints } from "./endpoints.ts";
 import { findMember, findSizeError, findTaskError, findTopology } from "./heartbeat-checks.ts";
@@ -27,7 +28,7 @@ import {
 } from "./streams-group-types.ts";
 import { type Goal, reconcile, withoutNeighboursTasks } from "./streams-member.ts";
 import { fromTaskLists, isSameTasks, NO_TASKS, NONE_HELD, type Tasks, toTaskId } from "./tasks.ts";
-import type { Topology } from "./topology.ts";
+import { listInputs, type Subtopology, type Topology } from "./topology.ts";
 
 export interface StreamsContext {
   /** Wall clock. */
@@ -40,6 +41,7 @@ export interface StreamsContext {
   /** Client tags that each member should have. */
   readonly rackTags: readonly string[];
   readonly getTopic: GetTopic;
+  readonly findOwnerZone: FindOwnerZone;
 }
 
 export interface StreamsPlan extends Plan<StreamsWords, StreamsAnswer> {
@@ -150,8 +152,10 @@ function planGoal(beat: Beat, groupEpoch: number): Goal {
   if (!isTargetDue(group, context)) return delay("assignment interval");
   const { memberId } = request;
   const self = { memberId, processId: subscription.processId, previous: present.target, offsets: taskOffsets.offsets };
-  const members = [...listOthers(beat).map((member) => toAssigned(group, member)), self];
-  const targets = planTargets(members, beat.configured, groupEpoch, context, beat.changes);
+  const others = listOthers(beat);
+  const members = [...others.map((member) => toAssigned(group, member)), self];
+  const zones = group.zones.find([...others, { memberId, subscription }], context.findOwnerZone, request);
+  const targets = planTargets(members, assignTasks(members, beat.configured, zones, context), groupEpoch, context, beat.changes);
   return { epoch: groupEpoch, target: targets.get(memberId) ?? NO_TASKS };
 }
 
@@ -165,15 +169,38 @@ function toAssigned(group: StreamsGroup, { memberId, subscription }: StreamsMemb
 }
 
 /** A topology that is not ready has no subtopologies, so all targets become empty. */
-function planTargets(
+function assignTasks(
   members: readonly AssignedMember[],
   { subtopologies }: ConfiguredTopology,
+  zones: Zones | undefined,
+  context: StreamsContext,
+): ReadonlyMap<string, Tasks> {
+  const parts = subtopologies.map((part) => ({
+    ...part,
+    isStateful: part.stateChangelogTopics.length > 0,
+    inputIds: listInputIds(part, context.getTopic),
+  }));
+  return assignSticky(members, parts, context.standbyReplicas, zones);
+}
+
+export function listInputIds(part: Subtopology, getTopic: GetTopic): string[] {
+  return listInputs(part).flatMap((name) => getTopic(name)?.topicId ?? []);
+}
+
+/** The targets that the members would get now. */
+export function proposeTargets(group: StreamsGroup, zones: Zones, context: StreamsContext): ReadonlyMap<string, Tasks> {
+  const configured = group.getConfigured(context.getTopic);
+  const members = Array.from(group.members(), (member) => toAssigned(group, member));
+  return configured === undefined ? new Map() : assignTasks(members, configured, zones, context);
+}
+
+function planTargets(
+  members: readonly AssignedMember[],
+  targets: ReadonlyMap<string, Tasks>,
   epoch: number,
   context: StreamsContext,
   changes: StreamsChange[],
 ): ReadonlyMap<string, Tasks> {
-  const parts = subtopologies.map((part) => ({ ...part, isStateful: part.stateChangelogTopics.length > 0 }));
-  const targets = assignSticky(members, parts, context.standbyReplicas);
   for (const { memberId, previous } of members) {
     const value = targets.get(memberId) ?? NO_TASKS;
     if (!isSameTasks(value, previous)) changes.push({ kind: "target", memberId, value });
@@ -220,7 +247,8 @@ export function planDelayedTargets(group: StreamsGroup, context: StreamsContext)
   if (group.topology === undefined || configured === undefined || group.targetEpoch >= group.epoch) return changes;
   if (!Bun.deepEquals(describeEpoch(group, group.topology, configured, context), group.epochRecord)) return changes;
   const members = Array.from(group.members(), (member) => toAssigned(group, member));
-  planTargets(members, configured, group.epoch, context, changes);
+  const zones = group.zones.find(group.members(), context.findOwnerZone);
+  planTargets(members, assignTasks(members, configured, zones, context), group.epoch, context, changes);
   return changes;
 }
 

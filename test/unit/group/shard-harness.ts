@@ -21,6 +21,7 @@ export const NO_COUNTS: GroupCounts = {
   countGroups: () => 0,
   countMembers: () => 0,
   countOffsets: () => 0,
+  countCrossing: () => 0,
   countPending: () => 0,
   countLoading: () => 0,
   readLags: () => [],

@@ -66,7 +66,7 @@ test("the exposed lags have a limit, vanish with their group, and escape what cl
   const metrics = new PrometheusMetrics();
   let lags: readonly GroupLag[] = [{ groupId: 'a"\n', topic: "t", partition: 3, lag: 5 }];
   const count = (): number => 0;
-  const unused = { countGroups: count, countMembers: count, countLoading: count, countPending: count };
+  const unused = { countGroups: count, countMembers: count, countLoading: count, countPending: count, countCrossing: count };
   const counts = { ...unused, countOffsets: () => lags.length, readLags: () => lags };
   declareGroupMetrics(metrics, counts);
   expect(await metrics.render()).toContain('kafka_consumergroup_lag{consumergroup="a\\"\\n",topic="t",partition="3"} 5\n');

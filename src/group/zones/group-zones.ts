@@ -1,0 +1,130 @@
+/**
+ * What a coordinator knows of the zones of one group's members, and when a new target for zones alone is worth a rebalance.
+ *
+ * Nothing here has a record. The zone of a member's connection is learned from its heartbeats, so a new coordinator ignores zones until it has
+ * heard from every member.
+ */
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import type { Zone } from "./zone-placement.ts";
+
+/** A target is at least this old before zones alone replace it. */
+export const ZONE_REBALANCE_INTERVAL_MS = 300_000;
+/** A review reads the owner of every assigned partition. */
+export const ZONE_REVIEW_INTERVAL_MS = 30_000;
+
+export type FindOwnerZone = (topicId: string, partition: number) => Zone;
+
+/** What an assignor is given. */
+export interface Zones {
+  ofMember(memberId: string): Zone;
+  readonly ofPartition: FindOwnerZone;
+}
+
+export interface ZonedMember {
+  readonly memberId: string;
+  readonly subscription: { readonly rackId: string | undefined };
+}
+
+/** The member whose request is being planned, and the zone of its connection. */
+export interface Speaker {
+  readonly memberId: string;
+  readonly zone?: Zone;
+}
+
+/** The partitions that each member reads, by member id. */
+export type Readings = Iterable<readonly [memberId: string, partitions: Iterable<readonly [topicId: string, partition: number]>]>;
+
+export interface ReviewedGroup {
+  readonly members: readonly ZonedMember[];
+  readonly targetEpoch: number;
+  /** Older than ZONE_REBALANCE_INTERVAL_MS. */
+  readonly isTargetOld: boolean;
+  listTargets(): Readings;
+  /** Runs the assignor. */
+  propose(zones: Zones): Readings;
+}
+
+/** Numbers of assigned partitions whose owner is in the member's zone. */
+export interface ZoneGain {
+  readonly local: number;
+  readonly possible: number;
+  readonly assigned: number;
+}
+
+/** An offline partition counts for the zone that had it last, so that an outage alone moves nothing. */
+export function readOwnerZones(image: Pick<ImageView, "brokers" | "getPartition">): FindOwnerZone {
+  let racks: ReadonlyMap<number, Zone> | undefined;
+  return (topicId, partition) => {
+    racks ??= new Map(image.brokers().map(({ nodeId, rack }) => [nodeId, rack || undefined]));
+    const view = image.getPartition(topicId, partition);
+    return view === undefined ? undefined : racks.get(view.offlineOwnerNodeId ?? view.ownerNodeId);
+  };
+}
+
+export class GroupZones {
+  /** At the last review: assigned partitions whose owner is in another zone than the member. */
+  crossing = 0;
+  /** The zone of the connection of each member that this coordinator has heard from. */
+  readonly #heard = new Map<string, Zone>();
+  #reviewedMs = Number.NEGATIVE_INFINITY;
+  /** Of the target and zones for which the assignor last found nothing better. */
+  #settledHash: number | bigint | undefined;
+
+  hear({ memberId, zone }: Speaker): void {
+    this.#heard.set(memberId, zone);
+  }
+
+  forget(memberId: string): void {
+    this.#heard.delete(memberId);
+    if (this.#heard.size === 0) this.crossing = 0;
+  }
+
+  /** A member's rack counts if its connection has no zone. Undefined: a member has not been heard from, or none has a zone. */
+  find(members: Iterable<ZonedMember>, ofPartition: FindOwnerZone, speaker?: Speaker): Zones | undefined {
+    const zones = new Map<string, string>();
+    for (const { memberId, subscription } of members) {
+      const isSpeaker = memberId === speaker?.memberId;
+      if (!isSpeaker && !this.#heard.has(memberId)) return undefined;
+      const zone = (isSpeaker ? speaker.zone : this.#heard.get(memberId)) ?? subscription.rackId;
+      if (zone !== undefined && zone !== "") zones.set(memberId, zone);
+    }
+    return zones.size === 0 ? undefined : { ofMember: (memberId) => zones.get(memberId), ofPartition };
+  }
+
+  /** `nowMs`: the wall clock, which may be set back. */
+  isReviewDue(nowMs: number): boolean {
+    return Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;
+  }
+
+  /** Undefined: the group keeps its target. */
+  review(group: ReviewedGroup, ofPartition: FindOwnerZone, nowMs: number): ZoneGain | undefined {
+    this.#reviewedMs = nowMs;
+    const zones = this.find(group.members, ofPartition);
+    const present = zones === undefined ? undefined : survey(group.listTargets(), zones);
+    this.crossing = present?.crossing ?? 0;
+    if (zones === undefined || present === undefined || present.local === present.assigned) return undefined;
+    if (!group.isTargetOld) return undefined;
+    const hash = Bun.hash(JSON.stringify([group.targetEpoch, present.layout]));
+    if (hash === this.#settledHash) return undefined;
+    const possible = survey(group.propose(zones), zones).local;
+    if (possible > present.local) return { local: present.local, possible, assigned: present.assigned };
+    this.#settledHash = hash;
+    return undefined;
+  }
+}
+
+/** `layout`: the zone of each member, followed by those of its partitions. */
+function survey(readings: Readings, zones: Zones) {
+  const found = { assigned: 0, local: 0, crossing: 0, layout: [] as Zone[] };
+  for (const [memberId, partitions] of readings) {
+    const own = zones.ofMember(memberId);
+    found.layout.push(own);
+    for (const [topicId, partition] of partitions) {
+      const zone = zones.ofPartition(topicId, partition);
+      found.layout.push(zone);
+      found.assigned += 1;
+      if (own !== undefined && zone !== undefined) found[zone === own ? "local" : "crossing"] += 1;
+    }
+  }
+  return found;
+}

@@ -1,0 +1,131 @@
+/**
+ * What zones change in the results of the assignors `uniform`, `range` and `simple`. Pure. Each function names the pools of partitions and
+ * members within which `zone-placement.ts` may exchange, so that its assignor's promises hold. Without a gain the result is not changed.
+ */
+import type { Assignment } from "../consumer/consumer-group-types.ts";
+import type { Zones } from "./group-zones.ts";
+import { type Item, placeInZones } from "./zone-placement.ts";
+
+export interface Subscriber {
+  readonly memberId: string;
+  readonly topicIds: ReadonlySet<string>;
+  /** The target before this one. */
+  readonly before: Assignment;
+}
+
+/** By member id. */
+type Assignments = Map<string, Assignment>;
+
+/** Members with the same subscription exchange any partitions. Other members exchange only partitions of one topic, one for one. */
+export function localizeUniform(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
+  if (zones === undefined) return assignments;
+  const pools = new Pools(assignments, zones);
+  const classes = groupBySubscription(members);
+  for (const alike of classes) pools.place(alike, undefined, "even");
+  if (classes.length === 1) return pools.result;
+  for (const [topicId, holders] of listSubscribers(members, ({ memberId }) => pools.result.get(memberId)?.keys() ?? []))
+    pools.place(holders, [topicId], "fixed");
+  return pools.result;
+}
+
+/** Topics with the same subscribers and as many partitions move as one, so equal partition numbers stay together. */
+export function localizeRange(
+  members: readonly Subscriber[],
+  assignments: Assignments,
+  counts: ReadonlyMap<string, number>,
+  zones: Zones | undefined,
+): Assignments {
+  if (zones === undefined) return assignments;
+  const pools = new Pools(assignments, zones);
+  const classes = groupBySubscription(members).map((alike, index) => ({ alike, index }));
+  const subscribers = listSubscribers(classes, ({ alike }) => alike[0]!.topicIds);
+  const bundles = Map.groupBy(subscribers, ([topicId, of]) => `${counts.get(topicId)}:${of.map(({ index }) => index)}`);
+  for (const bundle of bundles.values()) {
+    const holders = bundle[0]![1].flatMap(({ alike }) => alike);
+    pools.place(holders, bundle.map(([topicId]) => topicId).sort(), "even");
+  }
+  return pools.result;
+}
+
+/** As `simple` itself: all topics together if all members have the same, and otherwise each topic on its own. */
+export function localizeSimple(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
+  if (zones === undefined) return assignments;
+  const pools = new Pools(assignments, zones);
+  if (groupBySubscription(members).length === 1) pools.place(members, undefined, "even");
+  else for (const [topicId, holders] of listSubscribers(members, ({ topicIds }) => topicIds)) pools.place(holders, [topicId], "even");
+  return pools.result;
+}
+
+function groupBySubscription(members: readonly Subscriber[]): Subscriber[][] {
+  const keys = new Map<ReadonlySet<string>, string>();
+  return [...Map.groupBy(members, ({ topicIds }) => keys.getOrInsertComputed(topicIds, () => [...topicIds].sort().join())).values()];
+}
+
+function listSubscribers<T>(all: readonly T[], listTopics: (subscriber: T) => Iterable<string>): Map<string, T[]> {
+  const subscribers = new Map<string, T[]>();
+  for (const each of all) for (const topicId of listTopics(each)) subscribers.getOrInsertComputed(topicId, () => []).push(each);
+  return subscribers;
+}
+
+/** One partition number of one or more topics. */
+interface Partitions extends Item {
+  readonly topicIds: readonly string[];
+  readonly partition: number;
+}
+
+class Pools {
+  readonly result: Assignments;
+  readonly #zones: Zones;
+  /** The assignments in `result` that were made here, and may be changed in place. */
+  readonly #copies = new Map<string, Map<string, readonly number[]>>();
+
+  constructor(assignments: Assignments, zones: Zones) {
+    this.result = new Map(assignments);
+    this.#zones = zones;
+  }
+
+  /**
+   * `bundle`: topics of which each member has the same partition numbers. Undefined: all that the members have, each topic on its own.
+   * `even`: which members have one more than the others may change.
+   */
+  place(members: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
+    if (members.length < 2) return;
+    const known = new Map<string, Partitions[]>();
+    const list = (assignment: Assignment | undefined, creates: boolean): Partitions[] => {
+      const items: Partitions[] = [];
+      for (const topicId of bundle?.slice(0, 1) ?? assignment?.keys() ?? []) {
+        const ofTopic = known.getOrInsertComputed(topicId, () => []);
+        for (const partition of assignment?.get(topicId) ?? []) {
+          if (creates) ofTopic[partition] ??= this.#describe(bundle ?? [topicId], partition);
+          if (ofTopic[partition] !== undefined) items.push(ofTopic[partition]);
+        }
+      }
+      return items;
+    };
+    const held = members.map(({ memberId }) => list(this.result.get(memberId), true));
+    const fewest = held.reduce((least, { length }) => Math.min(least, length), Number.POSITIVE_INFINITY);
+    const placed = placeInZones(
+      members.map(({ memberId, before }, index) => {
+        const items = held[index]!;
+        const takesExtra = counts === "even" && items.length <= fewest + 1;
+        const least = takesExtra ? fewest : items.length;
+        return { zone: this.#zones.ofMember(memberId), items, before: list(before, false), least, takesExtra };
+      }),
+    );
+    for (const [index, items] of placed?.entries() ?? []) this.#replace(members[index]!.memberId, bundle, items);
+  }
+
+  #describe(topicIds: readonly string[], partition: number): Partitions {
+    return { topicIds, partition, zones: topicIds.map((topicId) => this.#zones.ofPartition(topicId, partition)) };
+  }
+
+  #replace(memberId: string, bundle: readonly string[] | undefined, items: readonly Partitions[]): void {
+    const assignment = this.#copies.getOrInsertComputed(memberId, () => new Map(this.result.get(memberId)));
+    this.result.set(memberId, assignment);
+    for (const topicId of bundle ?? [...assignment.keys()]) assignment.delete(topicId);
+    for (const ofTopic of Map.groupBy(items, ({ topicIds }) => topicIds[0]).values()) {
+      const partitions = ofTopic.map(({ partition }) => partition).sort((a, b) => a - b);
+      for (const topicId of ofTopic[0]!.topicIds) assignment.set(topicId, partitions);
+    }
+  }
+}
