@@ -40,6 +40,13 @@ export function listAwsSources(ask: AskMetadata, clock: Pick<Clock, "wallMs">): 
   ];
 }
 
+export async function readAwsZoneId(ask: AskMetadata): Promise<string> {
+  const answer = await withToken(ask)("/latest/meta-data/placement/availability-zone-id");
+  const zoneId = getText(answer);
+  if (!/^[a-z0-9-]{1,40}-az\d{1,3}$/.test(zoneId)) throw badAnswer(answer.path, "something that is not the id of a zone");
+  return zoneId;
+}
+
 function parseInstanceAction(answer: MetadataAnswer, nowMs: number): readonly Notice[] {
   const { action, time } = parseObject(answer);
   if (action !== "terminate" && action !== "stop" && action !== "hibernate") throw badAnswer(answer.path, "an unknown action");

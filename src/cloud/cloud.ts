@@ -28,4 +28,6 @@ export type NoticeSource = () => Promise<readonly Notice[]>;
 export interface Cloud {
   readonly name: CloudName;
   readonly sources: readonly NoticeSource[];
+  /** The id of this machine's zone, such as use1-az4. Rejects as a source does. Absent: this cloud has no such ids. */
+  readonly readZoneId?: () => Promise<string>;
 }

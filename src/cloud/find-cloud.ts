@@ -2,7 +2,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
 import type { ReadTextFile } from "../config/memory-limit.ts";
-import { listAwsSources } from "./aws-notices.ts";
+import { listAwsSources, readAwsZoneId } from "./aws-notices.ts";
 import { makeAzureSource } from "./azure-notices.ts";
 import type { Cloud, CloudName } from "./cloud.ts";
 import { makeGcpSource } from "./gcp-notices.ts";
@@ -31,6 +31,6 @@ export function tryFindCloud(config: Pick<Config, "get">, { readTextFile, connec
   )?.name;
   if (name === undefined) return undefined;
   const ask = connect(config.get("cloud.metadata.url"));
-  if (name === "aws") return { name, sources: listAwsSources(ask, clock) };
+  if (name === "aws") return { name, sources: listAwsSources(ask, clock), readZoneId: () => readAwsZoneId(ask) };
   return { name, sources: [name === "gcp" ? makeGcpSource(ask) : makeAzureSource(ask, clock)] };
 }

@@ -38,6 +38,8 @@ export class MetadataService implements AsyncDisposable {
   intercept: (request: Request, answer: () => Response) => Response | Promise<Response> = (_, answer) => answer();
   /** Its clock, for the Date header and the times of notices. */
   getNowMs = (): number => Date.now();
+  /** AWS only. */
+  zoneId = "use1-az4";
   readonly #endsAtMs = new Map<NoticeKind, number>();
   readonly #server: Bun.Server<undefined>;
   #tokenNumber = 1;
@@ -106,6 +108,8 @@ export class MetadataService implements AsyncDisposable {
     if (headers.get("x-aws-ec2-metadata-token") !== token) return refuse(401);
     const [spotMs, rebalanceMs] = [this.#endsAtMs.get("spot"), this.#endsAtMs.get("rebalance")];
     switch (pathname) {
+      case "/latest/meta-data/placement/availability-zone-id":
+        return new Response(this.zoneId);
       case "/latest/meta-data/spot/instance-action":
         return spotMs === undefined ? refuse(404) : Response.json({ action: "terminate", time: toSeconds(spotMs) });
       case "/latest/meta-data/events/recommendations/rebalance":

@@ -24,7 +24,7 @@ export function listOtherBuckets(config: Config): readonly string[] {
 
 /** Why `express:` has no bucket to use. */
 export function explainNoBucket({ rack }: Config): string {
-  return rack === undefined
+  return rack === undefined || rack === ""
     ? "broker.rack is not set, so any bucket of zone.buckets may be in this broker's zone, and would be lost with it"
     : `the only bucket of zone.buckets is in this broker's zone ${rack}, and would be lost with it`;
 }

@@ -33,7 +33,7 @@ export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage
   return [byDefault, ...ofTopics].some((mode) => mode.trim() !== "none");
 }
 
-/** Only `peer:` depends on zones. */
+/** For `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,
   image: { brokers(): Iterable<BrokerView> } | undefined,

@@ -25,13 +25,14 @@ import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doc
 import { checkCloud } from "./doctor-cloud.ts";
 import { asksForRelaying, checkAskedId, checkFormat, checkRack } from "./doctor-cluster.ts";
 import { checkConsole } from "./doctor-console.ts";
-import { checkBucketRules } from "./doctor-lifecycle.ts";
+import { checkBucketRules, checkZoneBucketRules } from "./doctor-lifecycle.ts";
 import { checkAdvertisedHosts, checkPeers, findRunningNodeId } from "./doctor-peers.ts";
 import { checkPorts } from "./doctor-ports.ts";
 import { type Check, failedBy, warning } from "./doctor-rows.ts";
-import { checkHolderDevice, checkSideBucket } from "./doctor-sides.ts";
+import { checkHolderDevice, checkSideBucket, checkZoneBuckets } from "./doctor-sides.ts";
 import { checkTlsListeners } from "./doctor-tls.ts";
 import { checkTokenKeys } from "./doctor-tokens.ts";
+import { checkZones } from "./doctor-zones.ts";
 
 const LONGEST_RUN_MS = 10 * 60_000;
 
@@ -63,6 +64,9 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   rows.push(...store.rows);
   if (store.clusterId !== undefined) rows.push(...(await checkSideBucket(config, world, store.clusterId)));
   rows.push(...(await checkBucketRules(config, (rules) => rules.open(clock), asksForRelaying(config, store.image))));
+  if (store.clusterId !== undefined) rows.push(...(await checkZoneBuckets(config, world, store.clusterId)));
+  rows.push(...(await checkZoneBucketRules(config, (rules) => rules.open(clock))));
+  rows.push(...(await checkZones(config, world)));
   rows.push(...others);
   rows.push(...(await checkCloud(config, world)));
   if (store.image !== undefined && isShared(config)) rows.push(...(await checkPeers(config, store.image, ownNodeIds, world)));

@@ -6,7 +6,7 @@
  * nothing.
  */
 import { messageOf } from "../../base/trouble.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config, ZoneBucket } from "../../config/config.ts";
 import { parseObjectStore } from "../../config/places.ts";
 import type { BucketRules, LifecycleRule, RuleReader } from "../../objectstore/kinds/store-kind.ts";
 import { type Check, failed, ok, warning } from "./doctor-rows.ts";
@@ -60,6 +60,15 @@ export async function checkBucketRules(
   const side = walRemote?.kind === "bucket" && walRemote.store !== "" ? parseObjectStore(walRemote.store, "wal") : undefined;
   const ofSide = await checkBucket(side?.rules, true, false, open);
   return [...ofCluster, ...ofSide.map((row) => ({ ...row, check: `WAL bucket ${row.check}` }))];
+}
+
+/** Any of them may hold the WAL of another broker, whatever `wal` is here. */
+export async function checkZoneBucketRules({ zoneBuckets }: Pick<Config, "zoneBuckets">, open: OpenRules): Promise<readonly Check[]> {
+  const check = async ({ zone, store }: ZoneBucket): Promise<Check[]> => {
+    const rows = await checkBucket(parseObjectStore(store, "zone.buckets").rules, true, true, open);
+    return rows.map((row) => ({ ...row, check: `zone bucket ${zone} ${row.check}` }));
+  };
+  return (await Promise.all(zoneBuckets.map(check))).flat();
 }
 
 async function checkBucket(bucket: BucketRules | undefined, holdsWal: boolean, holdsParcels: boolean, open: OpenRules): Promise<Check[]> {

@@ -1,4 +1,4 @@
-/** `weir doctor` and a WAL with a remote side: the side's bucket, and what `peer:` needs of the device. Probe objects are deleted. */
+/** `weir doctor` and a WAL with a remote side: the side's bucket, those of `zone.buckets`, and what `peer:` needs of the device. Probe objects are deleted. */
 import { rmSync } from "node:fs";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";
 import type { World } from "../../broker/world.ts";
@@ -21,8 +21,8 @@ import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 const STORE_DEADLINE = { deadlineMs: 5_000 } as const;
 const PUT_COUNT = 10;
 const PUT_BYTES = 64 * 1024;
-/** A side sends a PUT a second time after so long. */
-const SLOW_PUT_MS = 250;
+/** A bucket that takes longer is no better than a general purpose bucket. */
+const SLOW_ZONE_PUT_MS = 20;
 /** A smaller region is full after a few seconds without uploads. */
 const SMALL_REGION_BYTES = 256 * 1024 ** 2;
 const TRANSFER_BYTES = 1024 ** 2;
@@ -31,23 +31,68 @@ const MOST_TRANSFERS = 256;
 const LONGEST_TRANSFER_MS = 1_000;
 const TOLERATED_SHARE = 0.9;
 
-/** The bucket that acknowledgements wait for. For `peer:` that is the cluster's, on which a mirror falls back. */
+interface BucketRole {
+  /** The names of its rows begin with this. */
+  readonly name: string;
+  readonly setting: string;
+  readonly slowPutMs: number;
+  readonly slowRemedy: string;
+}
+
+const WAL_BUCKET: BucketRole = {
+  name: "WAL bucket",
+  setting: "wal",
+  /** A side sends a PUT a second time after so long. */
+  slowPutMs: 250,
+  slowRemedy: "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region",
+};
+
+type BucketWorld = Pick<World, "openSideStore" | "clock" | "random">;
+
+/** The bucket that acknowledgements wait for. For `peer:` and `express:` that is the cluster's, on which they fall back. */
 export async function checkSideBucket({ walRemote, objectStore }: Config, world: World, clusterId: string): Promise<readonly Check[]> {
   if (walRemote === undefined) return [];
+  const store = walRemote.kind === "bucket" ? walRemote.store : CLUSTER_STORE;
+  return checkBucket(WAL_BUCKET, store, findSideStore(store, objectStore), world, clusterId);
+}
+
+/** All of them, because a broker may take over a WAL or read a parcel in any. One after the other, so that no PUT waits for another. */
+export async function checkZoneBuckets(
+  { zoneBuckets, objectStore }: Pick<Config, "zoneBuckets" | "objectStore">,
+  world: BucketWorld,
+  clusterId: string,
+): Promise<readonly Check[]> {
+  const rows: Check[] = [];
+  for (const { zone, store } of zoneBuckets) {
+    const slowRemedy =
+      "acknowledgements and relayed records wait for such a PUT; use a directory bucket in this region, or a faster server";
+    const role = { name: `zone bucket ${zone}`, setting: "zone.buckets", slowPutMs: SLOW_ZONE_PUT_MS, slowRemedy };
+    rows.push(...(await checkBucket(role, store, findSideStore(store, objectStore), world, clusterId)));
+  }
+  return rows;
+}
+
+async function checkBucket(role: BucketRole, store: string, place: StorePlace, world: BucketWorld, clusterId: string): Promise<Check[]> {
+  // The troubles of every store name `object.store`.
+  const blame = (row: Check): Check => ({ ...row, remedy: row.remedy?.replaceAll("object.store", role.setting) ?? null });
   let bucket: ObjectStore | undefined;
   try {
-    const store = walRemote.kind === "bucket" ? walRemote.store : CLUSTER_STORE;
     bucket = await world.openSideStore(store);
-    return await probeSideBucket(new ScopedStore(bucket, clusterId), findSideStore(store, objectStore), world);
+    return (await probeBucket(role, new ScopedStore(bucket, clusterId), place, world)).map(blame);
   } catch (error) {
-    return [blameWal(failedBy("WAL bucket", error, "check wal, the credentials and the route to that bucket"))];
+    return [blame(failedBy(role.name, error, `check ${role.setting}, the credentials and the route to that bucket`))];
   } finally {
     await bucket?.close();
   }
 }
 
 /** Rejects if objects cannot be created, read or listed. */
-async function probeSideBucket(store: ObjectStore, place: StorePlace, { clock, random }: World): Promise<readonly Check[]> {
+async function probeBucket(
+  role: BucketRole,
+  store: ObjectStore,
+  place: StorePlace,
+  { clock, random }: BucketWorld,
+): Promise<readonly Check[]> {
   const folder = `probe/doctor-${Buffer.from(random.fillBytes(new Uint8Array(8))).toString("hex")}/`;
   const bytes = random.fillBytes(new Uint8Array(PUT_BYTES));
   const keys: string[] = [];
@@ -62,16 +107,22 @@ async function probeSideBucket(store: ObjectStore, place: StorePlace, { clock, r
     await store.get(`${folder}0`, undefined, STORE_DEADLINE);
     await countObjects(store, folder);
   } catch (error) {
-    if (keys.length > 0) await checkDeletion(store, place, folder, keys);
+    if (keys.length > 0) await checkDeletion(role, store, place, folder, keys);
     throw error;
   }
-  const conditional = await checkConditionalWrites("WAL bucket conditional writes", store, random);
-  const reached = ok("WAL bucket", `${store.description}: objects can be created, read and listed`);
-  return [reached, conditional, await checkDeletion(store, place, folder, keys), judgePutLatency(tookMs)].map(blameWal);
+  const conditional = await checkConditionalWrites(`${role.name} conditional writes`, store, random);
+  const reached = ok(role.name, `${store.description}: objects can be created, read and listed`);
+  return [reached, conditional, await checkDeletion(role, store, place, folder, keys), judgePutLatency(tookMs, role)];
 }
 
-async function checkDeletion(store: ObjectStore, { permissions }: StorePlace, folder: string, keys: readonly string[]): Promise<Check> {
-  const [check, remedy] = ["WAL bucket delete", `allow ${permissions.delete}; without it the bucket keeps every produced byte`];
+async function checkDeletion(
+  role: BucketRole,
+  store: ObjectStore,
+  { permissions }: StorePlace,
+  folder: string,
+  keys: readonly string[],
+): Promise<Check> {
+  const [check, remedy] = [`${role.name} delete`, `allow ${permissions.delete}; without it the bucket keeps every produced byte`];
   try {
     await deleteAll(store, keys, STORE_DEADLINE);
     const left = await countObjects(store, folder);
@@ -85,17 +136,12 @@ async function countObjects(store: ObjectStore, folder: string): Promise<number>
   return (await Array.fromAsync(listWholeFolder(store, folder))).flat().length;
 }
 
-export function judgePutLatency(tookMs: readonly number[]): Check {
+export function judgePutLatency(tookMs: readonly number[], { name, slowPutMs, slowRemedy } = WAL_BUCKET): Check {
   const sorted = tookMs.toSorted((left, right) => left - right).map(Math.round);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
   const detail = `PUTs of ${PUT_BYTES / 1024} KiB: median ${median} ms, slowest ${sorted.at(-1)} ms of ${sorted.length}`;
-  if (median <= SLOW_PUT_MS) return ok("WAL bucket latency", detail);
-  return warning("WAL bucket latency", detail, "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region");
-}
-
-/** The troubles of every store name `object.store`. */
-function blameWal(row: Check): Check {
-  return { ...row, remedy: row.remedy?.replaceAll("object.store", "wal") ?? null };
+  if (median <= slowPutMs) return ok(`${name} latency`, detail);
+  return warning(`${name} latency`, detail, slowRemedy);
 }
 
 /** With `peer:`, the device also holds copies of other WALs. No rows for a device that `checkDevice` reports as missing. */

@@ -33,6 +33,6 @@ export function parseZoneBuckets(text: string, source: string, clusterBucket: st
  * bucket stops the brokers of one zone only. Without a rack there is none, because any of them may be in the broker's own zone.
  */
 export function listSideBuckets(buckets: readonly ZoneBucket[], rack: string | undefined): readonly ZoneBucket[] {
-  if (rack === undefined) return [];
+  if (rack === undefined || rack === "") return [];
   return [...buckets.filter(({ zone }) => zone > rack), ...buckets.filter(({ zone }) => zone < rack)];
 }

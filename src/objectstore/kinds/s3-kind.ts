@@ -7,6 +7,8 @@ import type { StoreKind, StorePlace } from "./store-kind.ts";
 /** With the 192 requests of the first store, a process stays below the runtime's limit of 256. */
 const SIDE_OPTIONS = { maxConcurrentRequests: 56, getsQuickly: true, isDirect: true };
 
+const SESSION_PERMISSION = "s3express:CreateSession";
+
 export const S3_KIND: StoreKind = {
   scheme: "s3://",
   form: "s3://BUCKET/PREFIX?region=R&endpoint=URL&pathStyle=true",
@@ -23,8 +25,11 @@ function toPlace(named: S3Bucket): StorePlace {
     name: prefix === "" ? store : `${store}/${prefix}`,
     logDir: `${store}/${prefix}`,
     keptIn: isDirectory ? "zone" : "region",
+    zoneId: /--([a-z0-9]+(?:-[a-z0-9]+)*-az\d+)--xa?-s3$/.exec(bucket)?.[1],
     prices: S3_PRICES,
-    permissions: { put: "s3:PutObject", get: "s3:GetObject", list: "s3:ListBucket", delete: "s3:DeleteObject" },
+    permissions: isDirectory
+      ? { put: SESSION_PERMISSION, get: SESSION_PERMISSION, list: SESSION_PERMISSION, delete: SESSION_PERMISSION }
+      : { put: "s3:PutObject", get: "s3:GetObject", list: "s3:ListBucket", delete: "s3:DeleteObject" },
     unfitForCluster: isDirectory
       ? storeTrouble("store-unordered-listing", { store, operation: "create cluster", key: "", detail })
       : undefined,

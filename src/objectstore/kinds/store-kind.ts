@@ -27,6 +27,8 @@ export interface StorePlace {
   readonly logDir: string;
   /** The objects are lost with it. A store in a zone or a region is a server. */
   readonly keptIn: "memory" | "directory" | "zone" | "region";
+  /** The vendor's id of that zone, if the bucket's name has it. Unlike a zone's name, it is the same in every account. */
+  readonly zoneId?: string | undefined;
   /** They apply unless the `cost.` settings say otherwise. */
   readonly prices: StorePrices;
   /** The vendor's names of the permissions, for remedies. */

@@ -1,6 +1,8 @@
 /** `weir doctor` and `weir cluster brokers` with a remote side. The side's bucket is a stand-in. */
 import { expect } from "bun:test";
+import { FakeDirectoryBucket } from "../../../support/fake-directory-bucket.ts";
 import { FakeS3, refusal, type SeenRequest } from "../../../support/fake-s3.ts";
+import { MetadataService } from "../../../support/metadata-service.ts";
 import { getFreePorts } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
@@ -54,4 +56,20 @@ take("a running broker with wal=s3: is shown and recognized without node.id, and
   }
   const dead = { "peer port of broker 7": "warning", "listener of broker 7": "warning" };
   expect(await examine(folder, { wal: "s3:" })).toMatchObject({ exitCode: 0, verdicts: dead });
+});
+
+take("each zone bucket is tried, and one that is listed under another zone than its own fails the check", async () => {
+  using folder = new TemporaryFolder("doctor-zones");
+  await using stub = new FakeS3();
+  const directory = new FakeDirectoryBucket(stub);
+  await using metadata = new MetadataService();
+  const urlIn = (zoneId: string): string => `s3://fast--${zoneId}--x-s3/weir?region=us-east-1&endpoint=${stub.endpoint}&pathStyle=true`;
+  const settings = { wal: "express:", cloud: "aws", "cloud.metadata.url": metadata.url };
+  const examineAs = (rack: string) =>
+    examine(folder, { ...settings, "broker.rack": rack, "zone.buckets": `a=${urlIn("use1-az4")},b=${urlIn("use1-az6")}` });
+  const verdicts = { "zone bucket a": "ok", "zone bucket b conditional writes": "ok", "zone ids": "ok", "loss of a zone": "ok" };
+  expect(await examineAs("a")).toMatchObject({ exitCode: 0, verdicts });
+  expect(stub.objects.size).toBe(0);
+  expect(directory.sessionCount).toBeGreaterThan(0);
+  expect(await examineAs("b")).toMatchObject({ exitCode: 1, verdicts: { "zone ids": "failed", "loss of a zone": "failed" } });
 });
