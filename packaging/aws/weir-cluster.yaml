@@ -1,4 +1,5 @@
-# A Weir cluster on spot instances in three zones of an existing VPC, with wal=s3:. Not run on the real service: see docs/aws.md.
+# A Weir cluster on spot instances in three zones of an existing VPC. With the zone ids, the WAL is on EBS and in S3 Express One Zone.
+# Without them it is wal=s3:. Not run on the real service: see docs/aws.md.
 AWSTemplateFormatVersion: "2010-09-09"
 Description: A Weir cluster on spot instances in three zones
 
@@ -17,6 +18,36 @@ Parameters:
     Description: The subnets' route tables, separated by commas, for the gateway endpoint of S3. Empty if they already have one.
     AllowedPattern: "(rtb-[0-9a-f]+(,rtb-[0-9a-f]+)*)?"
     ConstraintDescription: must be ids of route tables, separated by commas, or empty
+  ZoneIdA:
+    Type: String
+    Default: ""
+    Description: The id of SubnetA's zone, such as use1-az4. It gets a directory bucket, and each broker a volume. Empty for wal=s3:.
+    AllowedPattern: "([a-z]+[0-9]+-az[0-9]+)?"
+    ConstraintDescription: must be the id of a zone, such as use1-az4, and not its name
+  ZoneIdB:
+    Type: String
+    Default: ""
+    Description: The id of SubnetB's zone.
+    AllowedPattern: "([a-z]+[0-9]+-az[0-9]+)?"
+    ConstraintDescription: must be the id of a zone, such as use1-az4, and not its name
+  ZoneIdC:
+    Type: String
+    Default: ""
+    Description: The id of SubnetC's zone. Empty if that zone has no S3 Express One Zone.
+    AllowedPattern: "([a-z]+[0-9]+-az[0-9]+)?"
+    ConstraintDescription: must be the id of a zone, such as use1-az4, and not its name
+  ExpressRouteTableIds:
+    Type: String
+    Default: ""
+    Description: The route tables for the gateway endpoint of S3 Express One Zone. Empty for those of RouteTableIds, or none if they already have one.
+    AllowedPattern: "(none|rtb-[0-9a-f]+(,rtb-[0-9a-f]+)*)?"
+    ConstraintDescription: must be ids of route tables, separated by commas, or none, or empty
+  VolumeThroughput:
+    Type: Number
+    Default: 125
+    MinValue: 125
+    MaxValue: 750
+    Description: MiB/s of the volume that each broker gets with the zone ids. It limits what producers can send to a broker.
   ClientCidr:
     Type: String
     Description: The addresses that may use Kafka's port and read the metrics.
@@ -82,8 +113,37 @@ Parameters:
     AllowedPattern: "([a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3}(,[a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3})*)?"
     ConstraintDescription: must be ZONE=NETWORK, separated by commas, or empty
 
+Rules:
+  ZoneBuckets:
+    RuleCondition:
+      Fn::Or:
+        - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }]
+        - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }]
+        - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdC }, ""] }]
+    Assertions:
+      - AssertDescription: ZoneIdA and ZoneIdB are both needed, because a broker writes to the bucket of another zone.
+        Assert:
+          Fn::And:
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }]
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }]
+      - AssertDescription: The zone ids must differ.
+        Assert:
+          Fn::And:
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, { Ref: ZoneIdB }] }]
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, { Ref: ZoneIdC }] }]
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, { Ref: ZoneIdC }] }]
+      - AssertDescription: The gateway endpoint of S3 does not cover S3 Express One Zone. Set ExpressRouteTableIds, or a NAT gateway bills each GB.
+        Assert:
+          Fn::Or:
+            - Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }]
+            - Fn::Not: [{ Fn::Equals: [{ Ref: ExpressRouteTableIds }, ""] }]
+
 Conditions:
   NeedsEndpoint: { Fn::Not: [{ Fn::Equals: [{ Ref: RouteTableIds }, ""] }] }
+  HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
+  HasThirdBucket: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdC }, ""] }] }] }
+  NeedsExpressEndpoint: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ExpressRouteTableIds }, none] }] }] }
+  SharesRouteTables: { Fn::Equals: [{ Ref: ExpressRouteTableIds }, ""] }
 
 Resources:
   # The bucket is the cluster, so it outlives the stack. It is kept after a failed creation too: a broker may have written to it, and
@@ -119,6 +179,48 @@ Resources:
       ServiceName: { Fn::Sub: "com.amazonaws.${AWS::Region}.s3" }
       RouteTableIds: { Fn::Split: [",", { Ref: RouteTableIds }] }
 
+  # These hold acknowledged records that are not uploaded yet, so they outlive the stack too. They must have no lifecycle rule that
+  # expires objects. It would delete the fence objects that keep a replaced broker from acknowledging.
+  ZoneBucketA:
+    Type: AWS::S3Express::DirectoryBucket
+    Condition: HasZoneBuckets
+    DeletionPolicy: Retain
+    UpdateReplacePolicy: Retain
+    Properties:
+      BucketName: { Fn::Sub: ["weir-${Id}--${ZoneIdA}--x-s3", { Id: { Fn::Select: [2, { Fn::Split: [/, { Ref: "AWS::StackId" }] }] } }] }
+      DataRedundancy: SingleAvailabilityZone
+      LocationName: { Ref: ZoneIdA }
+
+  ZoneBucketB:
+    Type: AWS::S3Express::DirectoryBucket
+    Condition: HasZoneBuckets
+    DeletionPolicy: Retain
+    UpdateReplacePolicy: Retain
+    Properties:
+      BucketName: { Fn::Sub: ["weir-${Id}--${ZoneIdB}--x-s3", { Id: { Fn::Select: [2, { Fn::Split: [/, { Ref: "AWS::StackId" }] }] } }] }
+      DataRedundancy: SingleAvailabilityZone
+      LocationName: { Ref: ZoneIdB }
+
+  ZoneBucketC:
+    Type: AWS::S3Express::DirectoryBucket
+    Condition: HasThirdBucket
+    DeletionPolicy: Retain
+    UpdateReplacePolicy: Retain
+    Properties:
+      BucketName: { Fn::Sub: ["weir-${Id}--${ZoneIdC}--x-s3", { Id: { Fn::Select: [2, { Fn::Split: [/, { Ref: "AWS::StackId" }] }] } }] }
+      DataRedundancy: SingleAvailabilityZone
+      LocationName: { Ref: ZoneIdC }
+
+  # The endpoint of S3 does not cover directory buckets.
+  ExpressEndpoint:
+    Type: AWS::EC2::VPCEndpoint
+    Condition: NeedsExpressEndpoint
+    Properties:
+      VpcId: { Ref: VpcId }
+      VpcEndpointType: Gateway
+      ServiceName: { Fn::Sub: "com.amazonaws.${AWS::Region}.s3express" }
+      RouteTableIds: { Fn::Split: [",", { Fn::If: [SharesRouteTables, { Ref: RouteTableIds }, { Ref: ExpressRouteTableIds }] }] }
+
   Role:
     Type: AWS::IAM::Role
     Properties:
@@ -139,6 +241,17 @@ Resources:
                 Effect: Allow
                 Action: s3:ListBucket
                 Resource: { Fn::GetAtt: [Bucket, Arn] }
+              # Every broker needs every bucket, because it may take over any WAL. Only `weir doctor` reads the lifecycle rules.
+              - Fn::If:
+                  - HasZoneBuckets
+                  - Sid: WeirZoneBuckets
+                    Effect: Allow
+                    Action: ["s3express:CreateSession", "s3express:GetLifecycleConfiguration"]
+                    Resource:
+                      - Fn::GetAtt: [ZoneBucketA, Arn]
+                      - Fn::GetAtt: [ZoneBucketB, Arn]
+                      - Fn::If: [HasThirdBucket, { Fn::GetAtt: [ZoneBucketC, Arn] }, { Ref: "AWS::NoValue" }]
+                  - Ref: AWS::NoValue
               - Sid: ReadPackage
                 Effect: Allow
                 Action: s3:GetObject
@@ -241,6 +354,7 @@ Resources:
     # DependsOn cannot have a condition.
     Metadata:
       WaitsFor: { Fn::If: [NeedsEndpoint, { Ref: GatewayEndpoint }, nothing] }
+      AlsoWaitsFor: { Fn::If: [NeedsExpressEndpoint, { Ref: ExpressEndpoint }, nothing] }
     Properties:
       LaunchTemplateData:
         ImageId: { Ref: ImageId }
@@ -249,95 +363,134 @@ Resources:
         MetadataOptions: { HttpEndpoint: enabled, HttpTokens: required, HttpPutResponseHopLimit: 1 }
         BlockDeviceMappings:
           - { DeviceName: /dev/xvda, Ebs: { VolumeType: gp3, Encrypted: true } }
+          # It ends with its instance. The other brokers take over from the bucket.
+          - Fn::If:
+              - HasZoneBuckets
+              - DeviceName: /dev/sdf
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
         TagSpecifications:
           - { ResourceType: instance, Tags: [{ Key: Name, Value: { Ref: "AWS::StackName" } }] }
         UserData:
           Fn::Base64:
-            Fn::Sub: |
-              #!/bin/bash
-              set -euo pipefail
-              export AWS_DEFAULT_REGION=${AWS::Region}
+            Fn::Sub:
+              - |
+                #!/bin/bash
+                set -euo pipefail
+                export AWS_DEFAULT_REGION=${AWS::Region}
 
-              # CloudFormation waits for this report during a creation or an update, and refuses it at other times.
-              report() {
-                local instance group
-                instance=$(cloud-init query v1.instance_id)
-                group=$(aws ec2 describe-tags --query 'Tags[0].Value' --output text \
-                  --filters "Name=resource-id,Values=$instance" Name=key,Values=aws:cloudformation:logical-id)
-                aws cloudformation signal-resource --stack-name ${AWS::StackName} --logical-resource-id "$group" --unique-id "$instance" --status "$1"
-              }
-              # The group replaces an instance that is off. The journal goes to the console, where it can still be read.
-              give_up() {
-                journalctl --unit weir --lines 20 --no-pager || true
-                report FAILURE || true
-                systemctl poweroff
-              }
-              trap give_up EXIT
+                # CloudFormation waits for this report during a creation or an update, and refuses it at other times.
+                report() {
+                  local instance group
+                  instance=$(cloud-init query v1.instance_id)
+                  group=$(aws ec2 describe-tags --query 'Tags[0].Value' --output text \
+                    --filters "Name=resource-id,Values=$instance" Name=key,Values=aws:cloudformation:logical-id)
+                  aws cloudformation signal-resource --stack-name ${AWS::StackName} --logical-resource-id "$group" --unique-id "$instance" --status "$1"
+                }
+                # The group replaces an instance that is off. The journal goes to the console, where it can still be read.
+                give_up() {
+                  journalctl --unit weir --lines 20 --no-pager || true
+                  report FAILURE || true
+                  systemctl poweroff
+                }
+                trap give_up EXIT
 
-              folder=$(mktemp -d)
-              cd "$folder"
-              aws s3 cp --only-show-errors s3://${PackageBucket}/${PackageKey} weir.tar.gz
-              echo '${PackageSha256}  weir.tar.gz' | sha256sum --check
-              tar -xzf weir.tar.gz --strip-components=1
-              id weir > /dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/weir --no-create-home --shell /usr/sbin/nologin weir
-              install -m 0755 weir /usr/bin/weir
-              install -m 0644 weir.service /etc/systemd/system/weir.service
-              install -d -o root -g weir -m 0750 /etc/weir
-              install -d -o weir -g weir -m 0700 /var/lib/weir
+                folder=$(mktemp -d)
+                cd "$folder"
+                aws s3 cp --only-show-errors s3://${PackageBucket}/${PackageKey} weir.tar.gz
+                echo '${PackageSha256}  weir.tar.gz' | sha256sum --check
+                tar -xzf weir.tar.gz --strip-components=1
+                id weir > /dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/weir --no-create-home --shell /usr/sbin/nologin weir
+                install -m 0755 weir /usr/bin/weir
+                install -m 0644 weir.service /etc/systemd/system/weir.service
+                install -d -o root -g weir -m 0750 /etc/weir
+                install -d -o weir -g weir -m 0700 /var/lib/weir
 
-              zone=$(cloud-init query v1.availability_zone)
-              cat > settings <<END
-              object.store=s3://${Bucket}/weir?region=${AWS::Region}
-              wal=s3:
-              listeners=PLAINTEXT://:9092
-              peer.listener=:9192
-              http.listener=0.0.0.0:8080
-              broker.rack=$zone
-              zone.relay=${ZoneRelay}
-              zone.subnets=${ZoneSubnets}
-              cloud=aws
-              END
-              if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - >> settings; fi
-              install -o root -g weir -m 0640 settings /etc/weir/weir.properties
-              cd /
-              rm -r "$folder"
+                wal=s3:
+                device='${WalDevice}'
+                if [ -n "$device" ]; then
+                  # Amazon Linux links the name in the launch template to the NVMe device.
+                  until [ -b "$device" ]; do
+                    if [ $SECONDS -gt 300 ]; then echo "$device has not appeared" >&2; exit 1; fi
+                    sleep 1
+                  done
+                  # A new encrypted volume reads as unknown data. A WAL or a file system is never overwritten.
+                  weir wal format --if-blank --force "$device"
+                  install -d /etc/udev/rules.d
+                  cat > /etc/udev/rules.d/99-weir.rules <<END
+                SUBSYSTEM=="block", SYMLINK=="$(basename "$device")", OWNER="weir", GROUP="weir", MODE="0600"
+                END
+                  udevadm control --reload
+                  udevadm trigger --settle "$device"
+                  wal=mirror:block:$device,express:
+                fi
 
-              # The figure is absent while reports of brokers are missing. Nothing is published then, so the groups keep their size.
-              cat > /usr/bin/weir-publish-use <<'END'
-              #!/bin/bash
-              set -euo pipefail
-              use=$(curl --silent --show-error --fail --max-time 10 127.0.0.1:8080/metrics | sed -n 's/^weir_cluster_use //p')
-              [ -z "$use" ] || aws cloudwatch put-metric-data --region ${AWS::Region} --namespace Weir --metric-name weir_cluster_use \
-                --dimensions Cluster=${AWS::StackName} --value "$use"
-              END
-              chmod 0755 /usr/bin/weir-publish-use
-              cat > /etc/systemd/system/weir-publish-use.service <<END
-              [Unit]
-              Description=Publish weir_cluster_use to CloudWatch
-              [Service]
-              Type=oneshot
-              User=weir
-              Nice=10
-              TimeoutStartSec=50
-              ExecStart=/usr/bin/weir-publish-use
-              END
-              cat > /etc/systemd/system/weir-publish-use.timer <<END
-              [Timer]
-              OnCalendar=minutely
-              AccuracySec=1s
-              [Install]
-              WantedBy=timers.target
-              END
+                zone=$(cloud-init query v1.availability_zone)
+                cat > settings <<END
+                object.store=s3://${Bucket}/weir?region=${AWS::Region}
+                wal=$wal
+                listeners=PLAINTEXT://:9092
+                peer.listener=:9192
+                http.listener=0.0.0.0:8080
+                broker.rack=$zone
+                zone.relay=${ZoneRelay}
+                zone.subnets=${ZoneSubnets}
+                cloud=aws
+                END
+                if [ -n "$device" ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
+                if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - >> settings; fi
+                install -o root -g weir -m 0640 settings /etc/weir/weir.properties
+                cd /
+                rm -r "$folder"
 
-              systemctl daemon-reload
-              systemctl enable --now weir
-              systemctl enable --now weir-publish-use.timer
-              until curl --silent --fail --max-time 5 --output /dev/null 127.0.0.1:8080/readyz; do
-                if systemctl is-failed --quiet weir || [ $SECONDS -gt 600 ]; then exit 1; fi
-                sleep 1
-              done
-              trap - EXIT
-              report SUCCESS || true
+                # The figure is absent while reports of brokers are missing. Nothing is published then, so the groups keep their size.
+                cat > /usr/bin/weir-publish-use <<'END'
+                #!/bin/bash
+                set -euo pipefail
+                use=$(curl --silent --show-error --fail --max-time 10 127.0.0.1:8080/metrics | sed -n 's/^weir_cluster_use //p')
+                [ -z "$use" ] || aws cloudwatch put-metric-data --region ${AWS::Region} --namespace Weir --metric-name weir_cluster_use \
+                  --dimensions Cluster=${AWS::StackName} --value "$use"
+                END
+                chmod 0755 /usr/bin/weir-publish-use
+                cat > /etc/systemd/system/weir-publish-use.service <<END
+                [Unit]
+                Description=Publish weir_cluster_use to CloudWatch
+                [Service]
+                Type=oneshot
+                User=weir
+                Nice=10
+                TimeoutStartSec=50
+                ExecStart=/usr/bin/weir-publish-use
+                END
+                cat > /etc/systemd/system/weir-publish-use.timer <<END
+                [Timer]
+                OnCalendar=minutely
+                AccuracySec=1s
+                [Install]
+                WantedBy=timers.target
+                END
+
+                systemctl daemon-reload
+                systemctl enable --now weir
+                systemctl enable --now weir-publish-use.timer
+                until curl --silent --fail --max-time 5 --output /dev/null 127.0.0.1:8080/readyz; do
+                  if systemctl is-failed --quiet weir || [ $SECONDS -gt 600 ]; then exit 1; fi
+                  sleep 1
+                done
+                trap - EXIT
+                report SUCCESS || true
+              - WalDevice: { Fn::If: [HasZoneBuckets, /dev/sdf, ""] }
+                # AWS says which name each bucket's zone has in this account. So no broker takes its own zone's bucket for another one.
+                ZoneBuckets:
+                  Fn::If:
+                    - HasZoneBuckets
+                    - Fn::Sub: "${ZoneBucketA.AvailabilityZoneName}=s3://${ZoneBucketA}/weir?region=${AWS::Region},${ZoneBucketB.AvailabilityZoneName}=s3://${ZoneBucketB}/weir?region=${AWS::Region}"
+                    - ""
+                ThirdBucket:
+                  Fn::If:
+                    - HasThirdBucket
+                    - Fn::Sub: ",${ZoneBucketC.AvailabilityZoneName}=s3://${ZoneBucketC}/weir?region=${AWS::Region}"
+                    - ""
 
   # The three groups differ only in their subnet. Each depends on the one before, so an update replaces one instance at a time.
   # Health is that of EC2, because /readyz fails on all brokers when S3 is unavailable.

@@ -112,12 +112,20 @@ groups:
           runbook: docs/alerts.md#takeovers
 
       - alert: WeirMirrorDegraded
-        expr: weir_wal_mirror_degraded > 0
+        expr: weir_wal_mirror_degraded > 0 unless weir_wal_side_fast == 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: the WAL is not on its configured remote side, so acknowledgements are slower"
           runbook: docs/alerts.md#mirror-degraded
+
+      - alert: WeirSideNotFast
+        expr: weir_wal_side_fast == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the WAL is not in a fast bucket of another zone, so acknowledgements are slower"
+          runbook: docs/alerts.md#side-not-fast
 
       - alert: WeirSideStalled
         expr: weir_wal_side_stall_seconds > 5

@@ -18,6 +18,9 @@ objectStore:
 # Each zone gets a workload on the nodes whose zoneLabel has this value. Without zones there is one workload.
 zones: []
 zoneLabel: topology.kubernetes.io/zone
+# A fast bucket for each of the zones, such as us-east-1a: s3://NAME--use1-az4--x-s3/weir?region=us-east-1.
+# wal.kind=express needs at least two. Relayed records go through them too.
+zoneBuckets: {}
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
 zoneRelay: none
 # Brokers in each zone. Not used with autoscaling.
@@ -25,10 +28,11 @@ replicas: 1
 
 wal:
   # s3: only the bucket. peer: a volume, mirrored to a broker in another zone. mirror-s3: a volume, mirrored to the bucket.
+  # express: a volume, mirrored to the bucket that zoneBuckets names for another zone. It is the recommended kind on AWS.
   kind: s3
   # For s3 and mirror-s3: s3://BUCKET/PREFIX of another bucket than objectStore.url.
   bucket: ""
-  # For peer and mirror-s3. The class must offer volumeMode: Block. Empty: the default class.
+  # For express, peer and mirror-s3. The class must offer volumeMode: Block. Empty: the default class.
   size: 16Gi
   storageClassName: ""
 

@@ -72,6 +72,12 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "a broker that cannot read": [first({ [mark("unreadable")]: 1 }), "WeirBrokerCannotRead a", "WeirTooFewBrokers"],
   "an unreachable broker that is just being tried again": [first({ [mark("unreachable")]: "1+0x147 0+0x2" }), "WeirBrokerUnreachable a"],
   "a broker whose clients may have stopped": [first({ [mark("unproven")]: 1 })],
+  "a side in the cluster's bucket instead of a fast one": [
+    first({ weir_wal_side_fast: 0, weir_wal_mirror_degraded: 1 }),
+    "WeirSideNotFast a",
+  ],
+  "a side that has left its fast bucket two minutes ago": [first({ weir_wal_side_fast: "1+0x147 0+0x2" })],
+  "a degraded mirror without express:": [first({ weir_wal_mirror_degraded: 1 }), "WeirMirrorDegraded a"],
   "uploads that stall": [first({ 'weir_work_stalled_seconds{work="uploads"}': 150 }), "WeirWorkStalled a"],
   "merging that falls behind": [first({ weir_merge_lag_seconds: `0+40x${MINUTES}` }), "WeirMergingBehind a"],
   "a long pass of merging": [first({ weir_merge_lag_seconds: "0+0x85 0+60x64" })],

@@ -17,8 +17,24 @@
 {{- if and (eq $values.wal.kind "peer") (eq (len $values.zones) 1) -}}
 {{- fail "wal.kind=peer keeps each copy in another zone, and zones has only one. Add a zone, or use wal.kind=mirror-s3." -}}
 {{- end -}}
-{{- if and (eq $values.wal.kind "peer") $values.wal.bucket -}}
-{{- fail "wal.bucket has no effect with wal.kind=peer. Remove it, or use wal.kind=mirror-s3." -}}
+{{- if and (has $values.wal.kind (list "peer" "express")) $values.wal.bucket -}}
+{{- fail (printf "wal.bucket has no effect with wal.kind=%s. Remove it, or use wal.kind=mirror-s3." $values.wal.kind) -}}
+{{- end -}}
+{{- if and (eq $values.wal.kind "express") (lt (len ($values.zoneBuckets | default dict)) 2) -}}
+{{- fail "wal.kind=express writes to the bucket of another zone, so zoneBuckets needs at least two zones." -}}
+{{- end -}}
+{{- $zonesByPlace := dict -}}
+{{- range $zone, $url := $values.zoneBuckets -}}
+{{- if not (has $zone $values.zones) -}}
+{{- fail (printf "zoneBuckets names the zone %s, which is not in zones." $zone) -}}
+{{- end -}}
+{{- /* The name of a directory bucket ends with the id of its zone. */ -}}
+{{- $name := regexFind "^s3://[^/?]+" $url -}}
+{{- $place := regexFind "[a-z0-9]+(-[a-z0-9]+)*-az[0-9]+--xa?-s3$" $name | splitList "--" | first | default $url -}}
+{{- if hasKey $zonesByPlace $place -}}
+{{- fail (printf "The zoneBuckets of %s and %s are both in %s. Each must be in its own zone." (get $zonesByPlace $place) $zone $place) -}}
+{{- end -}}
+{{- $_ := set $zonesByPlace $place $zone -}}
 {{- end -}}
 {{- if and (has $values.zoneRelay (list "reads" "all")) (lt (len $values.zones) 2) -}}
 {{- fail "zoneRelay needs at least two zones. List them in zones." -}}
@@ -58,6 +74,7 @@
   "object.store" "Use objectStore.url."
   "wal" "Use wal.kind."
   "broker.rack" "Use zones."
+  "zone.buckets" "Use zoneBuckets."
   "zone.relay" "Use zoneRelay."
   "drain.timeout.ms" "Use terminationGracePeriodSeconds."
   "listeners" $listeners

@@ -79,8 +79,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "weir.properties" -}}
 {{- $bucket := .Values.wal.bucket | default "s3:" -}}
 {{- $wals := dict "s3" $bucket "peer" "mirror:block:/dev/weir-wal,peer:" "mirror-s3" (printf "mirror:block:/dev/weir-wal,%s" $bucket) -}}
+{{- $_ := set $wals "express" "mirror:block:/dev/weir-wal,express:" -}}
 {{- $all := dict "object.store" .Values.objectStore.url "wal" (get $wals .Values.wal.kind) "peer.listener" ":9192" "http.listener" ":8080" -}}
-{{- $_ := set $all "drain.timeout.ms" (mul (sub .Values.terminationGracePeriodSeconds 15) 1000) -}}
+{{- $_ = set $all "drain.timeout.ms" (mul (sub .Values.terminationGracePeriodSeconds 15) 1000) -}}
 {{- /* A pod's address vanishes with its broker. Clients must have learned by then that it has left. */ -}}
 {{- $_ = set $all "drain.linger.ms" 10000 -}}
 {{- $_ = set $all "listeners" "INTERNAL://:9092" -}}
@@ -95,6 +96,13 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- if has .Values.zoneRelay (list "reads" "all") -}}
 {{- $_ = set $all "zone.relay" .Values.zoneRelay -}}
+{{- end -}}
+{{- with .Values.zoneBuckets -}}
+{{- $entries := list -}}
+{{- range $zone, $url := . -}}
+{{- $entries = append $entries (printf "%s=%s" $zone $url) -}}
+{{- end -}}
+{{- $_ = set $all "zone.buckets" (join "," $entries) -}}
 {{- end -}}
 {{- if include "weir.hasSasl" . -}}
 {{- $_ = set $all "sasl.enabled.mechanisms" "SCRAM-SHA-512" -}}

@@ -1,8 +1,9 @@
 /** Rules of the CloudFormation template that cfn-lint does not know. `test/long/aws-user-data.test.ts` runs its user data. */
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { template } from "../../../chaos/deployment/aws-template.ts";
+import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
+import { evaluate, renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import type { Manifest } from "../../../chaos/deployment/helm.ts";
 import { repositoryRoot } from "../../../support/tools.ts";
 
@@ -62,6 +63,9 @@ test("no parameter can put shell syntax into the user data, or open the cluster 
     PackageBucket: "packages",
     PackageKey: "a/weir-0.1.0.tar.gz",
     PackageSha256: "0".repeat(64),
+    ZoneIdA: "use1-az4",
+    ZoneIdB: "apne1-az1",
+    ZoneIdC: "use1-az6",
     SettingsKey: "a/b.properties",
     ZoneSubnets: "eu-central-1a=10.0.1.0/24,eu-central-1b=fd00:2::/64",
   };
@@ -70,4 +74,72 @@ test("no parameter can put shell syntax into the user data, or open the cluster 
     for (const character of " '\"$`;\n") expect(accepts(name, value[0] + character + value.slice(2))).toBe(false);
   }
   expect([accepts("ClientCidr", "10.0.0.0/16"), accepts("ClientCidr", "0.0.0.0/0")]).toEqual([true, false]);
+});
+
+describe("zone buckets", () => {
+  const BASE = {
+    ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", "AWS::StackId": `arn:stack/s/${"0".repeat(36)}`, VpcId: "vpc-1" },
+    ...{ RouteTableIds: "rtb-1,rtb-2", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
+  };
+  const IDS = { ZoneIdA: "use1-az4", ZoneIdB: "use1-az5", ZoneIdC: "use1-az6" };
+  const ZONE_NAMES: Record<string, string> = { "use1-az4": "us-east-1c", "use1-az5": "us-east-1f", "use1-az6": "us-east-1a" };
+
+  /** A reference to a bucket that the stack does not have throws. */
+  function deploy(parameters: Record<string, string>) {
+    const references: Record<string, string> = { ...BASE, ...parameters };
+    const of = (expression: Manifest) => evaluate(expression, references) as Manifest;
+    const create = (name: string) => (of({ Condition: Resources[name].Condition }) ? of(Resources[name].Properties) : undefined);
+    const { RuleCondition, Assertions } = template.Rules.ZoneBuckets;
+    const refusals = of(RuleCondition) ? Assertions.filter(({ Assert }: Manifest) => !of(Assert)) : [];
+    if (refusals.length > 0) throw new Error(refusals[0].AssertDescription);
+    const buckets = ["ZoneBucketA", "ZoneBucketB", "ZoneBucketC"].flatMap((name) => {
+      const { BucketName, LocationName } = create(name) ?? {};
+      if (BucketName === undefined) return [];
+      expect(BucketName).toMatch(new RegExp(`^[a-z0-9-]{1,46}--${LocationName}--x-s3$`));
+      const attributes = { [`${name}.Arn`]: BucketName, [`${name}.AvailabilityZoneName`]: ZONE_NAMES[LocationName] };
+      Object.assign(references, { [name]: BucketName }, attributes);
+      return [BucketName];
+    });
+    const { Statement } = Resources.Role.Properties.Policies[0].PolicyDocument;
+    const [rights] = of(Statement.filter((statement: Manifest) => "Fn::If" in statement)) as Manifest[];
+    const volumes = of(Resources.LaunchTemplate.Properties.LaunchTemplateData.BlockDeviceMappings);
+    return { buckets, rights, volumes, endpoint: create("ExpressEndpoint"), userData: renderUserData(references) };
+  }
+
+  test("a stack with only the required parameters has none, and no volume", () => {
+    const { userData, ...stack } = deploy({ RouteTableIds: "" });
+    expect(stack).toMatchObject({ buckets: [], rights: undefined, endpoint: undefined, volumes: [{ DeviceName: "/dev/xvda" }] });
+    expect(userData).toContain("\nwal=s3:\ndevice=''\n");
+  });
+
+  test.each([3, 2])("each of %d buckets is listed under the name that its zone has in the account, and may be used", (count) => {
+    const { buckets, rights, volumes, userData } = deploy(Object.fromEntries(Object.entries(IDS).slice(0, count)));
+    const listed = parseZoneBuckets(/'zone\.buckets=(.*?)'/.exec(userData)?.[1] ?? "", "user data", "s3://data/weir");
+    expect(listed).toHaveLength(count);
+    for (const { zone, store } of listed) expect(ZONE_NAMES[/--(.*)--x-s3\/weir\?region=us-east-1$/.exec(store)?.[1] ?? ""]).toBe(zone);
+    expect(rights).toMatchObject({ Action: expect.arrayContaining(["s3express:CreateSession"]), Resource: buckets });
+    expect(userData).toContain(`\ndevice='${volumes[1].DeviceName}'\n`);
+  });
+
+  test("they outlive the stack, and no rule expires their fence objects", () => {
+    for (const name of ["ZoneBucketA", "ZoneBucketB", "ZoneBucketC"]) {
+      expect(Resources[name]).toMatchObject({ DeletionPolicy: "Retain", UpdateReplacePolicy: "Retain" });
+      expect(Resources[name].Properties).not.toHaveProperty("LifecycleConfiguration");
+    }
+  });
+
+  test("they get a gateway endpoint of their own, also if the subnets have that of S3", () => {
+    const endpoint = { VpcEndpointType: "Gateway", ServiceName: "com.amazonaws.us-east-1.s3express" };
+    expect(deploy(IDS).endpoint).toMatchObject({ ...endpoint, RouteTableIds: ["rtb-1", "rtb-2"] });
+    const withS3 = { ...IDS, RouteTableIds: "" };
+    expect(() => deploy(withS3)).toThrow("does not cover S3 Express");
+    expect(deploy({ ...withS3, ExpressRouteTableIds: "rtb-3" }).endpoint).toMatchObject({ ...endpoint, RouteTableIds: ["rtb-3"] });
+    expect(deploy({ ...withS3, ExpressRouteTableIds: "none" }).endpoint).toBeUndefined();
+    expect(Resources.LaunchTemplate.Metadata.AlsoWaitsFor["Fn::If"][1]).toEqual({ Ref: "ExpressEndpoint" });
+  });
+
+  test("one zone id, or the same one twice, is refused", () => {
+    for (const [name, id] of Object.entries(IDS)) expect(() => deploy({ [name]: id })).toThrow("both needed");
+    expect(() => deploy({ ...IDS, ZoneIdC: IDS.ZoneIdA })).toThrow("must differ");
+  });
 });

@@ -10,6 +10,8 @@ import { repositoryRoot, testIf } from "../../../support/tools.ts";
 
 const helmTest = testIf(hasKubernetes, noKubernetes);
 const zones = ["a", "b"];
+const zoneBuckets = { a: "s3://fast--use1-az4--x-s3/weir?region=us-east-1", b: "s3://fast--use1-az6--x-s3/weir?region=us-east-1" };
+const express = { zones, zoneBuckets, wal: { kind: "express" } };
 const tls = { secretName: "certificate" };
 const external = { enabled: true, host: "{pod}.example.com" };
 const page = readFileSync(join(repositoryRoot, "docs", "kubernetes.md"), "utf8");
@@ -62,6 +64,17 @@ describe("workloads", () => {
     const manifests = await renderChart({ zones, zoneRelay: "reads" });
     for (const [index, zone] of zones.entries())
       expect(await readSettings(manifests, index)).toMatchObject({ "zone.relay": "reads", "broker.rack": zone });
+  });
+
+  helmTest("with express, every zone has a volume and the same buckets, also a zone without a bucket", async () => {
+    const manifests = await renderChart({ ...express, zones: [...zones, "c"] });
+    for (const [index, zone] of [...zones, "c"].entries()) {
+      expect(listWorkloads(manifests)[index]?.spec.volumeClaimTemplates).toMatchObject([{ spec: { volumeMode: "Block" } }]);
+      expect(await readSettings(manifests, index)).toMatchObject({
+        ...{ wal: "mirror:block:/dev/weir-wal,express:", "broker.rack": zone },
+        "zone.buckets": `a=${zoneBuckets.a},b=${zoneBuckets.b}`,
+      });
+    }
   });
 
   helmTest("only a pod with a block volume is in the group disk, unless the values name other groups", async () => {
@@ -204,6 +217,12 @@ describe("refusals", () => {
     ["more than 52 characters", { zones: ["z".repeat(48)] }],
     ["zones has only one", { zones: ["a"], wal: { kind: "peer" } }],
     ["wal.bucket has no effect", { wal: { kind: "peer", bucket: "s3://other" } }],
+    ["no effect with wal.kind=express", { ...express, wal: { kind: "express", bucket: "s3://other" } }],
+    ["zoneBuckets needs at least two zones", { ...express, zoneBuckets: { a: zoneBuckets.a } }],
+    ["the zone b, which is not in zones", { ...express, zones: ["a", "c"] }],
+    ["a and b are both in use1-az4", { ...express, zoneBuckets: { ...zoneBuckets, b: "s3://other--use1-az4--x-s3" } }],
+    ["/zoneBuckets/b", { ...express, zoneBuckets: { ...zoneBuckets, b: "s3://one,c=s3://two" } }],
+    ["Use zoneBuckets.", { settings: { "zone.buckets": "a=s3://fast" } }],
     ["tls.secretName is required", { external }],
     ["no listener would use it", { tls }],
     ["zoneRelay needs at least two zones", { zoneRelay: "all" }],
