@@ -5,11 +5,32 @@
  *   bun scripts/cost-model.ts --inputs        lists the inputs with their defaults
  */
 import { parseArgs } from "node:util";
-import { DEFAULT_INPUTS, getDollars, getKafkaUsage, getWeirUsage, INPUTS, type Inputs, type Usage, WAL_KINDS } from "./lib/monthly-cost.ts";
+import {
+  type Clients,
+  DEFAULT_INPUTS,
+  EXPRESS_MIRROR,
+  getDollars,
+  getExpressBreakEven,
+  getKafkaUsage,
+  getWeirUsage,
+  INPUTS,
+  type Inputs,
+  type Usage,
+  WAL_KINDS,
+} from "./lib/monthly-cost.ts";
 import { runMain, ScriptFailure } from "./lib/process.ts";
 
 const DEFAULT_RATES = "1,10,100,1000,10000";
-const RELAYED_KINDS = ["device alone", "`s3:`"] as const;
+const KINDS = { ...WAL_KINDS, "mirror with `express:`": EXPRESS_MIRROR };
+/** The kinds that are also shown with clients that stay in their zone. */
+const LOCAL_ROWS: readonly (readonly [keyof typeof KINDS, Clients])[] = [
+  ["device alone", "relayed"],
+  ["`s3:`", "relayed"],
+  ["mirror with `express:`", "relayed"],
+  ["mirror with `peer:`", "rack-aware"],
+  ["`s3:`", "rack-aware"],
+  ["mirror with `express:`", "rack-aware"],
+];
 /** The model divides by these. */
 const ABOVE_ZERO = new Set(["rates", "machine-cores", "machine-network"]);
 
@@ -22,10 +43,11 @@ function formatTable(header: readonly string[], rows: readonly (readonly string[
 
 function listRows(mbPerSecond: number, inputs: Inputs): string[][] {
   const systems: (readonly [string, Usage])[] = [
-    ...Object.entries(WAL_KINDS).map(([name, wal]) => [`Weir, ${name}`, getWeirUsage(wal, mbPerSecond, inputs)] as const),
-    ...RELAYED_KINDS.map((name) => [`Weir, ${name}, relayed`, getWeirUsage(WAL_KINDS[name], mbPerSecond, inputs, true)] as const),
+    ...Object.entries(KINDS).map(([name, wal]) => [`Weir, ${name}`, getWeirUsage(wal, mbPerSecond, inputs)] as const),
+    ...LOCAL_ROWS.map(([name, clients]) => [`Weir, ${name}, ${clients}`, getWeirUsage(KINDS[name], mbPerSecond, inputs, clients)] as const),
     ["Kafka", getKafkaUsage(false, mbPerSecond, inputs)],
     ["Kafka, tiered storage", getKafkaUsage(true, mbPerSecond, inputs)],
+    ["Kafka, tiered storage, rack-aware", getKafkaUsage(true, mbPerSecond, inputs, true)],
   ];
   const rate = mbPerSecond < 1000 ? `${mbPerSecond} MB/s` : `${mbPerSecond / 1000} GB/s`;
   return systems.map(([name, usage], index) => {
@@ -54,10 +76,10 @@ export function renderCostModel(args: readonly string[]): string {
   const inputs: Inputs = { ...DEFAULT_INPUTS, ...Object.fromEntries(given) };
   const rates = `${values.rates ?? DEFAULT_RATES}`.split(",").map((text) => parseNumber("rates", text));
   const header = ["Produced", "System", "Machines", "Machines, $", "Volumes, $", "Bucket, $", "Requests, $", "Traffic, $", "Total, $"];
-  return formatTable(
-    header,
-    rates.flatMap((rate) => listRows(rate, inputs)),
-  );
+  const rows = rates.flatMap((rate) => listRows(rate, inputs));
+  const breakEven = getExpressBreakEven(inputs);
+  const from = Number.isFinite(breakEven) ? `from ${breakEven.toFixed(1)} MB/s on a broker` : "at no rate";
+  return `${formatTable(header, rows)}\n\n\`express:\` costs less than \`peer:\` ${from}.`;
 }
 
 function main(): number {

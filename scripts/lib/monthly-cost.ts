@@ -1,5 +1,7 @@
 /** What a steady load costs in a month, with Weir and with Kafka. ../README.md explains the model, and `../cost-model.ts` prints it. */
-import { S3_PRICES } from "../../src/objectstore/store-usage.ts";
+import { findExpressBreakEven } from "../../src/client/admin/zone-bucket-costs.ts";
+import { FAST_BUCKET_PACE } from "../../src/config/zones/zone-buckets.ts";
+import { EXPRESS_PRICES, S3_PRICES } from "../../src/objectstore/store-usage.ts";
 
 /** Prices are in dollars. A GB is 10^9 bytes. */
 export const INPUTS = {
@@ -14,6 +16,11 @@ export const INPUTS = {
   "write-price": { value: S3_PRICES.writes, about: "of 1,000 PUTs" },
   "read-price": { value: S3_PRICES.reads, about: "of 1,000 GETs" },
   "traffic-price": { value: 0.02, about: "of a GB between zones, both ends together" },
+  "express-write-price": { value: EXPRESS_PRICES.writes, about: "of 1,000 PUTs to a zone bucket" },
+  "express-read-price": { value: EXPRESS_PRICES.reads, about: "of 1,000 GETs from a zone bucket" },
+  "express-upload-price": { value: EXPRESS_PRICES.writtenGb, about: "of a GB that is written to a zone bucket" },
+  "express-retrieval-price": { value: EXPRESS_PRICES.readGb, about: "of a GB that is read from a zone bucket" },
+  "express-traffic-price": { value: EXPRESS_PRICES.crossedGb, about: "of a GB between a zone bucket and another zone; 0 is not verified" },
   "tiered-local-hours": { value: 6, about: "how long Kafka with tiered storage keeps records on its volumes" },
 } as const;
 
@@ -39,8 +46,8 @@ const REPLACED_HOURS = 24;
 /** The default of `zone.parcel.ms`, and the size at which a parcel is closed earlier. */
 const PARCELS_PER_SECOND = 10;
 const PARCEL_MB = (8 * 2 ** 20) / 1e6;
-/** The goal for relayed topics: requests and answers without their records. */
-const RELAYED_CROSSING_SHARE = 0.005;
+/** Of clients that stay in their zone: what they send to coordinators, and relayed requests without their records. */
+const STRAY_SHARE = 0.005;
 
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };
@@ -57,7 +64,7 @@ export interface WalKind {
   readonly putsPerGb: number;
   readonly getsPerGb: number;
   readonly deviceGib: number;
-  readonly remoteSide: "none" | "peer" | "bucket";
+  readonly remoteSide: "none" | "peer" | "bucket" | "express";
 }
 
 export const WAL_KINDS = {
@@ -66,6 +73,29 @@ export const WAL_KINDS = {
   "`s3:`": { cpuSecondsPerGb: 6.8, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
   "mirror with `s3:`": { cpuSecondsPerGb: 6, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
 } as const satisfies Record<string, WalKind>;
+
+/** Not measured. It takes the CPU time of a mirror with `s3:`, and asks of the cluster's bucket what a device alone does. */
+export const EXPRESS_MIRROR: WalKind = {
+  ...WAL_KINDS["device alone"],
+  cpuSecondsPerGb: WAL_KINDS["mirror with `s3:`"].cpuSecondsPerGb,
+  deviceGib: 16,
+  remoteSide: "express",
+};
+
+/**
+ * `anywhere`: they talk to the owners in all zones. `relayed`: `zone.relay=all`, and each names its zone. `rack-aware`: producers without
+ * keys, and groups that the server assigns, use the partitions of their own zone.
+ */
+export type Clients = "anywhere" | "relayed" | "rack-aware";
+
+export interface ZoneBucketUsage {
+  readonly putsPerSecond: number;
+  readonly getsPerSecond: number;
+  readonly writtenMbPerSecond: number;
+  readonly readMbPerSecond: number;
+  /** All reads, and the writes of WALs. */
+  readonly crossingMbPerSecond: number;
+}
 
 /** What a cluster uses. */
 export interface Usage {
@@ -77,6 +107,8 @@ export interface Usage {
   readonly putsPerSecond: number;
   readonly getsPerSecond: number;
   readonly crossingMbPerSecond: number;
+  /** Only with `express:`. */
+  readonly zoneBuckets?: ZoneBucketUsage;
 }
 
 export type Dollars = Readonly<Record<"machines" | "volumes" | "bucket" | "requests" | "traffic", number>>;
@@ -94,8 +126,14 @@ function getRelayShares(fanOut: number): { readonly relayed: number; readonly in
   return { relayed: CROSSING_SHARE * (1 + fanOut), inParcels: CROSSING_SHARE + 1 - (1 / ZONES) ** fanOut };
 }
 
-/** One broker on each machine. `isRelayed`: `zone.relay=all`, and every client names its zone. */
-export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, isRelayed = false): Usage {
+/** Objects a second that busy brokers write to zone buckets. */
+function countFastObjects(machines: number, mbPerSecond: number): number {
+  return Math.max((machines * 1000) / FAST_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / FAST_BUCKET_PACE.sendBytes);
+}
+
+/** One broker on each machine. With `express:`, parcels go through the zone buckets too. */
+export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
+  const [isRelayed, isExpress] = [clients === "relayed", wal.remoteSide === "express"];
   const fanOut = inputs["fan-out"];
   const { relayed, inParcels } = isRelayed ? getRelayShares(fanOut) : { relayed: 0, inParcels: 0 };
   const gbPerSecond = mbPerSecond / 1000;
@@ -108,9 +146,17 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
   );
   const leastPuts = QUIET_BROKER.writesPerGb * QUIET_BROKER.gbPerSecond + (wal.remoteSide === "bucket" ? WAL_PUTS_PER_SECOND : 0);
   const leastGets = QUIET_BROKER.readsPerGb * QUIET_BROKER.gbPerSecond;
-  const parcels = isRelayed ? Math.max(machines * PARCELS_PER_SECOND, (mbPerSecond * inParcels) / PARCEL_MB) : 0;
+  const parcels = isRelayed && !isExpress ? Math.max(machines * PARCELS_PER_SECOND, (mbPerSecond * inParcels) / PARCEL_MB) : 0;
   // A broker relays for one owner in each other zone, and has one relay there. Each of them reads its section.
   const getsPerParcel = (ZONES - 1) * (fanOut > 0 ? 2 : 1);
+  const fastParcels = isRelayed ? countFastObjects(machines, mbPerSecond * inParcels) : 0;
+  const zoneBuckets = {
+    putsPerSecond: countFastObjects(machines, mbPerSecond) + fastParcels,
+    getsPerSecond: fastParcels * getsPerParcel,
+    writtenMbPerSecond: mbPerSecond * (1 + inParcels),
+    readMbPerSecond: mbPerSecond * relayed,
+    crossingMbPerSecond: mbPerSecond * (1 + relayed),
+  };
   return {
     machines,
     volumeGb: machines * wal.deviceGib * GB_PER_GIB,
@@ -118,12 +164,13 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
     bucketGb: gbIn(inputs["retention-hours"] + REPLACED_HOURS, mbPerSecond),
     putsPerSecond: Math.max(machines * leastPuts, gbPerSecond * wal.putsPerGb) + parcels,
     getsPerSecond: Math.max(machines * leastGets, gbPerSecond * wal.getsPerGb) + parcels * getsPerParcel,
-    crossingMbPerSecond: mbPerSecond * ((isRelayed ? RELAYED_CROSSING_SHARE : CROSSING_SHARE) * (1 + fanOut) + peerCopies),
+    crossingMbPerSecond: mbPerSecond * ((clients === "anywhere" ? CROSSING_SHARE : STRAY_SHARE) * (1 + fanOut) + peerCopies),
+    ...(isExpress && { zoneBuckets }),
   };
 }
 
 /** Consumers fetch from the replica in their own zone. Tiered storage uploads large segments, so its requests are left out. */
-export function getKafkaUsage(isTiered: boolean, mbPerSecond: number, inputs: Inputs): Usage {
+export function getKafkaUsage(isTiered: boolean, mbPerSecond: number, inputs: Inputs, hasRackAwareProducers = false): Usage {
   const fanOut = inputs["fan-out"];
   const hours = inputs["retention-hours"];
   const localHours = isTiered ? Math.min(hours, inputs["tiered-local-hours"]) : hours;
@@ -138,18 +185,44 @@ export function getKafkaUsage(isTiered: boolean, mbPerSecond: number, inputs: In
     bucketGb: isTiered ? gbIn(hours, mbPerSecond) : 0,
     putsPerSecond: 0,
     getsPerSecond: 0,
-    crossingMbPerSecond: mbPerSecond * (CROSSING_SHARE + followers),
+    crossingMbPerSecond: mbPerSecond * ((hasRackAwareProducers ? STRAY_SHARE : CROSSING_SHARE) + followers),
   };
 }
 
-/** For a month. */
+const NO_ZONE_BUCKETS: ZoneBucketUsage = {
+  putsPerSecond: 0,
+  getsPerSecond: 0,
+  writtenMbPerSecond: 0,
+  readMbPerSecond: 0,
+  crossingMbPerSecond: 0,
+};
+
+/** For a month. The requests include what zone buckets bill for their bytes. */
 export function getDollars(usage: Usage, inputs: Inputs): Dollars {
   const extraSpeed = Math.max(0, usage.volumeMbPerSecond / TARGET_USE - usage.machines * INCLUDED_VOLUME_MB_PER_SECOND);
+  const fast = usage.zoneBuckets ?? NO_ZONE_BUCKETS;
+  const monthly = (mbPerSecond: number, price: keyof Inputs): number => gbIn(HOURS_A_MONTH, mbPerSecond) * inputs[price];
+  const ofRequests = (perSecond: number, price: keyof Inputs): number => (SECONDS_A_MONTH / 1000) * perSecond * inputs[price];
   return {
     machines: usage.machines * HOURS_A_MONTH * inputs["machine-price"],
     volumes: usage.volumeGb * inputs["volume-price"] + extraSpeed * inputs["volume-speed-price"],
     bucket: usage.bucketGb * inputs["storage-price"],
-    requests: (SECONDS_A_MONTH / 1000) * (usage.putsPerSecond * inputs["write-price"] + usage.getsPerSecond * inputs["read-price"]),
-    traffic: gbIn(HOURS_A_MONTH, usage.crossingMbPerSecond) * inputs["traffic-price"],
+    requests:
+      ofRequests(usage.putsPerSecond, "write-price") +
+      ofRequests(usage.getsPerSecond, "read-price") +
+      ofRequests(fast.putsPerSecond, "express-write-price") +
+      ofRequests(fast.getsPerSecond, "express-read-price") +
+      monthly(fast.writtenMbPerSecond, "express-upload-price") +
+      monthly(fast.readMbPerSecond, "express-retrieval-price"),
+    traffic: monthly(usage.crossingMbPerSecond, "traffic-price") + monthly(fast.crossingMbPerSecond, "express-traffic-price"),
   };
+}
+
+/** The MB/s on a broker from which `express:` costs less than `peer:`. Infinity: from none. */
+export function getExpressBreakEven(inputs: Inputs): number {
+  const prices = {
+    ...{ writes: inputs["express-write-price"], reads: inputs["express-read-price"], crossedGb: inputs["express-traffic-price"] },
+    ...{ writtenGb: inputs["express-upload-price"], readGb: inputs["express-retrieval-price"] },
+  };
+  return findExpressBreakEven(prices, inputs["traffic-price"], FAST_BUCKET_PACE.intervalMs) / 1e6;
 }

@@ -13,6 +13,7 @@ import { deriveMemoryWalBytes, deriveRingOnlyWalBytes } from "../config/limits.t
 import { findSideStore } from "../config/places.ts";
 import type { SettingName } from "../config/settings.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
+import { parseZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
@@ -22,6 +23,7 @@ import { SystemProcessor } from "../machine/processor.ts";
 import { SystemRoutes } from "../machine/routes.ts";
 import { loadAddon } from "../native/load-addon.ts";
 import { CheckedClock } from "../objectstore/checked-clock.ts";
+import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import { openObjectStore, openSideStore } from "../objectstore/open-store.ts";
 import type { S3Access } from "../objectstore/s3/s3-access.ts";
 import { StoreUsage } from "../objectstore/store-usage.ts";
@@ -74,6 +76,10 @@ export function makeSystemWorld(
   });
   const makePeerTransport = (): TlsTransport => new TlsTransport(addon.makeCertificate("weir"), clock, onBug);
   const storeParts = { clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage, s3Access };
+  const findUsage = ({ name }: StorePlace): StoreUsage => {
+    const zone = config.zoneBuckets.find(({ store }) => findSideStore(store, config.objectStore).name === name)?.zone;
+    return zone === undefined ? storeUsage : storeUsage.ofZoneBucket(zone, parseZoneBucketPrices(config.get("cost.zone.buckets")));
+  };
   let schemaDecoder: SchemaDecoder | undefined;
   return {
     version: VERSION,
@@ -90,7 +96,10 @@ export function makeSystemWorld(
     keyTables: addon,
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),
-    openSideStore: (store) => openSideStore(findSideStore(store, config.objectStore), storeParts),
+    openSideStore: (store) => {
+      const place = findSideStore(store, config.objectStore);
+      return openSideStore(place, { ...storeParts, storeUsage: findUsage(place) });
+    },
     hasWal: () => getWalKind(config.wal).exists(existsSync),
     openWalDevice: (existing, options) => openWalDevice(config, existing, options?.isReadOnly ?? false),
     describeProcess: ({ wal }) => describeThisProcess(wal),

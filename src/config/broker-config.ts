@@ -25,6 +25,7 @@ import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
+import { parseZoneBucketPrices } from "./zones/zone-bucket-prices.ts";
 import { parseZoneBuckets } from "./zones/zone-buckets.ts";
 import { listenerZoneKey, parseZoneSubnets } from "./zones/zone-settings.ts";
 
@@ -127,7 +128,7 @@ export class BrokerConfig implements Config {
     this.checkRetention();
     this.checkAddressLimits();
     this.checkMetadataUrl();
-    this.checkClientZones();
+    this.checkZoneSettings();
     const mistake = findGroupMistake((name) => this.get(name));
     if (mistake !== undefined) throw badValue(mistake.key, this.get(mistake.key), mistake.expected, this.sourceOf(mistake.key));
     Object.freeze(this);
@@ -140,7 +141,8 @@ export class BrokerConfig implements Config {
     throw badValue("cloud.metadata.url", text, "http://HOST or http://HOST:PORT", this.sourceOf("cloud.metadata.url"));
   }
 
-  private checkClientZones(): void {
+  private checkZoneSettings(): void {
+    parseZoneBucketPrices(this.get("cost.zone.buckets"), this.sourceOf("cost.zone.buckets"));
     const parsed = parseZoneSubnets(this.get("zone.subnets"));
     if ("error" in parsed) {
       const expected = `a list of ZONE=NETWORK, such as a=10.0.1.0/24,a=10.0.4.0/24,b=fd00:2::/64; ${parsed.error}`;

@@ -255,6 +255,12 @@ export const WEIR_SETTINGS = [
   ours("cost.read.requests", "double", "0.0004", "Dollars for 1,000 GET or HEAD requests to the object store.", { min: 0 }),
   ours("cost.storage", "double", "0.023", "Dollars for a GB in the object store for a month.", { min: 0 }),
   ours(
+    "cost.zone.buckets",
+    "string",
+    "put=0.00113,get=0.00003,written=0.0032,read=0.0006,crossed=0",
+    "Prices of `zone.buckets` in dollars: for 1,000 PUTs, 1,000 GETs, a GB written, a GB read, and a GB between such a bucket and another zone. Name only those that differ. Default: S3 Express One Zone in us-east-1. It is not verified that AWS charges nothing for `crossed`.",
+  ),
+  ours(
     "merge.interval.ms",
     "long",
     "3600000",

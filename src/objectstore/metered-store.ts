@@ -34,7 +34,7 @@ export class MeteredStore extends StoreDecorator {
     this.#usage = usage;
     this.#dollars = metrics.counter(
       "weir_store_request_dollars_total",
-      "Price of the object store requests in dollars, by the settings cost.write.requests and cost.read.requests.",
+      "Price of the object store requests in dollars, by the settings cost.write.requests, cost.read.requests and cost.zone.buckets.",
     );
     this.#sentBytes = metrics.counter("weir_store_sent_bytes_total", "Bytes of objects sent to the object store.");
     this.#receivedBytes = metrics.counter("weir_store_received_bytes_total", "Bytes of objects received from the object store.");
@@ -53,17 +53,17 @@ export class MeteredStore extends StoreDecorator {
 
   override async get(key: string, range?: { start: number; end: number }, options?: GetOptions): Promise<Uint8Array | undefined> {
     const bytes = await super.get(key, range, options);
-    this.#receivedBytes.add(bytes?.length ?? 0);
+    this.#noteReceived(bytes?.length ?? 0);
     return bytes;
   }
 
   override async getTail(key: string, lengthBytes: number, options?: TailOptions): Promise<ObjectTail | undefined> {
     const tail = await super.getTail(key, lengthBytes, options);
-    this.#receivedBytes.add(tail?.bytes.length ?? 0);
+    this.#noteReceived(tail?.bytes.length ?? 0);
     return tail;
   }
 
-  protected override async pass<Answer>({ operation, bytes, options }: StoreCall, send: SendCall<Answer>): Promise<Answer> {
+  protected override async pass<Answer>({ operation, key, bytes, options }: StoreCall, send: SendCall<Answer>): Promise<Answer> {
     if (operation === "createOnce" || operation === "put") {
       this.#sentBytes.add(bytes);
       this.#usage.sentBytes += bytes;
@@ -72,7 +72,7 @@ export class MeteredStore extends StoreDecorator {
     const startMs = this.#clock.monotonicMs();
     meters.requests.add(1);
     this.#dollars.add(meters.dollars);
-    this.#usage.noteRequest(operation);
+    this.#usage.noteRequest(operation, key);
     try {
       return await send();
     } catch (error) {
@@ -82,6 +82,11 @@ export class MeteredStore extends StoreDecorator {
     } finally {
       meters.seconds.observe((this.#clock.monotonicMs() - startMs) / 1_000);
     }
+  }
+
+  #noteReceived(bytes: number): void {
+    this.#receivedBytes.add(bytes);
+    this.#usage.receivedBytes += bytes;
   }
 
   #errorCounter(operation: StoreOperation, code: string): Counter {

@@ -17,6 +17,18 @@ export interface StorePrices {
 /** S3 Standard in us-east-1. */
 export const S3_PRICES: StorePrices = { writes: 0.005, reads: 0.0004, storage: 0.023 };
 
+/** A bucket of `zone.buckets`. Its objects live for a minute at most, so their storage is left out. */
+export interface ZoneBucketPrices extends Omit<StorePrices, "storage"> {
+  /** Dollars for a GB that is written, and for one that is read. */
+  readonly writtenGb: number;
+  readonly readGb: number;
+  /** Further dollars for a GB between the bucket and another zone. */
+  readonly crossedGb: number;
+}
+
+/** S3 Express One Zone in us-east-1. AWS lists no fee for another zone, and nobody has verified that there is none. */
+export const EXPRESS_PRICES: ZoneBucketPrices = { writes: 0.00113, reads: 0.00003, writtenGb: 0.0032, readGb: 0.0006, crossedGb: 0 };
+
 export type RequestClass = "writes" | "reads" | "deletions";
 
 const CLASSES: Readonly<Record<StoreOperation, RequestClass>> = {
@@ -29,6 +41,9 @@ const CLASSES: Readonly<Record<StoreOperation, RequestClass>> = {
   delete: "deletions",
 };
 
+/** The folder of `storage/wal/sides/bucket-keys.ts`, below that of the cluster. */
+const WAL_KEY = /^[^/]+\/wal\//;
+
 export function priceOfRequests(operation: StoreOperation, count: number, prices: StorePrices): number {
   const kind = CLASSES[operation];
   return kind === "deletions" ? 0 : (count / 1_000) * prices[kind];
@@ -40,6 +55,9 @@ export class StoreUsage {
   /** The part of `requests.writes` that stores the WAL in a bucket. */
   walWrites = 0;
   sentBytes = 0;
+  receivedBytes = 0;
+  /** By zone. The other figures leave these buckets out. */
+  readonly zoneBuckets = new Map<string, StoreUsage>();
   /** Of uploaded segment objects: their size, and that of the record batches in them. */
   objectBytes = 0;
   payloadBytes = 0;
@@ -50,8 +68,13 @@ export class StoreUsage {
     this.prices = prices;
   }
 
-  noteRequest(operation: StoreOperation): void {
+  ofZoneBucket(zone: string, { writes, reads }: ZoneBucketPrices): StoreUsage {
+    return this.zoneBuckets.getOrInsertComputed(zone, () => new StoreUsage({ writes, reads, storage: 0 }));
+  }
+
+  noteRequest(operation: StoreOperation, key = ""): void {
     this.requests[CLASSES[operation]] += 1;
+    if (operation === "createOnce" && WAL_KEY.test(key)) this.walWrites += 1;
   }
 
   noteUpload(objectBytes: number, runs: Iterable<{ readonly topicId: string; readonly sizeBytes: number }>): void {

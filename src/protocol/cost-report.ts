@@ -42,8 +42,36 @@ export interface TopicZoneFields {
   readonly fetched: RecordPathFields;
   /** Fetched by share groups, and no part of `fetched`. Relaying saves none of it. Absent: nothing. */
   readonly shareFetched?: RecordPathFields;
+  /** The part of `produced` in batches with a key. Absent: the broker is of an earlier release. */
+  readonly keyedBytes?: number;
   /** If no other topic shared them. */
   readonly parcels: ParcelCountFields;
+}
+
+/** As in `objectstore/store-usage.ts`. */
+export type ZoneBucketPriceFields = Readonly<Record<"writes" | "reads" | "writtenGb" | "readGb" | "crossedGb", number>>;
+
+/** Of all buckets of `zone.buckets`. */
+export interface ZoneBucketFields {
+  readonly writes: number;
+  /** The part of `writes` that stores the WAL. */
+  readonly walWrites: number;
+  readonly reads: number;
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+  /** The part of both that concerns the buckets of other zones. */
+  readonly crossedBytes: number;
+  /** The broker's own zone has one, which is for its parcels. */
+  readonly hasParcels: boolean;
+  readonly prices: ZoneBucketPriceFields;
+}
+
+/** What the records of clients need with `express:`, whichever WAL the broker has. */
+export interface ExpressWalFields {
+  readonly puts: number;
+  readonly bytes: number;
+  readonly intervalMs: number;
+  readonly prices: ZoneBucketPriceFields;
 }
 
 export interface ZoneCostFields {
@@ -56,6 +84,8 @@ export interface ZoneCostFields {
   readonly topics: readonly TopicZoneFields[];
   /** If all topics shared them. */
   readonly parcels: ParcelCountFields;
+  /** Absent: the broker is of an earlier release. */
+  readonly expressWal?: ExpressWalFields;
 }
 
 /** Of one broker, since it started. */
@@ -72,6 +102,8 @@ export interface CostReportFields {
   readonly topics: readonly TopicCostFields[];
   /** Absent: the broker has no zone, or is of an earlier release. */
   readonly zones?: ZoneCostFields;
+  /** No part of `requests` and `sentBytes`. Absent: the broker has no `zone.buckets`. */
+  readonly zoneBuckets?: ZoneBucketFields;
 }
 
 export function addPaths(left: RecordPathFields, right: RecordPathFields | undefined): RecordPathFields {

@@ -1,13 +1,20 @@
 /**
  * For each topic, where the records of this owner's partitions came from and went to. It also counts the parcels that the records of
  * other zones need, whether they are relayed or not. `weir cluster cost` compares the two. Records for share groups are counted apart,
- * because relaying does not keep them from crossing.
+ * because relaying does not keep them from crossing. The PUTs that a WAL with `express:` needs are counted in the same way.
  */
 import type { Clock } from "../base/clock.ts";
-import { type ParcelCountFields, type RecordPathFields, type TopicZoneFields, UNKNOWN_ZONE } from "../protocol/cost-report.ts";
+import { FAST_BUCKET_PACE } from "../config/zones/zone-buckets.ts";
+import {
+  type ExpressWalFields,
+  type ParcelCountFields,
+  type RecordPathFields,
+  type TopicZoneFields,
+  UNKNOWN_ZONE,
+} from "../protocol/cost-report.ts";
 import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
-import { FULL_BYTES } from "./parcels/parcel-writer.ts";
+import type { ParcelPace } from "./parcels/parcel-pace.ts";
 
 /** Deleted topics are looked for when there are this many entries, and then whenever their number has doubled. */
 const FIRST_SWEEP_ENTRIES = 1024;
@@ -29,23 +36,44 @@ export interface TopicTrafficParts {
   readonly clock: Clock;
   readonly zones: KnownZones;
   readonly clientZones: ClientZones;
-  readonly parcelMs: number;
+  readonly parcelPace: ParcelPace;
+  /** The least time between two objects of a WAL with `express:`. */
+  readonly expressMs: number;
   exists(topicId: string): boolean;
 }
 
-/** How many parcels some records fill, if one stays open for `parcelMs`. */
+/** How many parcels some records fill, if one stays open for an interval. */
 class ParcelCount {
   count = 0;
   #closesMs = Number.NEGATIVE_INFINITY;
   #bytes = 0;
 
-  add(bytes: number, nowMs: number, parcelMs: number): void {
-    if (nowMs >= this.#closesMs || this.#bytes >= FULL_BYTES) {
+  add(bytes: number, nowMs: number, { intervalMs, fullBytes }: ParcelPace): void {
+    if (nowMs >= this.#closesMs || this.#bytes >= fullBytes) {
       this.count++;
-      this.#closesMs = nowMs + parcelMs;
+      this.#closesMs = nowMs + intervalMs;
       this.#bytes = 0;
     }
     this.#bytes += bytes;
+  }
+}
+
+/** The first commit after a pause leaves at once. Later ones wait for the interval, or until an object is full. */
+class WalObjectCount {
+  puts = 0;
+  bytes = 0;
+  #leavesMs = Number.NEGATIVE_INFINITY;
+  #waitingBytes = 0;
+
+  add(bytes: number, nowMs: number, intervalMs: number): void {
+    if (nowMs >= this.#leavesMs) {
+      this.puts++;
+      this.#leavesMs = Math.max(nowMs, this.#leavesMs + intervalMs);
+      this.#waitingBytes = 0;
+    }
+    this.bytes += bytes;
+    this.#waitingBytes += bytes;
+    if (this.#waitingBytes >= FAST_BUCKET_PACE.sendBytes) this.#leavesMs = nowMs;
   }
 }
 
@@ -53,9 +81,9 @@ class Parcels {
   readonly #reads = new ParcelCount();
   readonly #all = new ParcelCount();
 
-  add(isFetch: boolean, bytes: number, nowMs: number, parcelMs: number): void {
-    if (isFetch) this.#reads.add(bytes, nowMs, parcelMs);
-    this.#all.add(bytes, nowMs, parcelMs);
+  add(isFetch: boolean, bytes: number, nowMs: number, parcelPace: ParcelPace): void {
+    if (isFetch) this.#reads.add(bytes, nowMs, parcelPace);
+    this.#all.add(bytes, nowMs, parcelPace);
   }
 
   get fields(): ParcelCountFields {
@@ -69,6 +97,7 @@ interface TopicCounts {
   readonly produced: RecordPaths;
   readonly fetched: RecordPaths;
   readonly parcels: Parcels;
+  keyedBytes: number;
   shareFetched?: RecordPaths;
 }
 
@@ -76,14 +105,18 @@ export class TopicTraffic {
   readonly #parts: TopicTrafficParts;
   readonly #topics = new Map<string, TopicCounts>();
   readonly #shared = new Parcels();
+  readonly #walObjects = new WalObjectCount();
   #sweepEntries = FIRST_SWEEP_ENTRIES;
 
   constructor(parts: TopicTrafficParts) {
     this.#parts = parts;
   }
 
-  countProduced(request: CountedRequest, topic: CountedTopic, bytes: number): void {
-    if (this.#parts.zones.own !== undefined) this.#count(request, topic, bytes, false);
+  countProduced(request: CountedRequest, topic: CountedTopic, bytes: number, hasKeys = false): void {
+    const { zones, clock, expressMs } = this.#parts;
+    if (zones.own === undefined) return;
+    this.#walObjects.add(bytes, clock.monotonicMs(), expressMs);
+    this.#count(request, topic, bytes, false, hasKeys);
   }
 
   countFetched(request: CountedRequest, topic: CountedTopic, bytes: number, isForShareGroup = false): void {
@@ -97,30 +130,36 @@ export class TopicTraffic {
     return this.#shared.fields;
   }
 
+  get expressWal(): Omit<ExpressWalFields, "prices"> {
+    return { puts: this.#walObjects.puts, bytes: this.#walObjects.bytes, intervalMs: this.#parts.expressMs };
+  }
+
   /** Undefined: nothing was counted. */
-  find(topicId: string): Pick<TopicZoneFields, "produced" | "fetched" | "shareFetched" | "parcels"> | undefined {
+  find(topicId: string): (Omit<TopicZoneFields, "name" | "relay"> & { readonly keyedBytes: number }) | undefined {
     const counts = this.#topics.get(topicId);
     if (counts === undefined) return undefined;
-    const { produced, fetched, shareFetched, parcels } = counts;
+    const { produced, fetched, shareFetched, keyedBytes, parcels } = counts;
     return {
       produced: { ...produced },
       fetched: { ...fetched },
       ...(shareFetched && { shareFetched: { ...shareFetched } }),
+      keyedBytes,
       parcels: parcels.fields,
     };
   }
 
-  #count(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number, isFetch: boolean): void {
+  #count(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number, isFetch: boolean, hasKeys = false): void {
     // Internal topics are never relayed.
     if (isInternal || bytes === 0) return;
     const counts = this.#topics.get(topicId) ?? this.#add(topicId);
     const path = this.#findPath(request);
     (isFetch ? counts.fetched : counts.produced)[path] += bytes;
+    if (hasKeys) counts.keyedBytes += bytes;
     if (path === "local" || path === "unknown") return;
-    const { clock, parcelMs } = this.#parts;
+    const { clock, parcelPace } = this.#parts;
     const nowMs = clock.monotonicMs();
-    counts.parcels.add(isFetch, bytes, nowMs, parcelMs);
-    this.#shared.add(isFetch, bytes, nowMs, parcelMs);
+    counts.parcels.add(isFetch, bytes, nowMs, parcelPace);
+    this.#shared.add(isFetch, bytes, nowMs, parcelPace);
   }
 
   #countShared(request: CountedRequest, { topicId, isInternal }: CountedTopic, bytes: number): void {
@@ -145,7 +184,7 @@ export class TopicTraffic {
       for (const id of this.#topics.keys()) if (!this.#parts.exists(id)) this.#topics.delete(id);
       this.#sweepEntries = Math.max(FIRST_SWEEP_ENTRIES, 2 * this.#topics.size);
     }
-    const counts = { produced: newPaths(), fetched: newPaths(), parcels: new Parcels() };
+    const counts = { produced: newPaths(), fetched: newPaths(), keyedBytes: 0, parcels: new Parcels() };
     this.#topics.set(topicId, counts);
     return counts;
   }

@@ -253,7 +253,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         answer.baseOffset = BigInt(outcome.baseOffset);
         answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);
-        this.#counts.countProduced(produce.context, append.topic, batch.bytes.length);
+        this.#counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
       } else answerNotAppended(produce, append, log, outcome, this.#services.metadata.image);
     }
     reservation.release();

@@ -1,10 +1,12 @@
 /** What this broker has spent in the object store and between zones, for `weir cluster cost`. */
+import { parseZoneBucketPrices } from "../../config/zones/zone-bucket-prices.ts";
 import {
   addPaths,
   COSTS_CALL,
   type CostReportFields,
   type TopicCostFields,
   type TopicZoneFields,
+  type ZoneBucketFields,
   type ZoneCostFields,
 } from "../../protocol/cost-report.ts";
 import { RIGHTS } from "../rights.ts";
@@ -37,7 +39,22 @@ export function reportCosts(services: ApiServices, isVisible: (name: string) => 
   const zones = reportZones(services, isVisible);
   const ofZones = zones === undefined ? {} : { zones };
   const elapsedMs = Math.round(clock.monotonicMs());
-  return { elapsedMs, requests, ...ofWal, sentBytes, objectShare, prices, topics: [...topics.values()], ...ofZones };
+  const ofBuckets = services.config.zoneBuckets.length === 0 ? {} : { zoneBuckets: reportZoneBuckets(services) };
+  return { elapsedMs, requests, ...ofWal, sentBytes, objectShare, prices, topics: [...topics.values()], ...ofZones, ...ofBuckets };
+}
+
+function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketFields {
+  const sum = { writes: 0, walWrites: 0, reads: 0, sentBytes: 0, receivedBytes: 0, crossedBytes: 0 };
+  for (const [zone, { requests, walWrites, sentBytes, receivedBytes }] of storeUsage.zoneBuckets) {
+    sum.writes += requests.writes;
+    sum.walWrites += walWrites;
+    sum.reads += requests.reads;
+    sum.sentBytes += sentBytes;
+    sum.receivedBytes += receivedBytes;
+    if (zone !== config.rack) sum.crossedBytes += sentBytes + receivedBytes;
+  }
+  const hasParcels = config.zoneBuckets.some(({ zone }) => zone === config.rack);
+  return { ...sum, hasParcels, prices: parseZoneBucketPrices(config.get("cost.zone.buckets")) };
 }
 
 function reportZones(
@@ -61,8 +78,11 @@ function reportZones(
       produced: addPaths(counts.produced, before?.produced),
       fetched: addPaths(counts.fetched, before?.fetched),
       ...(shareFetched && { shareFetched }),
+      keyedBytes: counts.keyedBytes + (before?.keyedBytes ?? 0),
       parcels: { reads: parcelsOf("reads"), all: parcelsOf("all") },
     });
   }
-  return { zone, price: config.getNumber("zone.price"), pairs: zoneTraffic.listPairs(), topics: [...topics.values()], parcels: shared };
+  const expressWal = { ...zoneTraffic.topics.expressWal, prices: parseZoneBucketPrices(config.get("cost.zone.buckets")) };
+  const price = config.getNumber("zone.price");
+  return { zone, price, pairs: zoneTraffic.listPairs(), topics: [...topics.values()], parcels: shared, expressWal };
 }

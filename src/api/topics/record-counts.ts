@@ -39,10 +39,10 @@ export class RecordCounts {
     this.#producedBatches = services.metrics.counter("weir_produced_batches_total", "Record batches appended for clients.");
   }
 
-  countProduced(request: RequestContext, topic: TopicView, batchBytes: number): void {
+  countProduced(request: RequestContext, topic: TopicView, batchBytes: number, hasKeys = false): void {
     this.#producedBytes.add(batchBytes);
     this.#producedBatches.add(1);
-    this.#services.zoneTraffic.topics.countProduced(request, topic, batchBytes);
+    this.#services.zoneTraffic.topics.countProduced(request, topic, batchBytes, hasKeys);
   }
 
   /** `topic` is undefined if it was deleted meanwhile. */

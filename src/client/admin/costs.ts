@@ -3,13 +3,8 @@ import { mistake } from "../../base/trouble.ts";
 import { COSTS_CALL, type CostReportFields } from "../../protocol/cost-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
-import { GIGABYTE, MONTH_MS, sumZoneCosts } from "./zone-costs.ts";
-
-export interface Spent {
-  readonly count: number;
-  readonly dollars: number;
-  readonly dollarsPerMonth: number;
-}
+import { GIGABYTE, perMonth, type Spent, sumZoneBucketCosts } from "./zone-bucket-costs.ts";
+import { sumZoneCosts } from "./zone-costs.ts";
 
 /** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */
 export async function readCostReports(client: KafkaClient): Promise<readonly CostReportFields[]> {
@@ -26,14 +21,17 @@ export function sumCosts(reports: readonly CostReportFields[]) {
   const sum = (read: (report: CostReportFields) => number): number => reports.reduce((total, report) => total + read(report), 0);
   const spend = (kind: "writes" | "reads", countOf = ({ requests }: CostReportFields): number => requests[kind]): Spent => {
     const dollarsOf = (report: CostReportFields): number => (countOf(report) / 1_000) * report.prices[kind];
-    const monthly = sum((report) => dollarsOf(report) * (MONTH_MS / Math.max(report.elapsedMs, 1)));
+    const monthly = sum((report) => perMonth(dollarsOf(report), report));
     return { count: sum(countOf), dollars: sum(dollarsOf), dollarsPerMonth: monthly };
   };
   const walWrites = spend("writes", (report) => report.walWrites ?? 0);
   const requests = { writes: spend("writes"), reads: spend("reads"), ...(walWrites.count === 0 ? {} : { walWrites }) };
   const producedBytes = sum(({ topics }) => topics.reduce((total, topic) => total + topic.producedBytes, 0));
-  const requestDollars = requests.writes.dollars + requests.reads.dollars;
-  const monthlyRequests = requests.writes.dollarsPerMonth + requests.reads.dollarsPerMonth;
+  const zoneBuckets = sumZoneBucketCosts(reports);
+  const { walWrites: _, ...ofZoneBuckets } = zoneBuckets ?? {};
+  const spent = [requests.writes, requests.reads, ...Object.values<Spent>(ofZoneBuckets)];
+  const requestDollars = spent.reduce((total, { dollars }) => total + dollars, 0);
+  const monthlyRequests = spent.reduce((total, { dollarsPerMonth }) => total + dollarsPerMonth, 0);
   const topics = new Map<string, { producedBytes: number; objectBytes: number; storageDollars: number }>();
   for (const { topics: ofBroker, objectShare, prices } of reports) {
     for (const { name, producedBytes, storedBytes } of ofBroker) {
@@ -59,6 +57,7 @@ export function sumCosts(reports: readonly CostReportFields[]) {
     producedBytes,
     sentBytes: sum(({ sentBytes }) => sentBytes),
     requests,
+    ...(zoneBuckets === undefined ? {} : { zoneBuckets }),
     requestDollarsPerGigabyte: producedBytes === 0 ? null : requestDollars / (producedBytes / GIGABYTE),
     dollarsPerMonth: { requests: monthlyRequests, storage: storageDollars, total: monthlyRequests + storageDollars },
     topics: rows,

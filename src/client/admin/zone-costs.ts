@@ -3,6 +3,7 @@
  *
  * A saving is the fee for the records that cross or are relayed, less the requests for their parcels. A parcel costs one PUT, and one GET
  * from each other zone. Topics share parcels, so a topic that does not pay alone may pay together with the others.
+ * With `zone.buckets`, parcels have the prices of those buckets, which also bill their bytes.
  */
 import {
   addPaths,
@@ -12,9 +13,12 @@ import {
   type TopicZoneFields,
   UNKNOWN_ZONE,
 } from "../../protocol/cost-report.ts";
+import { compareWals, GIGABYTE, perMonth, type WalChoice } from "./zone-bucket-costs.ts";
 
-export const GIGABYTE = 1e9;
-export const MONTH_MS = 30 * 86_400_000;
+/** A topic counts as keyed from this share of its bytes on. Rack-aware producers would let those bytes cross. */
+const KEYED_SHARE = 0.1;
+/** Rack-aware producers let some bytes cross while partitions move. */
+const STRAY_SHARE = 0.05;
 
 type Mode = keyof ParcelCountFields;
 type ByMode = Readonly<Record<Mode, number>>;
@@ -39,6 +43,16 @@ export interface Relaying {
   readonly savedDollarsPerMonth: ByMode;
 }
 
+/** How the producers of a topic stay in their zone. */
+export interface ProducerAdvice {
+  readonly name: string;
+  /** Of the produced bytes, from 0 to 1. */
+  readonly keyedShare: number;
+  /** The fee for the produced bytes that cross, or would cross without a relay. */
+  readonly dollarsPerMonth: number;
+  readonly advice: string;
+}
+
 export interface ZoneCosts {
   readonly dollarsPerMonth: number;
   /** Brokers without `broker.rack` or of an earlier release. Their traffic is missing. */
@@ -47,6 +61,9 @@ export interface ZoneCosts {
   /** Each as if no other topic were relayed. */
   readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
   readonly allTopics: Relaying;
+  /** Without the topics that nothing was produced to. */
+  readonly producers: readonly ProducerAdvice[];
+  readonly wal?: WalChoice;
 }
 
 /** Undefined: the cluster has one zone, or none. */
@@ -68,16 +85,18 @@ export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts
   }
   const topics = [...byName.values()].sort((left, right) => bestSaving(right) - bestSaving(left) || left.name.localeCompare(right.name));
   const paysTogether = bestSaving(allTopics) > Math.max(0, topics[0] === undefined ? 0 : bestSaving(topics[0]));
+  const wal = compareWals(reports);
   return {
     dollarsPerMonth: pairs.reduce((total, pair) => total + (pair.dollarsPerMonth ?? 0), 0),
     uncountedBrokers: allReports.length - reports.length,
     pairs,
     topics: topics.map((topic) => ({ ...topic, advice: advise(topic, paysTogether ? bestMode(allTopics) : undefined) })),
     allTopics,
+    producers: listProducers(reports),
+    ...(wal && { wal }),
   };
 }
 
-const perMonth = (dollars: number, { elapsedMs }: ZoneReport): number => dollars * (MONTH_MS / Math.max(elapsedMs, 1));
 const feeOf = (bytes: number, report: ZoneReport): number => perMonth((bytes / GIGABYTE) * report.zones.price, report);
 const byMode = (get: (mode: Mode) => number): ByMode => ({ reads: get("reads"), all: get("all") });
 const remoteBytes = ({ crossed, relayed }: RecordPathFields): number => crossed + relayed;
@@ -105,8 +124,11 @@ function estimateRelaying(report: ZoneReport, topics: readonly TopicZoneFields[]
     topics.reduce((total, topic) => addPaths(total, topic[direction]), { local: 0, crossed: 0, relayed: 0, unknown: 0 });
   const [produced, fetched] = [sum("produced"), sum("fetched")];
   const bytes = { reads: remoteBytes(fetched), all: remoteBytes(fetched) + remoteBytes(produced) };
-  const parcelPrice = (report.prices.writes + readers * report.prices.reads) / 1_000;
-  const parcelDollarsPerMonth = byMode((mode) => perMonth(parcels[mode] * parcelPrice, report));
+  const fast = report.zoneBuckets?.hasParcels === true ? report.zoneBuckets.prices : undefined;
+  const { writes, reads } = fast ?? report.prices;
+  const parcelPrice = (writes + readers * reads) / 1_000;
+  const bytePrice = fast === undefined ? 0 : (fast.writtenGb + fast.readGb + fast.crossedGb) / GIGABYTE;
+  const parcelDollarsPerMonth = byMode((mode) => perMonth(parcels[mode] * parcelPrice + bytes[mode] * bytePrice, report));
   const savedDollarsPerMonth = byMode((mode) => feeOf(bytes[mode], report) - parcelDollarsPerMonth[mode]);
   const shareFetched = sum("shareFetched");
   return { produced, fetched: addPaths(fetched, shareFetched), shareFetched, parcelDollarsPerMonth, savedDollarsPerMonth };
@@ -137,4 +159,37 @@ function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode
     return `${together} ${together === present ? "pays" : "would pay"} if all topics use it`;
   }
   return present === undefined ? "relaying would not pay" : `${present} does not pay`;
+}
+
+function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[] {
+  const byName = new Map<string, Pick<TopicZoneFields, "relay" | "produced"> & { keyedBytes: number; dollarsPerMonth: number }>();
+  for (const report of reports) {
+    for (const { name, relay, produced, keyedBytes } of report.zones.topics) {
+      // The row of hidden topics mixes keyed ones with others.
+      if (keyedBytes === undefined || relay === null) continue;
+      const before = byName.get(name);
+      byName.set(name, {
+        relay,
+        produced: addPaths(produced, before?.produced),
+        keyedBytes: keyedBytes + (before?.keyedBytes ?? 0),
+        dollarsPerMonth: feeOf(remoteBytes(produced), report) + (before?.dollarsPerMonth ?? 0),
+      });
+    }
+  }
+  const rows = [...byName].flatMap(([name, { relay, produced, keyedBytes, dollarsPerMonth }]) => {
+    const bytes = produced.local + remoteBytes(produced) + produced.unknown;
+    if (bytes === 0) return [];
+    const keyedShare = keyedBytes / bytes;
+    return [{ name, keyedShare, dollarsPerMonth, advice: adviseProducers(produced, keyedShare >= KEYED_SHARE, relay === "all") }];
+  });
+  return rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
+}
+
+/** A relay is named as the leader of every partition, so a rack-aware producer takes them all for local. */
+function adviseProducers(produced: RecordPathFields, isKeyed: boolean, isRelayed: boolean): string {
+  const knownBytes = produced.local + remoteBytes(produced);
+  if (knownBytes === 0) return "the zone of its producers is unknown";
+  if (remoteBytes(produced) <= STRAY_SHARE * knownBytes) return "they stay in their zone";
+  if (isKeyed) return isRelayed ? "keyed: all keeps them in their zone" : "keyed: only all keeps them in their zone";
+  return isRelayed ? "no keys: use rack-aware producers instead of all, which defeats them" : "no keys: use rack-aware producers";
 }

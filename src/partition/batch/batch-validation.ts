@@ -102,7 +102,12 @@ export interface CheckedBatch {
   readonly isTransactional: boolean;
   /** -1 unless the topic stamps append time. */
   readonly logAppendTimeMs: number;
+  /** At least one record has a key. Absent: the batch is not a client's. */
+  readonly hasKeys?: boolean;
 }
+
+/** Of the batch that is being validated. The scan or the walk sets it for `finish`, which saves an object for each batch. */
+let hasKeys = false;
 
 function nameOf(context: Pick<ValidationContext, "topicName" | "partition">): string {
   return `${context.topicName}-${context.partition}`;
@@ -285,6 +290,7 @@ function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationCo
     if (scan.minTimestampMs < context.nowMs - rules.timestampBeforeMaxMs) return undefined;
     if (scan.maxTimestampMs > context.nowMs + rules.timestampAfterMaxMs) return undefined;
   }
+  hasKeys = scan.keyless < count;
   return scan.maxTimestampMs;
 }
 
@@ -325,6 +331,7 @@ function walkRecords(
   let maxTimestamp = -1;
   let isBeforeEpoch = false;
   let errors: RecordErrors | undefined;
+  hasKeys = false;
   startWalk(start);
   for (let index = 0; index < count; index++) {
     const record = nextRecord(records, records.length);
@@ -337,6 +344,7 @@ function walkRecords(
     const timestamp = fixedTimestamp ?? baseTimestamp + record.timestampDelta;
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;
     isBeforeEpoch ||= timestamp < -1;
+    hasKeys ||= record.hasKey;
     if (rules.isCompacted && !record.hasKey) {
       errors ??= new RecordErrors();
       errors.add(index, `Compacted topic cannot accept message without key in topic partition ${nameOf(context)}`, false);
@@ -437,5 +445,6 @@ function finish(
     lastSequence: producerId < 0 ? -1 : addToSequence(baseSequence, recordCount - 1),
     isTransactional: (attributes & TRANSACTIONAL_BIT) !== 0,
     logAppendTimeMs: rules.isLogAppendTime ? maxTimestampMs : -1,
+    hasKeys,
   };
 }

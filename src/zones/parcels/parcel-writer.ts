@@ -12,7 +12,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import { ParcelBucket } from "./parcel-bucket.ts";
-import { CLUSTER_PACE, type ParcelPace } from "./parcel-pace.ts";
+import type { ParcelPace } from "./parcel-pace.ts";
 import { PARCEL_MAGIC, type ParcelPlace } from "./parcel-place.ts";
 
 export interface ParcelWriterOptions {
@@ -36,8 +36,6 @@ interface Item {
   readonly bytes: Uint8Array;
   readonly resolve: (place: ParcelPlace | undefined) => void;
 }
-
-export const FULL_BYTES = CLUSTER_PACE.fullBytes;
 
 export class ParcelWriter {
   readonly #options: ParcelWriterOptions;

@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { renderCostModel } from "../../../scripts/cost-model.ts";
 import {
   DEFAULT_INPUTS,
+  EXPRESS_MIRROR,
   FETCH_CPU_SECONDS_PER_GB,
   getDollars,
+  getExpressBreakEven,
   getKafkaUsage,
   getWeirUsage,
   KAFKA_CPU_SECONDS_PER_GB,
@@ -41,11 +43,11 @@ describe("usage", () => {
   });
 
   test("relaying replaces traffic by ten parcels a second and broker, and adds work", () => {
-    expect(getWeirUsage(s3, 1, inputs, true)).toMatchObject(
+    expect(getWeirUsage(s3, 1, inputs, "relayed")).toMatchObject(
       about({ machines: 3, putsPerSecond: 3 * 30.232, getsPerSecond: 3 * 46.373, crossingMbPerSecond: 0.015 }),
     );
     // 6,000 MB/s of own work and 6,000 MB/s that are relayed. The copy of peer: still crosses.
-    expect(getWeirUsage(peer, 3000, inputs, true)).toMatchObject(
+    expect(getWeirUsage(peer, 3000, inputs, "relayed")).toMatchObject(
       about({ machines: 80, putsPerSecond: 3 * 30 + 800, crossingMbPerSecond: 3045 }),
     );
   });
@@ -95,9 +97,45 @@ test("each part is its usage times its price, for 2,628,000 seconds", () => {
   );
 });
 
+describe("express:", () => {
+  const total = (...call: Parameters<typeof getWeirUsage>): number =>
+    Object.values(getDollars(getWeirUsage(...call), call[2])).reduce((sum, part) => sum + part);
+
+  test("each broker makes 200 PUTs a second, or one for each 512 KiB, and rack-aware clients need no parcels", () => {
+    const usage = getWeirUsage(EXPRESS_MIRROR, 30, inputs, "rack-aware");
+    expect(usage).toMatchObject(about({ machines: 3, putsPerSecond: 0.87, crossingMbPerSecond: 0.45 }));
+    expect<unknown>(usage.zoneBuckets).toEqual(
+      about({ putsPerSecond: 600, getsPerSecond: 0, writtenMbPerSecond: 30, readMbPerSecond: 0, crossingMbPerSecond: 30 }),
+    );
+    expect(getWeirUsage(EXPRESS_MIRROR, 5242.88, { ...inputs, "fan-out": 0 }).zoneBuckets?.putsPerSecond).toBeCloseTo(10_000);
+  });
+
+  test("parcels go through the zone buckets at the same pace, and not through the cluster's", () => {
+    const usage = getWeirUsage(EXPRESS_MIRROR, 30, { ...inputs, "fan-out": 1 }, "relayed");
+    expect(usage.putsPerSecond).toBeCloseTo(0.87);
+    expect<unknown>(usage.zoneBuckets).toEqual(
+      about({ putsPerSecond: 1200, getsPerSecond: 2400, writtenMbPerSecond: 70, readMbPerSecond: 40, crossingMbPerSecond: 70 }),
+    );
+  });
+
+  test.each([
+    [0, 13.45],
+    [0.01, 33.24],
+  ])("with $%d for a GB to another zone, the totals meet those of peer: at %d MB/s on a broker", (fee, rate) => {
+    const prices = { ...DEFAULT_INPUTS, "express-traffic-price": fee };
+    expect(getExpressBreakEven(prices)).toBeCloseTo(rate);
+    const isCheaper = (factor: number) => total(EXPRESS_MIRROR, 3 * rate * factor, prices) < total(peer, 3 * rate * factor, prices);
+    expect([isCheaper(0.98), isCheaper(1.02)]).toEqual([false, true]);
+  });
+
+  test("it never pays if a full object saves less than its PUT costs", () => {
+    expect(renderCostModel(["--traffic-price", "0.005"])).toEndWith("at no rate.");
+  });
+});
+
 describe("the program", () => {
   test("prints the tables of docs/cost.md and scripts/README.md", () => {
-    expect(readPage("cost.md")).toContain(`\n\n${renderCostModel(["--rates", "1,100"])}\n\n`);
+    expect(readPage("cost.md")).toContain(`\n\n${renderCostModel(["--rates", "1,100,1000"])}\n\n`);
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
   });
 

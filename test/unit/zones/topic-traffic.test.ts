@@ -39,6 +39,18 @@ test("a parcel is full at 8 MiB", () => {
   expect(topics.sharedParcels.all).toBe(3);
 });
 
+test.each([
+  ["a=s3://fast", 20],
+  ["b=s3://fast", 1],
+])("with zone.buckets=%s, the records of 100 ms need %d parcels", async (buckets, count) => {
+  const { traffic, clock } = makeTraffic({ "zone.buckets": buckets });
+  for (let atMs = 0; atMs < 100; atMs++) {
+    traffic.topics.countProduced(from("zone=b"), topic("t"), 100);
+    await clock.advance(1);
+  }
+  expect(traffic.topics.sharedParcels.all).toBe(count);
+});
+
 test("internal topics and brokers without a zone count nothing", () => {
   const [withZone, without] = [makeTraffic().traffic.topics, makeTraffic({ "broker.rack": "" }).traffic.topics];
   withZone.countFetched(from("zone=b"), topic("t", true), 100);
@@ -51,4 +63,18 @@ test("deleted topics are forgotten", () => {
   topicIds.add("1");
   for (let id = 0; id < 1100; id++) traffic.topics.countProduced(from("zone=a"), topic(String(id)), 1);
   expect(["0", "1"].map((id) => traffic.topics.find(id)?.produced.local)).toEqual([undefined, 1]);
+});
+
+test("a WAL with express: needs a PUT for each lone batch, 200 a second under load, and one for each 512 KiB", async () => {
+  const countPuts = async (bytes: number, pauseMs: number): Promise<number> => {
+    const { traffic, clock } = makeTraffic();
+    for (let atMs = 0; atMs < 1000; atMs += pauseMs) {
+      traffic.topics.countProduced(from("zone=a"), topic("t"), bytes);
+      await clock.advance(pauseMs);
+    }
+    return traffic.topics.expressWal.puts;
+  };
+  expect(await countPuts(100, 50)).toBe(20);
+  expect(await countPuts(100, 2)).toBe(201);
+  expect(await countPuts(256 * 1024, 1)).toBe(501);
 });

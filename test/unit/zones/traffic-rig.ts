@@ -1,5 +1,6 @@
 /** The counters of broker 1, in a cluster whose brokers 1, 2 and 3 are in the zones a, b and c. */
 import type { TransportConnection } from "../../../src/base/transport.ts";
+import { parseZoneBuckets } from "../../../src/config/zones/zone-buckets.ts";
 import type { ImageView } from "../../../src/metadata/cluster-metadata.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
 import { ZoneTraffic } from "../../../src/zones/zone-traffic.ts";
@@ -9,7 +10,8 @@ import { NO_METRICS } from "../support/recording-telemetry.ts";
 
 export function makeTraffic(settings: Readonly<Record<string, string>> = {}, metrics: Metrics = NO_METRICS) {
   const clock = new ManualClock();
-  const traffic = new ZoneTraffic(fakeConfig({ "broker.rack": "a", ...settings }), { clock, metrics });
+  const zoneBuckets = parseZoneBuckets(settings["zone.buckets"] ?? "", "the test", "memory:");
+  const traffic = new ZoneTraffic({ ...fakeConfig({ "broker.rack": "a", ...settings }), zoneBuckets }, { clock, metrics });
   const topicIds = new Set<string>();
   let slot = 0;
   const setRacks = (racks: readonly string[]): void => {

@@ -1,5 +1,6 @@
 /** `weir cluster cost`: the figures of `client/admin/costs.ts` as tables. */
-import { readCostReports, type Spent, sumCosts } from "../../../client/admin/costs.ts";
+import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
+import type { Spent, ZoneBucketCosts } from "../../../client/admin/zone-bucket-costs.ts";
 import { renderBytes, renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { renderZoneCosts } from "./render-zone-costs.ts";
@@ -15,6 +16,7 @@ function render({
   producedBytes,
   sentBytes,
   requests,
+  zoneBuckets,
   requestDollarsPerGigabyte,
   dollarsPerMonth,
   topics,
@@ -29,12 +31,6 @@ function render({
     ["storage per month", renderDollars(dollarsPerMonth.storage)],
     ["total per month", renderDollars(dollarsPerMonth.total)],
   ]);
-  const row = (name: string, { count, dollars, dollarsPerMonth: monthly }: Spent) => [
-    name,
-    count,
-    renderDollars(dollars),
-    renderDollars(monthly),
-  ];
   const ofWal = requests.walWrites === undefined ? [] : [row("  for the WAL (wal.s3.interval.ms)", requests.walWrites)];
   const kinds = renderTable(
     ["requests", "count", "cost", "per month"],
@@ -46,6 +42,25 @@ function render({
     renderBytes(objectBytes),
     renderDollars(monthly),
   ]);
-  const ofStore = `${fields}\n${kinds}\n${renderTable(["topic", "produced", "in bucket", "per month"], ofTopics)}`;
+  const ofZoneBuckets = zoneBuckets === undefined ? "" : `${renderZoneBuckets(zoneBuckets)}\n`;
+  const ofStore = `${fields}\n${kinds}\n${ofZoneBuckets}${renderTable(["topic", "produced", "in bucket", "per month"], ofTopics)}`;
   return zones === undefined ? ofStore : `${ofStore}\n${renderZoneCosts(zones)}`;
+}
+
+function row(name: string, { count, dollars, dollarsPerMonth }: Spent, renderCount?: (count: number) => string) {
+  return [name, renderCount?.(count) ?? count, renderDollars(dollars), renderDollars(dollarsPerMonth)];
+}
+
+function renderZoneBuckets({ writes, walWrites, reads, sentBytes, receivedBytes, crossedBytes }: ZoneBucketCosts): string {
+  return renderTable(
+    ["zone buckets", "count", "cost", "per month"],
+    [
+      row("PUT, LIST", writes),
+      row("  for the WAL (wal.s3.interval.ms)", walWrites),
+      row("GET, HEAD", reads),
+      row("written", sentBytes, renderBytes),
+      row("read", receivedBytes, renderBytes),
+      row("to or from another zone", crossedBytes, renderBytes),
+    ],
+  );
 }

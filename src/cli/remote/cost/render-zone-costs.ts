@@ -1,14 +1,16 @@
 /** The tables of `weir cluster cost` about zones. */
+import type { WalChoice } from "../../../client/admin/zone-bucket-costs.ts";
 import type { Relaying, ZoneCosts } from "../../../client/admin/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
 import { renderBytes, renderDollars, renderFields, renderTable } from "../../output.ts";
 
-export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics }: ZoneCosts): string {
+export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal }: ZoneCosts): string {
   const fields = renderFields([
     ["fees between zones per month", renderDollars(dollarsPerMonth)],
     ...(uncountedBrokers === 0
       ? []
       : [["brokers that count nothing", `${uncountedBrokers} (no broker.rack, or an earlier release)`] as const]),
+    ...(wal === undefined ? [] : describeWals(wal)),
   ]);
   const ofPairs = pairs
     .filter(({ from, to }) => from !== to)
@@ -24,5 +26,22 @@ export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topi
     ...(topics.length === 1 ? [] : [["(all topics)", "-", ...cellsOf(allTopics), ""]]),
   ];
   const header = ["topic", "relay", "local", "crossed", "relayed", "unknown", "reads saves", "all saves", "advice"];
-  return `${text}\n${renderTable(header, rows)}`;
+  const ofProducers = producers.map(({ name, keyedShare, dollarsPerMonth: fee, advice }) => [
+    name,
+    `${Math.round(100 * keyedShare)} %`,
+    renderDollars(fee),
+    advice,
+  ]);
+  const last = producers.length === 0 ? "" : `\n${renderTable(["producers of", "keyed", "fee without relay", "advice"], ofProducers)}`;
+  return `${text}\n${renderTable(header, rows)}${last}`;
+}
+
+function describeWals({ dollarsPerMonth, cheaper, expressFromBytesPerSecond: rate }: WalChoice): (readonly [string, string])[] {
+  const from = rate === null ? "at no rate" : `from ${(rate / 1e6).toFixed(1)} MB/s on a busy broker`;
+  return [
+    ["WAL with express: per month", renderDollars(dollarsPerMonth.express)],
+    ["WAL with peer: per month", renderDollars(dollarsPerMonth.peer)],
+    ["cheaper for this load", `${cheaper}:`],
+    ["express: is cheaper", from],
+  ];
 }

@@ -17,7 +17,6 @@ import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
-import type { StoreUsage } from "../../../objectstore/store-usage.ts";
 import type { Logger, Metrics } from "../../../telemetry/telemetry.ts";
 import { BucketMeters, type CopyReason, FailureReport } from "./bucket-report.ts";
 import { HedgeTimes } from "./hedge-times.ts";
@@ -30,7 +29,6 @@ export interface BucketWriterOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly storeUsage?: Pick<StoreUsage, "walWrites">;
   readonly onBug: (error: unknown) => void;
 }
 
@@ -148,7 +146,6 @@ export class BucketWriter {
     creation.sentCount += 1;
     creation.runningCount += 1;
     this.#meters.puts[reason].add(1);
-    if (this.#options.storeUsage !== undefined) this.#options.storeUsage.walWrites += 1;
     const firstMs = Math.max(SILENCE.firstMs, SILENCE_IN_USUAL_TIMES * this.#usualMs);
     const silenceMs = Math.ceil(Math.min(SILENCE.maxMs, firstMs * 2 ** creation.silenceCount)) * countTimedParts(creation);
     this.#retryAfter(creation, silenceMs, () => {

@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
+import { FakeS3 } from "../../../support/fake-s3.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { createTopicRaw, fetchRequest, fetchVersion, produceValues } from "../../../support/raw-client.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -55,6 +56,8 @@ testIf(hasWeir, weirMissing)("with two zones it has the bytes of clients and bro
   const { crossed: bytes } = zones.topics[0].produced;
   expect(bytes).toBeWithin(500_000, 500_100);
   expect(zones.topics).toMatchObject([{ name: "orders", relay: "none", advice: "all would pay" }]);
+  expect(zones.producers).toMatchObject([{ name: "orders", keyedShare: 0, advice: "no keys: use rack-aware producers" }]);
+  expect(zones.wal).toMatchObject({ cheaper: "express" });
   expect(zones.topics[0].fetched).toEqual({ local: bytes, crossed: 2 * bytes, relayed: 0, unknown: bytes });
   // The upper bounds leave room for a segment of 64 KiB that the kernel sends again.
   expect(pairOf(zones, "b", "a").clientBytes).toBeWithin(bytes, 1.5 * bytes);
@@ -66,4 +69,32 @@ testIf(hasWeir, weirMissing)("with two zones it has the bytes of clients and bro
   await run("consume orders --share-group workers --max-messages 1 --command-property client.id=zone=b");
   expect((await ask()).topics[0]).toMatchObject({ fetched: { crossed: 3 * bytes }, shareFetched: { crossed: bytes } });
   expect(await Promise.all([owner.stop(), other.stop()])).toEqual([0, 0]);
+});
+
+testIf(hasWeir, weirMissing)("a WAL in a zone bucket has that bucket's prices, and keys are seen in compressed batches too", async () => {
+  using folder = new TemporaryFolder("cost");
+  await using stub = new FakeS3();
+  const zoneBuckets = `b=s3://fast/weir?region=us-east-1&endpoint=${stub.endpoint}&pathStyle=true`;
+  const settings = { wal: "express:", "broker.rack": "a", "zone.buckets": zoneBuckets, "cost.zone.buckets": "put=1000,crossed=1" };
+  const environment = { AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: "secret" };
+  const weir = await WeirProcess.start({ folder: folder.path, settings, environment });
+  const other = await WeirProcess.start({ folder: folder.path, settings: { "node.id": "2", wal: "s3:", "broker.rack": "b" }, environment });
+  const run = (line: string, stdin = "") =>
+    mustRunTool([weirExecutable, ...line.split(" "), "--bootstrap-server", weir.bootstrap], { stdin });
+  while ((await weir.readMetric("weir_wal_side_fast")) !== 1) await Bun.sleep(10);
+  const before = JSON.parse(await run("cluster cost --output json"));
+  using connection = await KafkaConnection.open(weir.kafkaPort);
+  const flags = { keyed: "--key-separator :", packed: "--key-separator : --compression zstd", plain: "--compression zstd" };
+  for (const [topic, flag] of Object.entries(flags)) {
+    await createTopicRaw(connection, topic, { configs: { "weir.zone": "a" } });
+    await run(`produce ${topic} ${flag}`, "key:value\n");
+  }
+  const { zoneBuckets: spent, zones } = JSON.parse(await run("cluster cost --output json"));
+  expect(spent.walWrites.count).toBeGreaterThanOrEqual(before.zoneBuckets.walWrites.count + 3);
+  expect(spent.walWrites.count).toBeLessThan(spent.writes.count);
+  expect(spent.writes.dollars).toBeCloseTo(spent.writes.count);
+  expect(spent.crossedBytes.count).toBe(spent.sentBytes.count + spent.receivedBytes.count);
+  expect(zones.producers).toMatchObject([1, 1, 0].map((keyedShare) => ({ keyedShare })));
+  expect(await run("cluster cost")).toMatch(/^ZONE BUCKETS +COUNT/m);
+  expect([await weir.stop(), await other.stop()]).toEqual([0, 0]);
 });

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { reportCosts } from "../../../../src/api/own/cost-report.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
+import { parseZoneBucketPrices } from "../../../../src/config/zones/zone-bucket-prices.ts";
+import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 test("a broker without a zone reports nothing about zones", () => {
@@ -22,4 +24,11 @@ test("hidden topics are one row of the report on zones, which needs no more parc
       { name: HIDDEN_TOPICS, relay: null, fetched: { relayed: 200 }, parcels: { reads: 1, all: 1 } },
     ],
   });
+});
+
+test("cost.zone.buckets changes the prices that it names, and refuses what it does not know", () => {
+  expect(parseZoneBucketPrices(new ApiHarness().services.config.get("cost.zone.buckets"))).toEqual(EXPRESS_PRICES);
+  expect(parseZoneBucketPrices("crossed=0.01, put=2")).toEqual({ ...EXPRESS_PRICES, crossedGb: 0.01, writes: 2 });
+  for (const text of ["cross=1", "put=-1", "put=", "put=1,put=2", "0.01"])
+    expect(() => parseZoneBucketPrices(text)).toThrow("invalid setting cost.zone.buckets");
 });

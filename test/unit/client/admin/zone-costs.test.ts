@@ -2,7 +2,9 @@
 import { expect, test } from "bun:test";
 import { renderZoneCosts } from "../../../../src/cli/remote/cost/render-zone-costs.ts";
 import { sumCosts } from "../../../../src/client/admin/costs.ts";
-import { MONTH_MS, sumZoneCosts } from "../../../../src/client/admin/zone-costs.ts";
+import { MONTH_MS } from "../../../../src/client/admin/zone-bucket-costs.ts";
+import { sumZoneCosts } from "../../../../src/client/admin/zone-costs.ts";
+import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import type { CostReportFields, TopicZoneFields, ZoneCostFields } from "../../../../src/protocol/cost-report.ts";
 
 const EARLIER_RELEASE: CostReportFields = {
@@ -110,4 +112,48 @@ test("records for share groups are shown as fetched, and are in no saving", () =
   const [queue] = withTopics({ ...topic("queue", 0, 0), parcels: { reads: 0, all: 0 }, shareFetched }).topics;
   expect(queue).toMatchObject({ fetched: shareFetched, savedDollarsPerMonth: { reads: 0, all: 0 } });
   expect(queue?.advice).toStartWith("only share groups cross");
+});
+
+test.each([
+  [1, "none", { crossed: 66, local: 34 }, "keyed: only all keeps them in their zone"],
+  [0.2, "reads", { crossed: 66, local: 34 }, "keyed: only all keeps them in their zone"],
+  [1, "all", { relayed: 66, local: 34 }, "keyed: all keeps them in their zone"],
+  [0, "none", { crossed: 66, local: 34 }, "no keys: use rack-aware producers"],
+  [0, "all", { relayed: 66, local: 34 }, "no keys: use rack-aware producers instead of all, which defeats them"],
+  [0, "reads", { crossed: 1, local: 99 }, "they stay in their zone"],
+  [0, "none", { unknown: 100 }, "the zone of its producers is unknown"],
+] as const)("producers with a share of %d keyed, with %s and %j: %s", (keyedShare, relay, paths, advice) => {
+  const costs = withTopics({ ...topic("t", 0, 0, relay), produced: { ...NOTHING, ...paths }, keyedBytes: 100 * keyedShare });
+  expect(costs.producers).toMatchObject([{ name: "t", keyedShare, advice }]);
+  expect(renderZoneCosts(costs)).toEndWith(`${advice}\n`);
+});
+
+test("brokers of an earlier release give no advice for producers, and no choice of a WAL", () => {
+  const costs = withTopics(topic("t", 100, 100));
+  expect([costs.producers, costs.wal]).toEqual([[], undefined]);
+});
+
+test.each([
+  [10, "peer"],
+  [20, "express"],
+] as const)("a busy broker with %d MB/s is cheaper with %s:", (rate, cheaper) => {
+  const seconds = MONTH_MS / 1000;
+  const expressWal = { puts: 200 * seconds, bytes: rate * 1e6 * seconds, intervalMs: 5, prices: EXPRESS_PRICES };
+  const costs = costsOf([broker("a", { expressWal }), broker("b")]);
+  const dollarsPerMonth = { express: expect.closeTo(585.79 + rate * 8.2944), peer: expect.closeTo(rate * 51.84) };
+  expect(costs.wal).toMatchObject({ cheaper, dollarsPerMonth });
+  expect(renderZoneCosts(costs)).toContain("from 13.5 MB/s on a busy broker");
+});
+
+test("zone buckets have their own prices, for parcels and in the total", () => {
+  const prices = { writes: 0.001, reads: 0.0001, writtenGb: 0.003, readGb: 0.001, crossedGb: 0.01 };
+  const zoneBuckets = { writes: 1e6, walWrites: 4e5, reads: 2e7, sentBytes: 1e12, receivedBytes: 4e12, crossedBytes: 5e11, prices };
+  const sum = (hasParcels: boolean) =>
+    sumCosts([{ ...broker("a", { topics: [topic("t", 100, 0)] }), zoneBuckets: { ...zoneBuckets, hasParcels } }, broker("b"), broker("c")]);
+  const costs = sum(true);
+  expect(costs.dollarsPerMonth.total).toBeCloseTo(1 + 2 + 3 + 4 + 5);
+  expect(costs.zoneBuckets?.walWrites.dollarsPerMonth).toBeCloseTo(0.4);
+  // Ten million parcels with two readers, and 5,000 GB.
+  expect(costs.zones?.topics[0]?.parcelDollarsPerMonth.all).toBeCloseTo(12 + 70);
+  expect(sum(false).zones?.topics[0]?.parcelDollarsPerMonth.all).toBeCloseTo(58);
 });

@@ -1,0 +1,78 @@
+/** The part of `weir cluster cost` about `zone.buckets`: what they cost, and whether a WAL is cheaper there or on a peer. */
+import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
+import type { CostReportFields, ZoneBucketFields, ZoneBucketPriceFields } from "../../protocol/cost-report.ts";
+
+export const GIGABYTE = 1e9;
+export const MONTH_MS = 30 * 86_400_000;
+
+export interface Spent {
+  readonly count: number;
+  readonly dollars: number;
+  readonly dollarsPerMonth: number;
+}
+
+/** `walWrites` is a part of `writes`. The last three count bytes. */
+export type ZoneBucketCosts = Readonly<Record<keyof Omit<ZoneBucketFields, "prices" | "hasParcels">, Spent>>;
+
+export interface WalChoice {
+  /** For the present load of all brokers, whichever WAL they have. */
+  readonly dollarsPerMonth: { readonly express: number; readonly peer: number };
+  readonly cheaper: "express" | "peer";
+  /** Produced to one broker without pauses. Null: `express:` is cheaper at no rate. */
+  readonly expressFromBytesPerSecond: number | null;
+}
+
+export const perMonth = (dollars: number, { elapsedMs }: CostReportFields): number => dollars * (MONTH_MS / Math.max(elapsedMs, 1));
+
+/** Undefined: no broker has zone buckets. */
+export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBucketCosts | undefined {
+  if (reports.every(({ zoneBuckets }) => zoneBuckets === undefined)) return undefined;
+  const spend = (kind: keyof ZoneBucketCosts, price: keyof ZoneBucketPriceFields, unit: number): Spent => {
+    const spent = { count: 0, dollars: 0, dollarsPerMonth: 0 };
+    for (const report of reports) {
+      if (report.zoneBuckets === undefined) continue;
+      const dollars = (report.zoneBuckets[kind] / unit) * report.zoneBuckets.prices[price];
+      spent.count += report.zoneBuckets[kind];
+      spent.dollars += dollars;
+      spent.dollarsPerMonth += perMonth(dollars, report);
+    }
+    return spent;
+  };
+  return {
+    writes: spend("writes", "writes", 1_000),
+    walWrites: spend("walWrites", "writes", 1_000),
+    reads: spend("reads", "reads", 1_000),
+    sentBytes: spend("sentBytes", "writtenGb", GIGABYTE),
+    receivedBytes: spend("receivedBytes", "readGb", GIGABYTE),
+    crossedBytes: spend("crossedBytes", "crossedGb", GIGABYTE),
+  };
+}
+
+/** Undefined: nothing was produced, or the brokers are of an earlier release. */
+export function compareWals(reports: readonly CostReportFields[]): WalChoice | undefined {
+  const dollarsPerMonth = { express: 0, peer: 0 };
+  const rates: number[] = [];
+  for (const report of reports) {
+    if (report.zones?.expressWal === undefined || report.zones.expressWal.bytes === 0) continue;
+    const { puts, bytes, intervalMs, prices } = report.zones.expressWal;
+    const gigabytes = bytes / GIGABYTE;
+    dollarsPerMonth.express += perMonth((puts / 1_000) * prices.writes + gigabytes * (prices.writtenGb + prices.crossedGb), report);
+    dollarsPerMonth.peer += perMonth(gigabytes * report.zones.price, report);
+    rates.push(findExpressBreakEven(prices, report.zones.price, intervalMs));
+  }
+  if (rates.length === 0) return undefined;
+  const rate = Math.max(...rates);
+  const cheaper = dollarsPerMonth.express < dollarsPerMonth.peer ? "express" : "peer";
+  return { dollarsPerMonth, cheaper, expressFromBytesPerSecond: Number.isFinite(rate) ? Math.round(rate) : null };
+}
+
+/**
+ * The bytes a second from which the PUTs of a busy broker cost less than the fee that they save. `zonePrice` is that of a GB to a peer.
+ * Infinity: even a full object saves less than its PUT costs.
+ */
+export function findExpressBreakEven(prices: ZoneBucketPriceFields, zonePrice: number, intervalMs: number): number {
+  const savedPerByte = (zonePrice - prices.writtenGb - prices.crossedGb) / GIGABYTE;
+  const putPrice = prices.writes / 1_000;
+  if (savedPerByte * FAST_BUCKET_PACE.sendBytes <= putPrice) return Number.POSITIVE_INFINITY;
+  return ((1_000 / Math.max(1, intervalMs)) * putPrice) / savedPerByte;
+}
