@@ -2,7 +2,7 @@
  * Many fresh seeds of the simulator, resumable:
  *
  *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit]
- *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages] [--scenario NAME] [--state FILE] [--short] [--report]
+ *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages|--express] [--scenario NAME] [--state FILE] [--short] [--report]
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
@@ -26,6 +26,8 @@
  *
  * `--pages` does the same for tiny pages (`soak-pages-COMMIT.jsonl`). A run counts only if it wrote a page. Its report adds the states of pages that were reached.
  *
+ * `--express` does the same for fast buckets that fail, alone or with their zones (`soak-express-COMMIT.jsonl`).
+ *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
  * once per virtual minute. Clients that come and go are not counted, nor is what they do. Exit code 1: a finding, hours that are not there yet, or a kind
@@ -39,6 +41,7 @@ import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { PageTally } from "../test/sim/checkers/page-tallies.ts";
 import { SHARE_TALLIES } from "../test/sim/checkers/share-verdict.ts";
+import { EXPRESS_STRIKES } from "../test/sim/express/scenarios.ts";
 import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
 import { describeStrike, MACHINE_STRIKES } from "../test/sim/faults/hosts/host-nemesis.ts";
 import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
@@ -94,6 +97,7 @@ const { values } = parseArgs({
     zones: { type: "boolean", default: false },
     queues: { type: "boolean", default: false },
     pages: { type: "boolean", default: false },
+    express: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
     report: { type: "boolean", default: false },
     worker: { type: "boolean", default: false },
@@ -176,9 +180,18 @@ const KINDS = {
     // For 30 hours, where the others have 200.
     minStrikes: 25,
   },
+  express: {
+    prefix: "soak-express",
+    shareOf: ({ express }) => express?.soakShare ?? 0,
+    minOperationsPerSecond: 0.25,
+    faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted"],
+    crashPoints: ["fenced", "host lost"],
+    // For 20 hours, where the others have 200.
+    minStrikes: 20,
+  },
 } satisfies Record<string, SoakKind>;
 const kind: SoakKind =
-  KINDS[(["pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
+  KINDS[(["express", "pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
 
 const { minStrikes = MIN_STRIKES } = kind;
 

@@ -1,4 +1,5 @@
 /** Every scenario by its name. */
+import { EXPRESS_SCENARIOS } from "./express/scenarios.ts";
 import { MACHINE_SCENARIOS, SINGLE_STRIKE_SCENARIOS } from "./machines/scenarios.ts";
 import { PAGE_SCENARIOS } from "./pages/scenarios.ts";
 import { QUEUE_SCENARIOS } from "./queues/scenarios.ts";
@@ -12,6 +13,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...ZONE_SCENARIOS,
   ...QUEUE_SCENARIOS,
   ...PAGE_SCENARIOS,
+  ...EXPRESS_SCENARIOS,
 ];
 
 export function getScenario(name: string | undefined): Scenario {

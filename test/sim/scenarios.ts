@@ -1,6 +1,7 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
 import { FIRST_FORMAT, FORMAT_LEVELS } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
+import type { ExpressPlan } from "./express/scenarios.ts";
 import type { DisasterPlan } from "./faults/disasters.ts";
 import type { HostsPlan } from "./faults/hosts/host-nemesis.ts";
 import type { NodeActions } from "./faults/node-nemesis.ts";
@@ -119,6 +120,8 @@ export interface Scenario {
   readonly hosts?: HostsPlan;
   /** The hosts relay for each other, and clients name zones. `zones/scenarios.ts` has these scenarios. */
   readonly relays?: RelaysPlan;
+  /** Each zone of the hosts has a fast bucket. */
+  readonly express?: ExpressPlan;
   /** Share groups. `queues/scenarios.ts` has these scenarios. */
   readonly shares?: SharesPlan;
   /** Tiny pages, and topics with a long past. `pages/scenarios.ts` has these scenarios. */

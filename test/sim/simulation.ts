@@ -16,7 +16,7 @@ import { checkRest } from "./checkers/rest-check.ts";
 import { checkRot } from "./checkers/rot-check.ts";
 import { Disasters } from "./faults/disasters.ts";
 import { HostNemesis } from "./faults/hosts/host-nemesis.ts";
-import { HostPool } from "./faults/hosts/host-pool.ts";
+import { HostPool, nameZone } from "./faults/hosts/host-pool.ts";
 import { Nemesis } from "./faults/nemesis.ts";
 import { NodeNemesis } from "./faults/node-nemesis.ts";
 import { SimOperator } from "./faults/sim-operator.ts";
@@ -161,7 +161,8 @@ class Simulation {
     const { nodes, hosts, everyMs } = this.#scenario;
     const context = this.#makeContext();
     if (hosts !== undefined) {
-      this.#brokers = this.#hosts = new SimHosts(launcherOptions, hosts.hasStandby);
+      const fastZones = Array.from({ length: this.#scenario.express === undefined ? 0 : hosts.zones }, (_, index) => nameZone(index));
+      this.#brokers = this.#hosts = new SimHosts(launcherOptions, hosts.hasStandby, fastZones);
       this.#hosts.readsNotices = hosts.strikes.notice !== undefined;
       this.#hosts.hasRelays = this.#scenario.relays !== undefined;
       this.#pool = new HostPool(hosts, this.#hosts, this.#faults, launcherOptions.sizes.diskBytes);

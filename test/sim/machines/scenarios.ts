@@ -27,7 +27,7 @@ export function pickHostSizes(random: SeededRandom): Sizes {
   };
 }
 
-const ANY_KIND: HostsPlan["strikes"] = {
+export const ANY_KIND: HostsPlan["strikes"] = {
   lose: 4,
   crash: 2,
   "crash-all": 1,

@@ -12,6 +12,7 @@ import { isInUse, listHeldBy } from "../../../src/metadata/takeovers/custody.ts"
 import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../../src/storage/wal/wal-format.ts";
 import type { SeededRandom } from "../../unit/support/seeded-random.ts";
+import { listRemains } from "../checkers/fast-bucket-remains.ts";
 import { OwnershipWatch } from "../checkers/ownership-watch.ts";
 import { isBornDead, SideAudit } from "../checkers/side-audit.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
@@ -341,6 +342,7 @@ export class SimHosts implements SimBrokers {
 
   wake(): void {
     this.machines.crashesEvacuators = false;
+    for (const bucket of this.fastBuckets) bucket.slowness = 1;
     const hadNotices = this.readsNotices;
     this.readsNotices = false;
     for (const host of this.hosts) {
@@ -365,11 +367,15 @@ export class SimHosts implements SimBrokers {
     return zombies.map(({ name }) => name);
   }
 
-  /** Takes no time. Answers the objects of sides that a sweep must still delete. */
+  /** Takes no time. Answers the objects of sides and of fast buckets that a sweep must still delete. */
   async audit(): Promise<readonly string[]> {
     const { image } = this;
-    const unswept = image === undefined ? [] : await Promise.all(this.#sideAudits.map((audit) => audit.run(image, this.damagedWals)));
-    return unswept.flat().filter((key) => !this.lateKeys.has(key));
+    if (image === undefined) return [];
+    const unswept = await Promise.all([
+      ...this.#sideAudits.map((audit) => audit.run(image, this.damagedWals)),
+      ...this.fastBuckets.map((bucket) => listRemains(bucket, image)),
+    ]);
+    return [...new Set(unswept.flat())].filter((key) => !this.lateKeys.has(key));
   }
 
   /** `store`: as in `SidePlace`. */

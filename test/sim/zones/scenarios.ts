@@ -7,7 +7,7 @@ import { type RelaysPlan, ZONES } from "../workloads/zones/sim-zones.ts";
 import { CALM } from "../world/faults.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
-const AT_RELAYS = {
+export const AT_RELAYS = {
   "parcels-delayed": 5,
   "parcels-refused": 3,
   "parcels-lost": 3,
@@ -24,7 +24,7 @@ const AIMED = { "relay-stops": 1, "moves-back": 2 } satisfies HostsPlan["strikes
 /** Each must have struck often in a soak. */
 export const REQUIRED_STRIKES = [...Object.keys({ ...AT_RELAYS, ...AIMED }), "lose", "zombie"] as readonly StrikeName[];
 
-function pickZoneSizes(random: SeededRandom): Sizes {
+export function pickZoneSizes(random: SeededRandom): Sizes {
   const sizes = pickHostSizes(random);
   const relaying = [`zone.relay=${random.pick(["all", "all", "reads"])}`, `zone.parcel.ms=${random.pick([0, 20, 100, 100, 300])}`];
   return { ...sizes, settings: [...(sizes.settings ?? []), ...relaying] };

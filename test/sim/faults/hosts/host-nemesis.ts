@@ -4,6 +4,7 @@ import { pickWeighted } from "../nemesis.ts";
 import { CLOCK_STRIKES } from "../wrong-clocks.ts";
 import { ANSWER_STRIKES } from "./answer-strikes.ts";
 import { CHANGE_STRIKES } from "./change-strikes.ts";
+import { FAST_BUCKET_STRIKES } from "./fast-bucket-strikes.ts";
 import type { PoolPlan } from "./host-pool.ts";
 import { HOST_STRIKES } from "./host-strikes.ts";
 import { LISTENER_STRIKES } from "./listener-strikes.ts";
@@ -26,7 +27,7 @@ export const MACHINE_STRIKES = {
   ...LISTENER_STRIKES,
   ...CLOCK_STRIKES,
 };
-const STRIKES = { ...MACHINE_STRIKES, ...RELAY_STRIKES, ...ROUTE_STRIKES };
+const STRIKES = { ...MACHINE_STRIKES, ...RELAY_STRIKES, ...ROUTE_STRIKES, ...FAST_BUCKET_STRIKES };
 export type StrikeName = keyof typeof STRIKES;
 
 export interface HostsPlan extends PoolPlan {
