@@ -1,6 +1,7 @@
 /** The scenarios with a fast bucket in each of three zones. */
 import type { HostsPlan, StrikeName } from "../faults/hosts/host-nemesis.ts";
 import { ALL_KINDS, ANY_KIND, onHosts, WITH_DEVICE } from "../machines/scenarios.ts";
+import { NO_OTHERS, PLAIN, RELAYED } from "../queues/scenarios.ts";
 import type { Scenario } from "../scenarios.ts";
 import { ZONES } from "../workloads/zones/sim-zones.ts";
 import type { WalKindName } from "../world/sim-hosts.ts";
@@ -48,6 +49,7 @@ export const EXPRESS_SCENARIOS: readonly Scenario[] = [
   withFastBuckets("relays", 3, { strikes: { ...EVERYTHING, ...AT_RELAYS } }, { ...relaying(1, 40_000), ...ONLY_LOGS }),
   // Members name their zones, and the server assigns by them.
   withFastBuckets("groups", 1, { count: 4, strikes: { ...EVERYTHING, ...AT_RELAYS } }, { ...relaying(1, 40_000), subscribers: 3 }),
+  withFastBuckets("queues", 1, {}, { ...NO_OTHERS, ...RELAYED, shares: { ...PLAIN, members: 3 }, partitions: 3, pauseMs: 1_000 }),
   // Strikes overlap all the time, and clients are busy.
   withFastBuckets(
     "storm",

@@ -42,8 +42,16 @@ const EVERYTHING: SharesPlan = {
   resetPercent: 5,
   soakShare: 0,
 };
-const PLAIN: SharesPlan = { ...EVERYTHING, groups: 1, topics: ["kept"], lifeMs: 60_000, lookEveryMs: 10_000 };
-const NO_OTHERS = { producers: 0, consumers: 0, members: 0, subscribers: 0, transactionWorkers: 0, churnsTopics: false, largestSkewMs: 0 };
+export const PLAIN: SharesPlan = { ...EVERYTHING, groups: 1, topics: ["kept"], lifeMs: 60_000, lookEveryMs: 10_000 };
+export const NO_OTHERS = {
+  producers: 0,
+  consumers: 0,
+  members: 0,
+  subscribers: 0,
+  transactionWorkers: 0,
+  churnsTopics: false,
+  largestSkewMs: 0,
+};
 
 function onOneBroker(name: string, shares: SharesPlan, changes: Partial<Scenario>): Scenario {
   return {
@@ -63,7 +71,7 @@ function onShareHosts(name: string, shares: SharesPlan, plan: Partial<HostsPlan>
 const SLOW_SIZES = withShares(pickHostSizes, 60_000);
 
 /** Metadata names a broker of the client's zone as the leader. */
-const RELAYED = {
+export const RELAYED = {
   relays: { clients: 0, soakShare: 0 },
   pickSizes: (random) => {
     const sizes = SLOW_SIZES(random);

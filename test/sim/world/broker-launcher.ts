@@ -224,7 +224,7 @@ export class BrokerLauncher {
     scheduler.note(event, process.number, 0);
     if (level !== "info" || event.startsWith("broker.")) scheduler.remember(`${process.name} ${level} ${event}: ${message}`);
     for (const listener of this.eventListeners) listener(process, event, message, fields);
-    if (event === "coordinator.rewritten") faults.strikes.hit(event);
+    if (event === "coordinator.rewritten" || event === "group.zone-rebalance") faults.strikes.hit(event);
     if (event === "balance.move") faults.strikes.hit(`${event} ${fields.reason}`);
     if (event === "broker.marked") faults.strikes.hit(`${event} ${fields.mark}`);
     if (event === "wal.damaged") this.damageReports++;

@@ -18,7 +18,7 @@ import { isBornDead, SideAudit } from "../checkers/side-audit.ts";
 import type { HostAndPort, Target } from "../workloads/sim-routes.ts";
 import { BrokerLauncher, type Incarnation, KAFKA_PORT, type LauncherOptions } from "./broker-launcher.ts";
 import { FastBucket, renderZoneBuckets } from "./fast-bucket.ts";
-import type { SimProcess } from "./process.ts";
+import { type SimProcess, WALL_BASE_MS } from "./process.ts";
 import { SimCloud } from "./sim-cloud.ts";
 import type { SimBrokers } from "./sim-cluster.ts";
 import { SimDisk } from "./sim-disk.ts";
@@ -373,7 +373,7 @@ export class SimHosts implements SimBrokers {
     if (image === undefined) return [];
     const unswept = await Promise.all([
       ...this.#sideAudits.map((audit) => audit.run(image, this.damagedWals)),
-      ...this.fastBuckets.map((bucket) => listRemains(bucket, image)),
+      ...this.fastBuckets.map((bucket) => listRemains(bucket, image, WALL_BASE_MS + this.#options.scheduler.nowMs)),
     ]);
     return [...new Set(unswept.flat())].filter((key) => !this.lateKeys.has(key));
   }

@@ -1,6 +1,7 @@
 /** Strikes at parcels, and at the ways between zones. */
 import type { SimHost } from "../../world/sim-hosts.ts";
 import { isOfParcel, type StoreFate, type StoreRequest } from "../../world/store-rules.ts";
+import type { WatchedBucket } from "../../world/watched-bucket.ts";
 import type { Stage, Strike } from "./stage.ts";
 
 export const RELAY_STRIKES = {
@@ -13,13 +14,13 @@ export const RELAY_STRIKES = {
   "parcels-refused": (stage) => forParcels(stage, () => stage.random.pick<StoreFate>([{ kind: "refuse" }, { kind: "hold-request" }])),
   /** As by a lifecycle rule, just before they are read. */
   "parcels-lost": (stage) =>
-    forParcels(stage, ({ operation, key }) => {
-      if (operation === "get") void stage.hosts.bucket.delete([key]);
+    forParcels(stage, (request) => {
+      if (request.operation === "get") void getBucket(stage, request).delete([request.key]);
       return undefined;
     }),
   "parcels-damaged": (stage) =>
-    forParcels(stage, ({ operation, key }) => {
-      if (operation === "get") void damage(stage, key);
+    forParcels(stage, (request) => {
+      if (request.operation === "get") void damage(stage, request);
       return undefined;
     }),
   /** Often for long enough that the map leaves the pair out. Everybody else reaches both. */
@@ -42,6 +43,10 @@ function listElsewhere({ hosts }: Stage, host: SimHost): readonly SimHost[] {
   return hosts.hosts.filter(({ zone }) => zone !== host.zone);
 }
 
+function getBucket({ hosts }: Stage, { bucketZone }: StoreRequest): WatchedBucket {
+  return hosts.fastBuckets.find(({ zone }) => zone === bucketZone) ?? hosts.bucket;
+}
+
 /** For some seconds the rule meets some or all requests for parcels. */
 function forParcels(stage: Stage, rule: (request: StoreRequest) => StoreFate | undefined): Promise<void> {
   const percent = stage.random.pick([30, 50, 100]);
@@ -50,10 +55,11 @@ function forParcels(stage: Stage, rule: (request: StoreRequest) => StoreFate | u
 }
 
 /** A bit flips, or the end is missing. */
-async function damage({ hosts, random }: Stage, key: string): Promise<void> {
-  const bytes = (await hosts.bucket.get(key))?.slice();
+async function damage(stage: Stage, request: StoreRequest): Promise<void> {
+  const [{ random }, { key }, bucket] = [stage, request, getBucket(stage, request)];
+  const bytes = (await bucket.get(key))?.slice();
   if (bytes === undefined || bytes.length === 0) return;
   const at = random.nextInt(bytes.length);
   bytes[at]! ^= 1 << random.nextInt(8);
-  await hosts.bucket.put(key, random.chance(25) ? bytes.subarray(0, at) : bytes);
+  await bucket.put(key, random.chance(25) ? bytes.subarray(0, at) : bytes);
 }
