@@ -64,7 +64,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   partition: "Of the topic, from 0.",
   quota: "produce, fetch, connection.",
   attempt: "Why a PUT is sent: first, hedge (the first one is slow), retry (after a failure or a long silence).",
-  reason: `${CLOSE_REASONS.join(", ")}. Of the balancer: join, load, coordinators, assigned, kept-empty. Of schema validation: no-id, not-registered, unavailable.`,
+  reason: `${CLOSE_REASONS.join(", ")}. Of the balancer: join, load, coordinators, assigned, kept-empty, zone, spread. Of schema validation: no-id, not-registered, unavailable.`,
   state: "Empty, PreparingRebalance, CompletingRebalance, NotReady, Assigning, Reconciling, Stable.",
   status: "2xx, 4xx, 5xx.",
   topic: "Topics of committed offsets, or of share groups.",

@@ -10,11 +10,13 @@ import { HealthWatch } from "../cluster/load/health-watch.ts";
 import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
 import { LoadReporter } from "../cluster/load/load-reporter.ts";
 import { OwnMarks } from "../cluster/load/own-marks.ts";
+import { ProducerMeter } from "../cluster/load/producer-meter.ts";
 import { WorkMeter } from "../cluster/load/work-meter.ts";
 import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { Config } from "../config/config.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { OwnedPartitions } from "./owned-partitions.ts";
 import type { World } from "./world.ts";
 
@@ -26,6 +28,7 @@ export interface BalanceInputs {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly owned: OwnedPartitions;
+  readonly traffic: Pick<ZoneTraffic, "topics">;
   readonly moves: MoveQueue;
   readonly admin: ClusterAdmin;
   /** As in `LoadReport`. */
@@ -45,7 +48,7 @@ export interface Balance {
 /** The work in bytes a second that one core does. */
 const CORE_CAPACITY = 250_000_000;
 
-export function wireBalance({ config, world, metadata, peers, owned, moves, admin, getDoubt }: BalanceInputs): Balance {
+export function wireBalance({ config, world, metadata, peers, owned, traffic, moves, admin, getDoubt }: BalanceInputs): Balance {
   const { clock, logger, metrics, processor, onBug } = world;
   const { nodeId } = config;
   const { wal, storage, ownership, partitions } = owned;
@@ -54,6 +57,7 @@ export function wireBalance({ config, world, metadata, peers, owned, moves, admi
   const load = new ClusterLoad(common);
   metadata.placeBy(() => load.getLoads());
   const meter = new WorkMeter({ ...common, ownership, partitions });
+  const producers = new ProducerMeter({ listProduced: () => traffic.topics.listProduced(), clock });
   const watch = new HealthWatch({
     statedCapacity: config.isSet("broker.capacity")
       ? config.getNumber("broker.capacity")
@@ -69,7 +73,7 @@ export function wireBalance({ config, world, metadata, peers, owned, moves, admi
   const participant = new Participant({ ...common, moves, isBalanced: config.getBoolean("auto.leader.rebalance.enable") });
   const isRecovering = (): boolean => storage.getRecoveredStreams().length > 0;
   const describeMoves = () => ({ ...participant.describe(), doubt: getDoubt() });
-  const reporter = new LoadReporter({ ...common, meter, watch, load, isRecovering, describeMoves });
+  const reporter = new LoadReporter({ ...common, meter, producers, watch, load, isRecovering, describeMoves });
   const marks = new OwnMarks({ ...common, onCleared: () => participant.wantShare() });
   const balancer = new Balancer({ ...common, admin });
   const planner = new Planner({ ...common, load, balancer, windowMs: config.getNumber("scaling.window.ms") });

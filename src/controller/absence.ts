@@ -18,7 +18,7 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 import { PING } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../peer/peer-network.ts";
 import type { Change, Request } from "./changes.ts";
-import type { IsAbsent } from "./placement.ts";
+import type { IsAbsent } from "./placement/placement.ts";
 
 /** Whether the process of this registration lives. Resolves within PRESENCE_WITHIN_MS. */
 export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;

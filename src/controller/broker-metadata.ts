@@ -54,7 +54,7 @@ import type { GarbageCollector } from "./gc/garbage-collector.ts";
 import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 import { LogKeeper } from "./log-keeper.ts";
 import type { PageWriter } from "./page-writer.ts";
-import type { Loads } from "./placement.ts";
+import type { Loads } from "./placement/placement.ts";
 
 /** From the settings of a broker. */
 export interface UndeleteOptions {
@@ -278,7 +278,7 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
 
   /**
    * Gives partitions to other brokers. The caller has frozen them, and everything of them is committed. Per partition: false when it stays here, because that is
-   * not so, or nobody can take it. `toNodeId` undefined: `placement.ts` chooses for each.
+   * not so, or nobody can take it. `toNodeId` undefined: `placement/` chooses for each.
    */
   async handOver(partitions: readonly HandedPartition[], toNodeId?: number, cause?: MoveCause): Promise<readonly boolean[]> {
     const outcome = await this.#change({ kind: "hand-over", partitions, toNodeId, cause });

@@ -25,7 +25,7 @@ import { catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
 import { repairPage } from "./page-rules.ts";
-import type { IsAbsent, Loads } from "./placement.ts";
+import type { IsAbsent, Loads } from "./placement/placement.ts";
 import { register, signOff } from "./registration.ts";
 import { findOccupation } from "./sole-broker.ts";
 import { suspect } from "./takeover-rules.ts";

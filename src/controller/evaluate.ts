@@ -35,7 +35,7 @@ import {
 } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
 import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
-import { type IsAbsent, type Loads, PartitionPlacer } from "./placement.ts";
+import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
 import { forgetBroker, noteSweep, removeWal } from "./removal-rules.ts";
 import { forgetEpochs, raiseCount } from "./settling-rules.ts";
@@ -195,15 +195,15 @@ export class Evaluation implements DraftEditor {
       return topicOutcome("invalid-partitions", message);
     }
     if (totalCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(totalCount);
-    this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners) });
+    this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
     // The asker may have planned for another number of new partitions.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
     return topicOutcome("done");
   }
 
-  #place(count: number, asker: BrokerState, zone: string | undefined, owners: readonly number[] | undefined): readonly Placement[] {
-    const placements = this.#placer.place(count, asker, zone, owners);
+  #place(count: number, asker: BrokerState, zone: string | undefined, owners?: readonly number[], topicId?: string): readonly Placement[] {
+    const placements = this.#placer.place(count, asker, zone, owners, topicId);
     for (const { nodeId, walId } of placements) this.#assertMayOwn(nodeId, walId);
     return placements;
   }
@@ -458,7 +458,7 @@ export class Evaluation implements DraftEditor {
     const stopped = this.draft.getBroker(nodeId);
     if (stopped === undefined || hasLeft(stopped) || !isEmptyWalNoted(this.draft, stopped))
       return refused("broker-changed", `broker ${nodeId} has not signed off with an empty WAL`);
-    this.#reassign(stopped.walId, (topicId) => this.#placer.pickAny(topicId, asker));
+    this.#reassign(stopped.walId, (topicId) => this.#placer.pickAny(topicId, stopped, asker));
     this.add({ type: "broker-ended", nodeId, brokerEpoch: stopped.brokerEpoch, reason: "evacuated" satisfies LeaveReason });
     return { kind: "done" };
   }

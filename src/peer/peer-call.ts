@@ -20,6 +20,7 @@ export const PEER_CALL_KINDS = [
   "relay",
   "survey",
   "work",
+  "inflow",
   "averages",
   "give",
   "share",

@@ -134,6 +134,11 @@ export class TopicTraffic {
     return { puts: this.#walObjects.puts, bytes: this.#walObjects.bytes, intervalMs: this.#parts.expressMs };
   }
 
+  /** By topic id. The balancer learns from it whose producers stay in their zones. */
+  *listProduced(): Generator<readonly [string, RecordPathFields]> {
+    for (const [topicId, { produced }] of this.#topics) yield [topicId, produced];
+  }
+
   /** Undefined: nothing was counted. */
   find(topicId: string): (Omit<TopicZoneFields, "name" | "relay"> & { readonly keyedBytes: number }) | undefined {
     const counts = this.#topics.get(topicId);

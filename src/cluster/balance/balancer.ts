@@ -15,9 +15,12 @@ import type { AnyBroker } from "../load/any-broker.ts";
 import { WORK } from "../load/load-report.ts";
 import { knowsBalancer } from "./election.ts";
 import { ExileWatch } from "./exile-watch.ts";
-import { explainEmptyZone, explainExiles, explainObstacle, explainPatience, explainStandings, type Hold } from "./explain.ts";
+import { explainEmptyZone, explainExiles, explainGaps, explainObstacle, explainPatience, explainStandings, type Hold } from "./explain.ts";
+import { GapWatch } from "./gap-watch.ts";
+import { LocalTopics } from "./local-topics.ts";
 import { isWorthMoving, Patience } from "./patience.ts";
 import type { LoadPlan } from "./plan-load.ts";
+import { hasRoomForGaps } from "./plan-spread.ts";
 import { type Batch, GIVE, SHARE } from "./round.ts";
 import { type IsDue, type IsHomeDue, Situation } from "./situation.ts";
 import { FINE_TOLERANCE, isNewcomer, type Standing, TOLERANCE } from "./standing.ts";
@@ -52,6 +55,8 @@ export class Balancer {
   readonly #options: BalancerOptions;
   readonly #patience = new Patience();
   readonly #exiles = new ExileWatch();
+  readonly #gaps = new GapWatch();
+  readonly #localTopics: LocalTopics;
   readonly #steadiness: Steadiness;
   /** By node id: when the broker last had nothing to give. */
   readonly #stuckMs = new Map<number, number>();
@@ -68,6 +73,7 @@ export class Balancer {
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#localTopics = new LocalTopics(options.brokers, options.clock);
     this.#steadiness = new Steadiness(options.metadata, options.clock, () => {
       this.#patience.reset();
       this.#stuckMs.clear();
@@ -89,6 +95,7 @@ export class Balancer {
   begin(): void {
     this.#pausedUntilMs = this.#options.clock.monotonicMs() + BETWEEN_ROUNDS_MS;
     this.#patience.reset();
+    this.#gaps.postpone();
   }
 
   close(): void {
@@ -100,13 +107,19 @@ export class Balancer {
     const { clock, onBug } = this.#options;
     if (this.#isInRound) return;
     const situation = this.#assess(surveyed);
-    if (surveyed.some(({ isMoving }) => isMoving)) this.#patience.postpone();
-    else if (situation.isByLoad) this.#patience.observe(situation.standings, situation.mean, clock.monotonicMs());
+    if (surveyed.some(({ isMoving }) => isMoving)) {
+      this.#patience.postpone();
+      this.#gaps.postpone();
+    } else if (situation.isByLoad) {
+      this.#patience.observe(situation.standings, situation.mean, clock.monotonicMs());
+      this.#gaps.observe(() => situation.listGaps().keys(), clock.monotonicMs());
+    }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
     const waits = situation.isByLoad ? explainPatience(situation, this.#patience, clock.monotonicMs()) : [];
     if (!situation.standings.some(isNewcomer)) this.#logHolds(waits);
-    if (!situation.mayMove(this.#getIsDue(situation), (zone) => this.#getHomeWaitMs(situation, zone) === 0)) return;
+    const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
+    if (!situation.mayMove(this.#getIsDue(situation), isHomeDue) && this.#listDueGapZones(situation).length === 0) return;
     this.#isInRound = true;
     this.#runRound(surveyed)
       .catch(onBug)
@@ -117,6 +130,7 @@ export class Balancer {
 
   async explain(surveyed: readonly Surveyed[]): Promise<Pick<BalanceReport<StreamId>, "nextRound" | "holds">> {
     const { metadata, clock } = this.#options;
+    await this.#localTopics.refresh(surveyed);
     const situation = this.#assess(surveyed);
     const { isByLoad, mean } = situation;
     const isDue = this.#getIsDue(situation);
@@ -124,7 +138,9 @@ export class Balancer {
       situation,
       (giver, taker) => isDue(giver, taker) || (isByLoad && giver.isBalanced && isWorthMoving(giver, taker, mean, TOLERANCE)),
       () => true,
+      listOpenZones(situation),
     );
+    const gaps = explainGaps(situation, plan.batches, (zone) => this.#getGapWaitMs(situation, zone));
     const away = explainExiles(metadata.image, situation, plan.batches, (zone) => this.#getHomeWaitMs(situation, zone));
     const pause = this.#explainPause() ?? (await this.#findMoving(surveyed));
     const waits = isByLoad && plan.batches.length > 0 ? explainPatience(situation, this.#patience, clock.monotonicMs()) : [];
@@ -134,6 +150,7 @@ export class Balancer {
         ...(pause ? [pause] : []),
         ...explainStandings(metadata.image, surveyed),
         ...away,
+        ...gaps,
         ...waits,
         ...plan.obstacles.map(explainObstacle),
       ],
@@ -146,15 +163,22 @@ export class Balancer {
     if (reporting !== this.#parked.reporting) this.#parked = { reporting, nodeIds: new Set() };
     const standings = surveyed.map((each): Standing => (this.#parked.nodeIds.has(each.nodeId) ? { ...each, share: "taken" } : each));
     const isOldAndThere = (nodeId: number): boolean => !knowsBalancer(metadata.image, nodeId) && isAnswering(peers.getState(nodeId));
-    const situation = new Situation(metadata.image, standings, clock.wallMs(), isOldAndThere);
+    const situation = new Situation(metadata.image, standings, clock.wallMs(), isOldAndThere, this.#localTopics.ids);
     this.#exiles.observe(situation.exiles, clock.monotonicMs());
     return situation;
   }
 
   /** A newcomer gets the partitions of its zone first. Otherwise it would be filled with others, and then have too many. */
-  #getHomeWaitMs({ standings }: Situation, zone: string): number {
-    const hasNewcomer = standings.some((standing) => standing.zone === zone && isNewcomer(standing));
-    return hasNewcomer ? 0 : this.#exiles.getWaitMs(zone, this.#options.clock.monotonicMs());
+  #getHomeWaitMs(situation: Situation, zone: string): number {
+    return hasNewcomer(situation, zone) ? 0 : this.#exiles.getWaitMs(zone, this.#options.clock.monotonicMs());
+  }
+
+  #getGapWaitMs(situation: Situation, zone: string): number {
+    return hasNewcomer(situation, zone) ? 0 : this.#gaps.getWaitMs(zone, this.#options.clock.monotonicMs());
+  }
+
+  #listDueGapZones(situation: Situation): readonly string[] {
+    return listOpenZones(situation).filter((zone) => this.#getGapWaitMs(situation, zone) === 0);
   }
 
   /** While a newcomer is being filled, the other brokers are evened out too, without the patience. */
@@ -167,10 +191,11 @@ export class Balancer {
     };
   }
 
-  #plan(situation: Situation, isDue: IsDue, isHomeDue: IsHomeDue): Promise<LoadPlan> {
+  #plan(situation: Situation, isDue: IsDue, isHomeDue: IsHomeDue, gapZones: readonly string[]): Promise<LoadPlan> {
     return situation.plan({
       isDue,
       isHomeDue,
+      gapZones,
       getStuckMs: (nodeId) => this.#stuckMs.get(nodeId) ?? 0,
       askWork: (nodeId) => this.#options.brokers.ask(nodeId, WORK, null, ASK_WITHIN_MS),
     });
@@ -203,11 +228,14 @@ export class Balancer {
     const { metadata, clock } = this.#options;
     const moving = await this.#findMoving(surveyed);
     if (moving !== undefined) return this.#logHolds([moving]);
+    await this.#localTopics.refresh(surveyed);
     // What was moved until now counts.
     await metadata.reach(Math.max(...surveyed.map(({ slot }) => slot)));
     const situation = this.#assess(surveyed);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
-    const { batches, obstacles } = await this.#plan(situation, this.#getIsDue(situation), isHomeDue);
+    const gapZones = this.#listDueGapZones(situation);
+    const { batches, obstacles } = await this.#plan(situation, this.#getIsDue(situation), isHomeDue, gapZones);
+    if (!batches.some(({ reason }) => reason === "spread")) this.#gaps.forget(gapZones);
     if (this.#isClosed || clock.monotonicMs() < this.notBeforeMs) return;
     for (const { nodeId } of obstacles) this.#stuckMs.set(nodeId, clock.monotonicMs());
     if (batches.length === 0 && !situation.standings.some(isNewcomer)) this.#logHolds(obstacles.map(explainObstacle));
@@ -276,4 +304,13 @@ export class Balancer {
       logger.info("balance.waits", message, { rule, peer: broker, ...hot });
     }
   }
+}
+
+function hasNewcomer({ standings }: Situation, zone: string): boolean {
+  return standings.some((standing) => standing.zone === zone && isNewcomer(standing));
+}
+
+/** Those that could receive the partitions that topics lack there. */
+function listOpenZones({ standings }: Situation): readonly string[] {
+  return [...new Set(standings.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
 }

@@ -2,7 +2,7 @@
 import type { Exile } from "./home-zones.ts";
 
 /** Without it, partitions would return to a zone's only broker while `weir cluster drain` still waits for them to arrive. */
-const RETURN_AFTER_MS = 30_000;
+export const RETURN_AFTER_MS = 30_000;
 const REPEAT_WARNING_MS = 600_000;
 
 interface Watched {

@@ -10,6 +10,7 @@ import type { ClusterFigures } from "../load/load-report.ts";
 import type { Exile } from "./home-zones.ts";
 import { isWorthMoving, type Patience } from "./patience.ts";
 import type { Obstacle } from "./plan-load.ts";
+import { hasRoomForGaps, SPREAD_USE } from "./plan-spread.ts";
 import { type Batch, formatUse } from "./round.ts";
 import type { Situation } from "./situation.ts";
 import { areUneven, findMean, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
@@ -49,6 +50,8 @@ const OBSTACLES: Readonly<Record<Obstacle["rule"], string>> = {
   hot: "one partition alone keeps it above the mean, and would do the same to any other broker",
   pinned: "its load is in partitions that are pinned, assigned to it, or those of coordinators",
   zone: "its load is in topics that weir.zone keeps in its zone, so that zone needs more brokers",
+  local: "its load comes from producers that stay in its zone, so that zone needs more brokers",
+  spread: "its zone needs its partitions, so that their topics are in every zone; they may leave above a use of 80 %",
   "no-fit": "each of its partitions is too large for the difference, or too small to matter",
 };
 
@@ -81,6 +84,19 @@ export function explainExiles(
     const isPlanned = planned.some(({ reason, toNodeId }) => reason === "zone" && takers.some(({ nodeId }) => nodeId === toNodeId));
     if (!isPlanned) return hold("they are pinned or assigned, or wait for their owner or for other moves");
     return getWaitMs(zone) === 0 ? [] : hold(`they return in ${Math.ceil(getWaitMs(zone) / 1000)} s`);
+  });
+}
+
+/** For each zone in which topics lack partitions, and do not get them now. `planned` is the next round without its waits. */
+export function explainGaps(situation: Situation, planned: readonly Batch[], getWaitMs: (zone: string) => number): readonly Hold[] {
+  return [...situation.listGaps()].flatMap(([zone, { length }]): Hold[] => {
+    const gap = `${length} ${length === 1 ? "topic has" : "topics have"} too few partitions in zone ${JSON.stringify(zone)}`;
+    const hold = (why: string): Hold[] => [{ rule: "zone-gap", message: `${gap}: ${why}` }];
+    const takers = situation.standings.filter((taker) => taker.zone === zone && hasRoomForGaps(taker));
+    if (takers.length === 0) return hold(`no broker of that zone receives from the balancer and is below ${formatUse(SPREAD_USE)}`);
+    const isPlanned = planned.some(({ reason, toNodeId }) => reason === "spread" && takers.some(({ nodeId }) => nodeId === toNodeId));
+    if (!isPlanned) return hold("the others are pinned, assigned or too busy for that zone, or wait for other moves");
+    return getWaitMs(zone) === 0 ? [] : hold(`partitions move there in about ${Math.ceil(getWaitMs(zone) / 1000)} s`);
   });
 }
 

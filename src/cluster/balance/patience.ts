@@ -2,7 +2,7 @@
  * Decides when a difference has lasted long enough to move partitions for it. The moves that follow are an episode. It goes on while the
  * long averages catch up with the short ones. Each episode doubles the patience, so the balancer soon stops following periodic load.
  */
-import { getLittleWork } from "../../controller/room.ts";
+import { getLittleWork } from "../../controller/placement/room.ts";
 import type { Averages } from "../load/load-report.ts";
 import { areUneven, FINE_TOLERANCE, gapOf, isAhead, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
 

@@ -4,28 +4,35 @@
  * A partition fits if it is at most three quarters of the pair's difference, in both averages. So each move lowers the sum of
  * work² / capacity, and a constant load cannot cause a cycle.
  *
- * Topics with a home zone may keep a whole zone above the mean of the cluster. Such a zone is also planned by itself, against its own mean.
+ * A zone keeps the partitions that a topic needs there (`zone-spread.ts`), unless the giver is full. Topics with a home zone or with local
+ * producers never leave it. So a whole zone may stay above the mean of the cluster, and it is also planned by itself, against its own mean.
  */
+import { FULL_USE } from "../../controller/placement/room.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { type Averages, IDLE_WORK, NO_WORK, type PartitionWork } from "../load/load-report.ts";
 import type { Held, Holdings } from "./holdings.ts";
 import { type Batch, formatUse } from "./round.ts";
 import { areUneven, FINE_TOLERANCE, findMean, gapOf, isNewcomer, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
+import type { ZoneSpread } from "./zone-spread.ts";
 
 export interface LoadPlanInputs {
   readonly standings: readonly Standing[];
   readonly mean: Averages;
   readonly holdings: Holdings;
+  readonly spread: ZoneSpread;
   /** By the node id of each giver: its busy partitions. */
   readonly busy: ReadonlyMap<number, readonly PartitionWork[]>;
   readonly isDue: (giver: Standing, taker: Standing) => boolean;
 }
 
-/** Why a giver gives nothing. "hot": `partition` alone keeps it above the mean. "pinned": too little of its work may be moved. "zone": too little may leave its zone. */
+/**
+ * Why a giver gives nothing. "hot": `partition` alone keeps it above the mean. "pinned": too little of its work may be moved. Too little may
+ * leave its zone because of home zones ("zone"), local producers ("local") or the partitions that the zone needs ("spread").
+ */
 export interface Obstacle {
   readonly nodeId: number;
-  readonly rule: "hot" | "pinned" | "zone" | "no-fit";
+  readonly rule: "hot" | "pinned" | "zone" | "local" | "spread" | "no-fit";
   readonly partition?: StreamId;
 }
 
@@ -36,7 +43,7 @@ export interface LoadPlan {
 
 const FIT = 0.75;
 /** A giver's batches pause one after the other. */
-const TAKERS_PER_GIVER = 4;
+export const TAKERS_PER_GIVER = 4;
 /** By so much of the mean, the last partition may take a broker beyond its goal. */
 const OVERSHOOT = FINE_TOLERANCE / 2;
 /** A batch with less of the giver's work is not worth its pause. */
@@ -44,7 +51,7 @@ const LEAST_SHARE = 0.005;
 /** A newcomer's code and caches are cold. In a round its use rises by a third of the mean, or by this if it is more. */
 const LEAST_STEP_USE = 0.05;
 
-interface Candidate extends Held, Averages {}
+export interface Candidate extends Held, Averages {}
 
 /** A broker as the batches of this round leave it. */
 interface Party {
@@ -60,7 +67,7 @@ interface Party {
 export function planLoad(inputs: LoadPlanInputs): LoadPlan {
   const whole = planAmong(inputs);
   const involved = new Set(whole.batches.flatMap(({ fromNodeId, toNodeId }) => [fromNodeId, toNodeId]));
-  const inZones = [...inputs.holdings.listHomeZones()].flatMap((zone) => {
+  const inZones = [...new Set([...inputs.holdings.listHomeZones(), ...inputs.spread.zones])].flatMap((zone) => {
     const standings = inputs.standings.filter((standing) => standing.zone === zone);
     // The standings of those brokers are out of date until the next round.
     if (standings.length < 2 || standings.some(({ nodeId }) => involved.has(nodeId))) return [];
@@ -81,7 +88,7 @@ function planAmong(inputs: LoadPlanInputs): LoadPlan {
       ({ standing }) => standing !== giver.standing && mayTake(standing) && inputs.isDue(giver.standing, standing),
     );
     if (findTaker(giver, takers, mean) === undefined && !isHot(giver.standing, mean)) continue;
-    const candidates = listCandidates(inputs, giver.standing.nodeId);
+    const candidates = listCandidates(inputs.holdings, giver.standing.nodeId, busy.get(giver.standing.nodeId)!);
     const given = give(inputs, giver, takers, candidates);
     batches.push(...given);
     if (given.length === 0) obstacles.push(findObstacle(inputs, giver.standing, candidates));
@@ -93,16 +100,21 @@ function isHot({ hottest, capacity }: Standing, mean: Averages): boolean {
   return hottest.short > mean.short * capacity;
 }
 
+/** The use that a cold broker may gain in one round. */
+export function getStep(mean: Averages): number {
+  return Math.max(mean.short / 3, LEAST_STEP_USE);
+}
+
 function makeParty(standing: Standing, mean: Averages): Party {
-  const stepped = useOf(standing) + Math.max(mean.short / 3, LEAST_STEP_USE);
+  const stepped = useOf(standing) + getStep(mean);
   const goal = isNewcomer(standing) && stepped < mean.short * (1 - TOLERANCE) ? stepped : mean.short;
   return { standing, capacity: standing.capacity, work: { ...standing.work }, goal, gains: new Map() };
 }
 
 /** The large ones first. */
-function listCandidates({ holdings, busy }: LoadPlanInputs, nodeId: number): Candidate[] {
+export function listCandidates(holdings: Holdings, nodeId: number, busy: readonly PartitionWork[]): Candidate[] {
   const known = new Map<string, Map<number, Averages>>();
-  for (const work of busy.get(nodeId) ?? []) {
+  for (const work of busy) {
     if (!known.has(work.topicId)) known.set(work.topicId, new Map());
     known.get(work.topicId)!.set(work.partition, work);
   }
@@ -117,7 +129,7 @@ function listCandidates({ holdings, busy }: LoadPlanInputs, nodeId: number): Can
 }
 
 function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[], allCandidates: readonly Candidate[]): readonly Batch[] {
-  const { mean, holdings } = inputs;
+  const { mean, holdings, spread } = inputs;
   const batches: Batch[] = [];
   const floor = useOf(giver.standing) > mean.short ? mean.short : 0;
   let takers = allTakers;
@@ -128,10 +140,10 @@ function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[],
     if (taker === undefined) break;
     takers = takers.filter((other) => other !== taker);
     const why = describePair(giver, taker, mean);
-    const allowed = candidates.filter(({ topicId }) => holdings.mayCross(topicId, giver.standing.zone, taker.standing.zone));
-    const chosen = choose({ giver, taker, floor, slack: OVERSHOOT * mean.short, room }, order(holdings, giver, taker, allowed));
+    const allowed = candidates.filter(({ topicId }) => mayGo(inputs, topicId, giver.standing.zone, taker.standing.zone));
+    const chosen = choose({ giver, taker, spread, floor, slack: OVERSHOOT * mean.short, room }, order(holdings, giver, taker, allowed));
     if (chosen.length === 0) continue;
-    for (const candidate of chosen) shift(candidate, giver, taker);
+    for (const candidate of chosen) shift(candidate, giver, taker, spread);
     const gone = new Set(chosen);
     candidates = candidates.filter((candidate) => !gone.has(candidate));
     room -= chosen.length;
@@ -140,6 +152,10 @@ function give(inputs: LoadPlanInputs, giver: Party, allTakers: readonly Party[],
     batches.push({ fromNodeId: giver.standing.nodeId, toNodeId: taker.standing.nodeId, reason, why, partitions });
   }
   return batches;
+}
+
+function mayGo({ holdings, spread }: LoadPlanInputs, topicId: string, fromZone: string | undefined, toZone: string | undefined): boolean {
+  return holdings.mayCross(topicId, fromZone, toZone) && (fromZone === toZone || !spread.isLocal(topicId, fromZone));
 }
 
 /** A step of a newcomer is not topped up with crumbs. */
@@ -184,6 +200,7 @@ function mix(bySize: readonly Candidate[], stride: number): readonly Candidate[]
 interface Pair {
   readonly giver: Party;
   readonly taker: Party;
+  readonly spread: ZoneSpread;
   /** The giver stops at this use. */
   readonly floor: number;
   readonly slack: number;
@@ -191,22 +208,31 @@ interface Pair {
   readonly room: number;
 }
 
-function choose({ giver, taker, floor, slack, room }: Pair, ordered: readonly Candidate[]): readonly Candidate[] {
+function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: readonly Candidate[]): readonly Candidate[] {
   const from = { capacity: giver.capacity, work: { ...giver.work } };
   const to = { capacity: taker.capacity, work: { ...taker.work } };
   const chosen: Candidate[] = [];
+  const chosenCounts = new Map<string, number>();
+  const { zone } = giver.standing;
+  // An idle partition would not relieve a full giver.
+  const isNeeded = ({ topicId, short }: Candidate, giverUse: number, chosenCount: number): boolean =>
+    zone !== taker.standing.zone && spread.countSpare(topicId, zone) <= chosenCount && (giverUse <= FULL_USE || short < 2 * IDLE_WORK);
   for (const candidate of ordered) {
     if (chosen.length === room || useOf(to) >= taker.goal || useOf(from) <= floor) break;
     const isTooMuch =
       useOf(to) + candidate.short / to.capacity > taker.goal + slack || useOf(from) - candidate.short / from.capacity < floor - slack;
-    if (isTooMuch || !fits(candidate, from, to)) continue;
+    const chosenCount = chosenCounts.get(candidate.topicId) ?? 0;
+    if (isTooMuch || !fits(candidate, from, to) || isNeeded(candidate, useOf(from), chosenCount)) continue;
     chosen.push(candidate);
+    chosenCounts.set(candidate.topicId, chosenCount + 1);
     shiftWork(candidate, from, to);
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
   // All that matter are too large for the goals. The smallest of them still makes the pair more even.
-  const large = ordered.filter((candidate) => candidate.short >= leastWork && fits(candidate, giver, taker));
+  const large = ordered.filter(
+    (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),
+  );
   return large.length === 0 ? [] : [large.reduce((least, candidate) => (candidate.short < least.short ? candidate : least))];
 }
 
@@ -223,8 +249,9 @@ function shiftWork({ short, long }: Averages, giver: Side, taker: Side): void {
   taker.work.long += long;
 }
 
-function shift(candidate: Candidate, giver: Party, taker: Party): void {
+function shift(candidate: Candidate, giver: Party, taker: Party, spread: ZoneSpread): void {
   const { topicId } = candidate;
+  spread.noteMove(topicId, giver.standing.zone, taker.standing.zone);
   shiftWork(candidate, giver, taker);
   giver.gains.set(topicId, (giver.gains.get(topicId) ?? 0) - 1);
   taker.gains.set(topicId, (taker.gains.get(topicId) ?? 0) + 1);
@@ -238,12 +265,17 @@ function describePair(giver: Party, taker: Party, mean: Averages): string {
   return `${uses}, and the mean is ${formatUse(mean.short)}`;
 }
 
-function findObstacle({ busy, mean, holdings }: LoadPlanInputs, giver: Standing, candidates: readonly Candidate[]): Obstacle {
+function findObstacle({ busy, mean, holdings, spread }: LoadPlanInputs, giver: Standing, candidates: readonly Candidate[]): Obstacle {
   const { nodeId, work, capacity, zone } = giver;
   const hot = busy.get(nodeId)?.find(({ short }) => short > mean.short * capacity);
   if (hot !== undefined) return { nodeId, rule: "hot", partition: { topicId: hot.topicId, partition: hot.partition } };
   const staysAbove = (movable: readonly Candidate[]): boolean =>
     movable.reduce((left, { short }) => left - short, work.short) > mean.short * capacity;
   if (staysAbove(candidates)) return { nodeId, rule: "pinned" };
-  return { nodeId, rule: staysAbove(candidates.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined))) ? "zone" : "no-fit" };
+  const homeless = candidates.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined));
+  if (staysAbove(homeless)) return { nodeId, rule: "zone" };
+  const free = homeless.filter(({ topicId }) => !spread.isLocal(topicId, zone));
+  if (staysAbove(free)) return { nodeId, rule: "local" };
+  const isHeldBack = useOf(giver) <= FULL_USE && staysAbove(free.filter(({ topicId }) => spread.countSpare(topicId, zone) > 0));
+  return { nodeId, rule: isHeldBack ? "spread" : "no-fit" };
 }

@@ -1,4 +1,5 @@
 /** The moves of a round that do not go by work: those of assigned partitions, of coordinators, and from a broker that is kept empty. Pure. */
+import { FULL_USE } from "../../controller/placement/room.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
 import type { Held, Holdings } from "./holdings.ts";
@@ -26,18 +27,26 @@ export function planReturns(holdings: Holdings, standings: readonly Standing[], 
 /** A broker that is kept empty has partitions if it once was the only one that could take them. Balancing by work follows. */
 export function planEmptying(holdings: Holdings, standings: readonly Standing[]): readonly Batch[] {
   const byUse = standings.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
-  return standings.filter(isKeptEmpty).flatMap(({ nodeId: fromNodeId, zone }) => {
+  return standings.filter(isKeptEmpty).flatMap((giver) => {
+    const { nodeId: fromNodeId, zone } = giver;
     const movable = [false, true].flatMap((isInternal) => holdings.listMovable(fromNodeId, isInternal));
     const free = movable.filter(({ topicId }) => holdings.mayCross(topicId, zone, undefined));
     // Partitions that must stay in the zone go in a round of their own.
     const held = (free.length > 0 ? free : movable).slice(0, BATCH_PARTITIONS);
-    const takers = byUse.filter((taker) => free.length > 0 || taker.zone === zone).slice(0, EMPTYING_TAKERS);
+    const near = byUse.filter((taker) => taker.zone === zone);
+    const takers = (free.length === 0 || (zone !== undefined && canCarry(near, giver)) ? near : byUse).slice(0, EMPTYING_TAKERS);
     const why = `broker ${fromNodeId} is kept empty`;
     return takers.flatMap(({ nodeId: toNodeId }, turn): Batch[] => {
       const partitions = held.filter((_, index) => index % takers.length === turn);
       return partitions.length === 0 ? [] : [{ fromNodeId, toNodeId, reason: "kept-empty", why, partitions }];
     });
   });
+}
+
+/** Whether the first takers stay below FULL_USE with equal parts of the giver's work. */
+function canCarry(byUse: readonly Standing[], { work }: Standing): boolean {
+  const takers = byUse.slice(0, EMPTYING_TAKERS);
+  return takers.length > 0 && takers.every((taker) => useOf(taker) + work.short / takers.length / taker.capacity <= FULL_USE);
 }
 
 interface Coordinator {

@@ -2,7 +2,7 @@
 import { peerCall } from "../../peer/peer-call.ts";
 import type { Held } from "./holdings.ts";
 
-export const MOVE_REASONS = ["join", "load", "coordinators", "assigned", "kept-empty", "zone"] as const;
+export const MOVE_REASONS = ["join", "load", "coordinators", "assigned", "kept-empty", "zone", "spread"] as const;
 export type MoveReason = (typeof MOVE_REASONS)[number];
 
 /** Partitions that pause and move together. */

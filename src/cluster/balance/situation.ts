@@ -7,8 +7,21 @@ import { Holdings } from "./holdings.ts";
 import { type Exile, listExiles, planHomecomings } from "./home-zones.ts";
 import { type LoadPlan, planLoad } from "./plan-load.ts";
 import { planCoordinators, planEmptying, planReturns } from "./plan-numbers.ts";
+import { planSpread } from "./plan-spread.ts";
 import type { Batch } from "./round.ts";
-import { areUneven, FINE_TOLERANCE, findMean, isKeptEmpty, isNewcomer, mayTake, type Standing, TOLERANCE, useOf } from "./standing.ts";
+import {
+  areUneven,
+  countGivers,
+  FINE_TOLERANCE,
+  findMean,
+  isKeptEmpty,
+  isNewcomer,
+  mayTake,
+  type Standing,
+  TOLERANCE,
+  useOf,
+} from "./standing.ts";
+import { ZoneSpread } from "./zone-spread.ts";
 
 export type IsDue = (giver: Standing, taker: Standing) => boolean;
 /** Whether partitions may return to their home zone now. */
@@ -18,13 +31,14 @@ export interface PlanRequest {
   /** For takers that are no newcomers. */
   readonly isDue: IsDue;
   readonly isHomeDue: IsHomeDue;
+  /** The zones that may receive the partitions that topics lack there. */
+  readonly gapZones: readonly string[];
   /** When the broker last had nothing to give. Such brokers are asked last, so that they keep no other one out of the round. */
   readonly getStuckMs: (nodeId: number) => number;
   /** Undefined: the broker does not answer. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
-const LEAST_GIVERS = 4;
 /** Where only numbers count, all capacities are this. */
 const NOMINAL_CAPACITY = 250_000_000;
 
@@ -36,10 +50,18 @@ export class Situation {
   readonly exiles: readonly Exile[];
   readonly #image: ClusterImage;
   readonly #wallMs: number;
+  readonly #localIds: ReadonlySet<string>;
   #holdings: Holdings | undefined;
 
-  /** `isAnswering` is for brokers of earlier releases, which send no reports. */
-  constructor(image: ClusterImage, surveyed: readonly Standing[], wallMs: number, isAnswering: (nodeId: number) => boolean) {
+  /** `isAnswering` is for brokers of earlier releases, which send no reports. `localIds`: as in `local-topics.ts`. */
+  constructor(
+    image: ClusterImage,
+    surveyed: readonly Standing[],
+    wallMs: number,
+    isAnswering: (nodeId: number) => boolean,
+    localIds: ReadonlySet<string>,
+  ) {
+    this.#localIds = localIds;
     this.#image = image;
     this.#wallMs = wallMs;
     this.isByLoad = allows(image, "balance");
@@ -53,6 +75,11 @@ export class Situation {
   get holdings(): Holdings {
     this.#holdings ??= new Holdings(this.#image, this.#wallMs);
     return this.#holdings;
+  }
+
+  /** As in `ZoneSpread`. It reads every partition of the image. */
+  listGaps(): ReadonlyMap<string, readonly string[]> {
+    return this.isByLoad ? new ZoneSpread(this.#image, this.#localIds).listGaps() : new Map();
   }
 
   /** Whether a plan may have moves. It is cheap. */
@@ -80,6 +107,10 @@ export class Situation {
     const { holdings, mean } = this;
     const first = this.#planByRules(request.isHomeDue);
     if (first.length > 0) return { batches: first, obstacles: [] };
+    const spread = new ZoneSpread(this.#image, this.#localIds);
+    const { gapZones: zones, askWork } = request;
+    const fillings = this.isByLoad ? await planSpread({ standings: this.standings, mean, holdings, spread, zones, askWork }) : [];
+    if (fillings.length > 0) return { batches: fillings, obstacles: [] };
     // A broker that started with the others, or has received a takeover, needs no filling.
     const standings = this.standings.map((standing): Standing => {
       const hasShare = standing.share === "wanted" && !this.lacksPartitions(standing.nodeId, false);
@@ -91,10 +122,10 @@ export class Situation {
     const givers = standings
       .filter((giver) => !giver.marks.includes("unwritable") && takers.some((taker) => isDue(giver, taker)))
       .sort((left, right) => request.getStuckMs(left.nodeId) - request.getStuckMs(right.nodeId) || useOf(right) - useOf(left))
-      .slice(0, Math.max(LEAST_GIVERS, Math.ceil(standings.length / 4)));
+      .slice(0, countGivers(standings));
     const answers = await Promise.all(givers.map(({ nodeId }) => (this.isByLoad ? request.askWork(nodeId) : [])));
     const busy = new Map(givers.flatMap(({ nodeId }, index) => (answers[index] === undefined ? [] : [[nodeId, answers[index]] as const])));
-    const { batches, obstacles } = planLoad({ standings, mean, holdings, busy, isDue });
+    const { batches, obstacles } = planLoad({ standings, mean, holdings, spread, busy, isDue });
     const filled = takers.filter((taker) => isNewcomer(taker) || batches.some(({ toNodeId }) => toNodeId === taker.nodeId));
     return { batches: [...batches, ...planCoordinators(this.#image, holdings, standings, filled)], obstacles };
   }

@@ -48,6 +48,11 @@ export function isNewcomer(standing: Standing): boolean {
   return standing.share !== "taken" && mayTake(standing);
 }
 
+/** How many brokers may give in one round. */
+export function countGivers(standings: readonly Standing[]): number {
+  return Math.max(4, Math.ceil(standings.length / 4));
+}
+
 /** The use that balancing can reach. */
 export function findMean(standings: readonly Standing[]): Averages {
   return standings.length === 0 ? NO_WORK : { short: findLevel(standings, "short"), long: findLevel(standings, "long") };

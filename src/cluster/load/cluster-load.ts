@@ -1,7 +1,7 @@
 /** What this broker last heard from the planner, and the metrics for autoscalers. Old figures are absent, never 0. */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
-import type { Loads } from "../../controller/placement.ts";
+import type { Loads } from "../../controller/placement/placement.ts";
 import { isFaulty, isLeaving } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";

@@ -85,9 +85,19 @@ export interface PartitionWork extends Averages, Partial<Activity> {
   readonly hasWaited?: boolean;
 }
 
+/** What producers write to a topic at one broker, in bytes a second over 10 s. */
+export interface TopicInflow {
+  readonly topicId: string;
+  /** From clients that are known to be in the broker's zone. */
+  readonly local: number;
+  readonly all: number;
+}
+
 /** The planner asks every broker. Null: the broker is still opening its partitions. */
 export const SURVEY = peerCall<ClusterFigures, LoadReport | null>("survey");
 /** The planner asks a broker that is to give partitions for its busiest ones. */
 export const WORK = peerCall<null, readonly PartitionWork[]>("work");
+/** Before a plan in several zones, the planner asks every broker for its busiest topics. */
+export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
 /** The former owner tells the next one, which owns the partitions from `slot` on. */
 export const AVERAGES = peerCall<{ readonly slot: number; readonly partitions: readonly PartitionWork[] }, void>("averages");

@@ -5,13 +5,15 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { AnyBroker } from "./any-broker.ts";
 import type { ClusterLoad } from "./cluster-load.ts";
 import type { HealthWatch } from "./health-watch.ts";
-import { type LoadReport, SURVEY, WORK } from "./load-report.ts";
+import { INFLOW, type LoadReport, SURVEY, WORK } from "./load-report.ts";
+import type { ProducerMeter } from "./producer-meter.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
 export interface LoadReporterOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly brokers: Pick<AnyBroker, "handle">;
   readonly meter: WorkMeter;
+  readonly producers: ProducerMeter;
   readonly watch: HealthWatch;
   readonly load: Pick<ClusterLoad, "note">;
   /** It has recovered partitions that are not open yet. */
@@ -40,6 +42,7 @@ export class LoadReporter {
       return { slot: metadata.image.slot, ...meter.getTotals(health.capacity), ...health, ...describeMoves() };
     });
     brokers.handle(WORK, async () => meter.listBusiest());
+    brokers.handle(INFLOW, async () => options.producers.listBusiest());
     const getCapacity = (): number => watch.health.capacity;
     metrics.observedGauge("weir_broker_work_bytes_per_second", "Work of this broker's partitions, over 10 s.", () => this.#work);
     const relayedHelp = "Work of this broker as a relay, over 10 s. It counts for autoscalers, and not for the balancer.";
@@ -51,8 +54,9 @@ export class LoadReporter {
   }
 
   sample(): void {
-    const { meter, watch } = this.#options;
+    const { meter, producers, watch } = this.#options;
     meter.sample();
+    producers.sample();
     const { work, relayedWork = 0 } = meter.getTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;

@@ -3,7 +3,7 @@
 import type { Clock } from "../../../src/base/clock.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { type OpenClusterOptions, type OpenedCluster, openClusterMetadata } from "../../../src/controller/open-cluster-metadata.ts";
-import type { IsAbsent } from "../../../src/controller/placement.ts";
+import type { IsAbsent } from "../../../src/controller/placement/placement.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import type { CommitRange, ObjectCommit } from "../../../src/storage/ports.ts";
 import type { Lsn } from "../../../src/storage/types.ts";

@@ -7,7 +7,7 @@
 import { BALANCE } from "../../../src/cluster/balance/planner.ts";
 import { GIVE, SHARE } from "../../../src/cluster/balance/round.ts";
 import { CHECK } from "../../../src/cluster/fitness/store-checks.ts";
-import { AVERAGES, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts";
+import { AVERAGES, INFLOW, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts";
 import { NUDGE } from "../../../src/cluster/membership.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
 import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
@@ -206,6 +206,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     null,
   ),
   asked(WORK, null, [{ ...stream, ...averages, writes: 31, reads: 5, hasWaited: true }]),
+  asked(INFLOW, null, [{ topicId: stream.topicId, local: 700, all: 900 }]),
   told(AVERAGES, { slot: 9, partitions: [{ ...stream, ...averages, writes: 31, reads: 5, hasWaited: true }] }),
   asked(GIVE, [{ fromNodeId: 1, toNodeId: 2, ...move, partitions: [{ ...stream, term: 4 }] }], [1]),
   asked(SHARE, { asked: 3 }, undefined),

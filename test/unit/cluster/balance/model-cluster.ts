@@ -14,6 +14,7 @@ import type { OwnershipChange } from "../../../../src/partition/ownership.ts";
 import { Use } from "../../../../src/partition/traffic.ts";
 import type { PeerHandler } from "../../../../src/peer/peer-call.ts";
 import { unreachable } from "../../../../src/peer/peer-network.ts";
+import type { RecordPathFields } from "../../../../src/protocol/cost-report.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
 import { type ImagePlan, makeImage } from "../../support/make-image.ts";
@@ -54,6 +55,8 @@ export class ModelBroker {
   readonly handlers = new Map<string, PeerHandler>();
   readonly ownershipListeners: ((change: OwnershipChange) => void)[] = [];
   readonly owned = new Map<string, StreamId & { readonly traffic: { take(): number; takeUses(): number } }>();
+  /** By topic. All work counts as produced bytes. */
+  readonly produced = new Map<string, Record<keyof RecordPathFields, number>>();
   /** What a test may change. */
   isSilent = false;
   isRecovering = false;
@@ -87,6 +90,8 @@ export class ModelCluster {
   readonly owners: Record<string, number[]>;
   readonly topicConfigs: NonNullable<ModelOptions["topicConfigs"]>;
   getWork: NonNullable<ModelOptions["getWork"]>;
+  /** The part of a topic's records that comes from the owner's zone. Undefined: the zones of its producers are unknown. */
+  getLocalShare: (topic: string, zone: string | undefined) => number | undefined = () => undefined;
   readonly #options: ModelOptions;
   readonly #terms = new Map<string, number>();
   readonly #notes: RecordBodies["config"][] = [];
@@ -206,7 +211,16 @@ export class ModelCluster {
   }
 
   #own(nodeId: number, { topicId, partition }: StreamId): void {
-    const take = (): number => SAMPLE_S * this.getWork(topicId, partition, this.clock.monotonicMs());
+    const take = (): number => {
+      const bytes = SAMPLE_S * this.getWork(topicId, partition, this.clock.monotonicMs());
+      const { produced, options } = this.get(nodeId);
+      const paths = produced.get(topicId) ?? { local: 0, crossed: 0, relayed: 0, unknown: 0 };
+      const share = this.getLocalShare(topicId, options.rack);
+      paths.local += bytes * (share ?? 0);
+      paths[share === undefined ? "unknown" : "crossed"] += bytes * (1 - (share ?? 0));
+      produced.set(topicId, paths);
+      return bytes;
+    };
     this.get(nodeId).owned.set(`${topicId}:${partition}`, { topicId, partition, traffic: { take, takeUses: () => Use.WRITE } });
   }
 
@@ -309,6 +323,7 @@ export class ModelCluster {
       metadata,
       peers,
       owned: { ...owned, ownership },
+      traffic: { topics: { listProduced: () => broker.produced } },
       moves: broker.moves,
       admin,
       getDoubt: () => broker.doubt,

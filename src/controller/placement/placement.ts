@@ -4,25 +4,34 @@
  * nothing, an avoided one only what nobody else can take, and a faulty one comes last (`metadata/balance/marks.ts`). A topic with a home
  * zone gets the brokers of that zone, if it has any (`metadata/balance/home-zone.ts`). A broker that a client has named comes before the zone.
  *
+ * Other topics are spread over the zones, so that clients find partitions in their own. New partitions go round the zones (`zone-turns.ts`).
+ * Those of a drain or a takeover stay in their zone until its brokers are full.
+ *
  * A living broker has the status "serving" (`metadata/broker-status.ts`). The log learns of a death only when the WAL of that broker is
- * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`absence.ts`).
+ * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`../absence.ts`).
  */
 
-import { getHomeZone, holdsZone } from "../metadata/balance/home-zone.ts";
-import { isAvoided, isFaulty, isLeaving, isProvenFaulty } from "../metadata/balance/marks.ts";
-import { isServing } from "../metadata/broker-status.ts";
-import type { BrokerState } from "../metadata/entities.ts";
-import type { ImageDraft } from "../metadata/image-draft.ts";
-import type { Placement } from "../metadata/record-parts.ts";
-import type { HandedPartition } from "./changes.ts";
-import { findRoom, type Load } from "./room.ts";
+import { getHomeZone, holdsZone } from "../../metadata/balance/home-zone.ts";
+import { isAvoided, isFaulty, isLeaving, isProvenFaulty } from "../../metadata/balance/marks.ts";
+import { isServing } from "../../metadata/broker-status.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import type { ImageDraft } from "../../metadata/image-draft.ts";
+import type { Placement } from "../../metadata/record-parts.ts";
+import type { HandedPartition } from "../changes.ts";
+import { findRoom, findRoomInZone, type Load, sumHeadroom } from "./room.ts";
+import { hasSeveralZones, takeZoneTurns } from "./zone-turns.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
 /** By node id, as last reported. It may have brokers that have failed since. */
 export type Loads = ReadonlyMap<number, Load>;
 
+/** By node id: the work that each broker should receive. Undefined: loads do not matter. */
+type Room = ReadonlyMap<number, number> | undefined;
+
 /** A topic with more partitions is placed in longer runs, which bounds its record. */
 const RUNS_PER_BROKER = 64;
+/** Without loads, a broker with this multiple of the mean number of partitions is full. It takes the use that autoscalers aim at to FULL_USE. */
+const FULL_COUNT = 4 / 3;
 
 /** For one batch: the partitions are counted once. */
 export class PartitionPlacer {
@@ -35,7 +44,9 @@ export class PartitionPlacer {
   /** By node id: the work that this batch has placed there. */
   readonly #placedWork = new Map<number, number>();
   /** By the node id of the giver and the topic's home zone. */
-  readonly #rooms = new Map<string, ReadonlyMap<number, number> | undefined>();
+  readonly #rooms = new Map<string, Room>();
+  /** By the node id of the giver, for the topics that stay in its zone. */
+  readonly #zoneRooms = new Map<number, { readonly room: Room; readonly isFull: boolean }>();
   #counts: Map<number, number> | undefined;
 
   /** `allowSeveralBrokers` false: the asker gets everything. The log may still name a broker that is long gone. */
@@ -47,21 +58,30 @@ export class PartitionPlacer {
     this.#absent = new Set(brokers.filter(isAbsent).map(({ nodeId }) => nodeId));
   }
 
-  /** `asker` is living: it asks. `owners`: the broker of each partition, where a client has chosen them. */
-  place(count: number, asker: BrokerState, zone: string | undefined, owners?: readonly number[]): Placement[] {
+  /** `asker` is living: it asks. `owners`: the broker of each partition, where a client has chosen them. `topicId`: of a topic that grows. */
+  place(count: number, asker: BrokerState, zone: string | undefined, owners?: readonly number[], topicId?: string): Placement[] {
     const living = this.#living(asker);
     if (living.length === 1) return [{ nodeId: asker.nodeId, walId: asker.walId, count }];
     const brokers = this.#preferAny(living, zone);
     if (owners?.length === count) return this.#placeOn(owners, living, brokers[0]!);
     const runLength = Math.ceil(count / (brokers.length * RUNS_PER_BROKER));
     const placements: Placement[] = [];
+    const takeTurn = hasSeveralZones(brokers) ? this.#takeZoneTurns(brokers, topicId) : () => brokers[placements.length % brokers.length]!;
     for (let placed = 0; placed < count; placed += runLength) {
-      const { nodeId, walId } = brokers[placements.length % brokers.length]!;
       const length = Math.min(runLength, count - placed);
+      const { nodeId, walId } = takeTurn(length);
       placements.push({ nodeId, walId, count: length });
       this.#add(nodeId, length);
     }
     return placements;
+  }
+
+  #takeZoneTurns(brokers: readonly BrokerState[], topicId: string | undefined): (count: number) => BrokerState {
+    const existing = topicId === undefined ? [] : (this.#draft.getTopic(topicId)?.partitions ?? []);
+    const byZone = Map.groupBy(existing, ({ ownerNodeId }) => this.#draft.getBroker(ownerNodeId)?.rack);
+    const isFull = (members: readonly BrokerState[]): boolean =>
+      this.#loads !== undefined && sumHeadroom(this.#loads, idsOf(members)) === 0;
+    return takeZoneTurns(brokers, (zone) => byZone.get(zone)?.length ?? 0, isFull);
   }
 
   /** The partitions of a broker that has left, is leaving or is faulty go to `fallback`. */
@@ -85,12 +105,15 @@ export class PartitionPlacer {
     const others = this.#prefer(wanted, this.#getZone(topicId));
     if (others.length === 0) return undefined;
     this.#add(asker.nodeId, -1);
-    return this.#pick(topicId, toNodeId === undefined ? this.#narrowByUse(others, asker, topicId, work) : others);
+    if (toNodeId !== undefined) return this.#pick(topicId, others);
+    return this.#pick(topicId, this.#narrowToZone(others, asker, topicId, work) ?? this.#narrowByUse(others, asker, topicId, work));
   }
 
-  /** The owner for one partition that has none. It may be `asker`. */
-  pickAny(topicId: string, asker: BrokerState): BrokerState {
-    return this.#pick(topicId, this.#preferAny(this.#living(asker), this.#getZone(topicId)));
+  /** The owner for one partition of a broker that has stopped. It may be `asker`. */
+  pickAny(topicId: string, stopped: BrokerState, asker: BrokerState): BrokerState {
+    const brokers = this.#preferAny(this.#living(asker), this.#getZone(topicId));
+    this.#add(stopped.nodeId, -1);
+    return this.#pick(topicId, this.#narrowToZone(brokers, stopped, topicId, undefined) ?? brokers);
   }
 
   #getZone(topicId: string): string | undefined {
@@ -115,24 +138,66 @@ export class PartitionPlacer {
   }
 
   /**
-   * The one broker that is furthest behind its part of the giver's work, or all if loads do not matter. Every batch is split in the same
-   * proportions, so batches need not know of each other, and each topic is spread. The partitions of coordinators go by number.
+   * The brokers of the giver's zone, and others for what would overload those. A topic's last partition in the zone stays unless the zone is
+   * full already. Undefined: zones do not matter, or the zone has no other broker.
    */
+  #narrowToZone(
+    brokers: readonly BrokerState[],
+    giver: BrokerState,
+    topicId: string,
+    work: number | undefined,
+  ): readonly BrokerState[] | undefined {
+    const topic = this.#draft.getTopic(topicId);
+    if (giver.rack === undefined || topic === undefined || topic.isInternal || getHomeZone(topic) !== undefined) return undefined;
+    if (!hasSeveralZones(brokers)) return undefined;
+    const near = brokers.filter(({ rack }) => rack === giver.rack);
+    if (near.length === 0) return undefined;
+    const counts = this.#getTopicCounts(topicId);
+    const isLast = !near.some(({ nodeId }) => counts.has(nodeId));
+    const loads = this.#loads;
+    if (loads?.has(giver.nodeId) !== true) return isLast ? near : this.#narrowByNumber(near, brokers);
+    if (!this.#zoneRooms.has(giver.nodeId)) {
+      const leaving = this.#listLeaving(giver).filter(({ rack }) => rack === giver.rack);
+      const far = brokers.filter(({ rack }) => rack !== giver.rack);
+      const room = findRoomInZone(loads, idsOf(leaving), idsOf(near), idsOf(far));
+      this.#zoneRooms.set(giver.nodeId, { room, isFull: sumHeadroom(loads, idsOf(near)) === 0 });
+    }
+    const { room, isFull } = this.#zoneRooms.get(giver.nodeId)!;
+    if (room === undefined) return isFull ? brokers : near;
+    return [this.#fill(isLast && !isFull ? near : brokers, room, work)];
+  }
+
+  /** Those of `near` that are not full by their number of partitions, or else all `brokers`. */
+  #narrowByNumber(near: readonly BrokerState[], brokers: readonly BrokerState[]): readonly BrokerState[] {
+    const counts = this.#count();
+    const mean = [...counts.values()].reduce((sum, count) => sum + count, 1) / (brokers.length + 1);
+    const open = near.filter(({ nodeId }) => (counts.get(nodeId) ?? 0) < FULL_COUNT * mean);
+    return open.length > 0 ? open : brokers;
+  }
+
+  /** One broker by its room, or all if loads do not matter. The partitions of coordinators go by number. */
   #narrowByUse(brokers: readonly BrokerState[], giver: BrokerState, topicId: string, work: number | undefined): readonly BrokerState[] {
     if (this.#loads === undefined || this.#draft.getTopic(topicId)?.isInternal === true) return brokers;
     const key = `${giver.nodeId} ${this.#getZone(topicId) ?? ""}`;
-    if (!this.#rooms.has(key)) {
-      const leaving = [...this.#draft.brokers()].filter((other) => other.nodeId === giver.nodeId || isLeaving(this.#draft, other));
-      const idsOf = (list: readonly BrokerState[]): number[] => list.map(({ nodeId }) => nodeId);
-      this.#rooms.set(key, findRoom(this.#loads, idsOf(leaving), idsOf(brokers)));
-    }
+    if (!this.#rooms.has(key)) this.#rooms.set(key, findRoom(this.#loads, idsOf(this.#listLeaving(giver)), idsOf(brokers)));
     const room = this.#rooms.get(key);
-    if (room === undefined) return brokers;
+    return room === undefined ? brokers : [this.#fill(brokers, room, work)];
+  }
+
+  #listLeaving(giver: BrokerState): readonly BrokerState[] {
+    return [...this.#draft.brokers()].filter((other) => other.nodeId === giver.nodeId || isLeaving(this.#draft, other));
+  }
+
+  /**
+   * The broker that is furthest behind its part of the giver's work. Every batch is split in the same proportions, so batches need not know
+   * of each other, and each topic is spread.
+   */
+  #fill(brokers: readonly BrokerState[], room: NonNullable<Room>, work: number | undefined): BrokerState {
     const weight = work ?? 1;
     const fillOf = ({ nodeId }: BrokerState): number => ((this.#placedWork.get(nodeId) ?? 0) + weight / 2) / (room.get(nodeId) ?? 0);
     const broker = brokers.reduce((best, other) => (fillOf(other) < fillOf(best) ? other : best));
     this.#placedWork.set(broker.nodeId, (this.#placedWork.get(broker.nodeId) ?? 0) + weight);
-    return [broker];
+    return broker;
   }
 
   /**
@@ -140,12 +205,16 @@ export class PartitionPlacer {
    * whichever topic comes first, and that may be an idle one.
    */
   #pick(topicId: string, brokers: readonly BrokerState[]): BrokerState {
-    const counts = this.#topicCounts.get(topicId) ?? this.#countTopic(topicId);
+    const counts = this.#getTopicCounts(topicId);
     const countOf = ({ nodeId }: BrokerState): number => counts.get(nodeId) ?? 0;
     const broker = brokers.reduce((best, other) => (countOf(other) < countOf(best) ? other : best));
     counts.set(broker.nodeId, countOf(broker) + 1);
     this.#add(broker.nodeId, 1);
     return broker;
+  }
+
+  #getTopicCounts(topicId: string): Map<number, number> {
+    return this.#topicCounts.get(topicId) ?? this.#countTopic(topicId);
   }
 
   #countTopic(topicId: string): Map<number, number> {
@@ -177,4 +246,8 @@ export class PartitionPlacer {
     this.#counts ??= new Map(Array.from(this.#draft.brokers(), ({ nodeId }) => [nodeId, this.#draft.countPartitionsOf(nodeId)]));
     return this.#counts;
   }
+}
+
+function idsOf(brokers: readonly BrokerState[]): number[] {
+  return brokers.map(({ nodeId }) => nodeId);
 }

@@ -1,0 +1,134 @@
+/**
+ * The moves that give a zone the partitions that topics lack there (`zone-spread.ts`). They come from zones above their quota, so they open
+ * no other gap. Balancing by work follows.
+ */
+import { FULL_USE } from "../../controller/placement/room.ts";
+import { BATCH_PARTITIONS } from "../../partition/hand-over.ts";
+import type { Averages, PartitionWork } from "../load/load-report.ts";
+import type { Holdings } from "./holdings.ts";
+import { type Candidate, getStep, listCandidates, TAKERS_PER_GIVER } from "./plan-load.ts";
+import type { Batch } from "./round.ts";
+import { countGivers, isNewcomer, mayTake, type Standing, useOf } from "./standing.ts";
+import type { ZoneSpread } from "./zone-spread.ts";
+
+/** A taker stays below it. A full broker may give these partitions away again, so the distance to FULL_USE prevents a cycle. */
+export const SPREAD_USE = FULL_USE - 0.1;
+
+export interface SpreadInputs {
+  readonly standings: readonly Standing[];
+  readonly mean: Averages;
+  readonly holdings: Holdings;
+  readonly spread: ZoneSpread;
+  /** The zones whose gaps may be filled now. */
+  readonly zones: readonly string[];
+  /** Undefined: the broker does not answer. */
+  readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
+}
+
+interface Taker {
+  readonly standing: Standing;
+  /** The use that it gains in this round. */
+  gainedUse: number;
+  /** By topic id. */
+  readonly gains: Map<string, number>;
+}
+
+export function hasRoomForGaps(standing: Standing): boolean {
+  return mayTake(standing) && getHigherUse(standing) < SPREAD_USE;
+}
+
+function getHigherUse(standing: Standing): number {
+  return Math.max(useOf(standing), useOf(standing, "long"));
+}
+
+export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]> {
+  const { standings, holdings, spread, zones, askWork } = inputs;
+  const open = standings.filter((standing) => hasRoomForGaps(standing) && zones.some((zone) => zone === standing.zone));
+  const gaps = open.length === 0 ? undefined : spread.listGaps();
+  const takers = open.filter(({ zone }) => gaps?.has(zone!)).map((standing): Taker => ({ standing, gainedUse: 0, gains: new Map() }));
+  const lacking = new Set([...new Set(takers.map(({ standing }) => standing.zone!))].flatMap((zone) => gaps!.get(zone)!));
+  if (lacking.size === 0) return [];
+  const canGive = ({ nodeId, zone }: Standing): boolean =>
+    holdings.listMovable(nodeId, false).some(({ topicId }) => lacking.has(topicId) && spread.isAboveQuota(topicId, zone));
+  const waiting = standings.toSorted((left, right) => useOf(left) - useOf(right));
+  // If the most used brokers have nothing that fits, the next ones are asked.
+  while (waiting.length > 0) {
+    const givers: Standing[] = [];
+    while (waiting.length > 0 && givers.length < countGivers(standings)) givers.push(...[waiting.pop()!].filter(canGive));
+    const answers = await Promise.all(givers.map(({ nodeId }) => askWork(nodeId)));
+    const offers = givers.flatMap((giver, index) => {
+      const busy = answers[index];
+      return busy === undefined ? [] : [new Offer(giver, listCandidates(holdings, giver.nodeId, busy), lacking)];
+    });
+    fillGaps(inputs, offers, takers);
+    const batches = offers.flatMap((offer) => offer.listBatches());
+    if (batches.length > 0) return batches;
+  }
+  return [];
+}
+
+/** What one broker can give, and what it gives in this round. */
+class Offer {
+  readonly giver: Standing;
+  /** By topic id. The smallest is last. */
+  readonly left: ReadonlyMap<string, Candidate[]>;
+  readonly #given = new Map<Standing, Candidate[]>();
+  #givenCount = 0;
+
+  constructor(giver: Standing, bySize: readonly Candidate[], lacking: ReadonlySet<string>) {
+    this.giver = giver;
+    this.left = Map.groupBy(
+      bySize.filter(({ topicId }) => lacking.has(topicId)),
+      ({ topicId }) => topicId,
+    );
+  }
+
+  mayGiveTo(taker: Standing): boolean {
+    const hasRoom = this.#givenCount < BATCH_PARTITIONS && (this.#given.size < TAKERS_PER_GIVER || this.#given.has(taker));
+    return hasRoom && (this.giver.isBalanced || isNewcomer(taker));
+  }
+
+  give(topicId: string, taker: Standing): void {
+    if (!this.#given.has(taker)) this.#given.set(taker, []);
+    this.#given.get(taker)!.push(this.left.get(topicId)!.pop()!);
+    this.#givenCount++;
+  }
+
+  listBatches(): readonly Batch[] {
+    return Array.from(this.#given, ([{ nodeId: toNodeId, zone }, given]) => ({
+      fromNodeId: this.giver.nodeId,
+      toNodeId,
+      reason: "spread",
+      why: `their topics have too few partitions in zone ${JSON.stringify(zone)}`,
+      partitions: given.map(({ topicId, partition, term }) => ({ topicId, partition, term })),
+    }));
+  }
+}
+
+/** A pass moves one partition of each topic from each giver. So all givers give, and no topic waits for another one's whole quota. */
+function fillGaps(inputs: SpreadInputs, offers: readonly Offer[], takers: readonly Taker[]): void {
+  let open = offers.flatMap((offer) => Array.from(offer.left.keys(), (topicId) => ({ offer, topicId })));
+  while (open.length > 0) open = open.filter(({ offer, topicId }) => tryMove(inputs, offer, topicId, takers));
+}
+
+function tryMove({ holdings, spread, mean }: SpreadInputs, offer: Offer, topicId: string, takers: readonly Taker[]): boolean {
+  const candidate = offer.left.get(topicId)!.at(-1);
+  if (candidate === undefined || !spread.isAboveQuota(topicId, offer.giver.zone)) return false;
+  const addedUse = ({ capacity }: Standing): number => Math.max(candidate.short, candidate.long) / capacity;
+  const fitting = takers.filter(
+    ({ standing, gainedUse }) =>
+      offer.mayGiveTo(standing) &&
+      (gainedUse === 0 || gainedUse + addedUse(standing) <= getStep(mean)) &&
+      getHigherUse(standing) + gainedUse + addedUse(standing) <= SPREAD_USE &&
+      spread.countSpare(topicId, standing.zone) < 0,
+  );
+  if (fitting.length === 0) return false;
+  const countOf = ({ standing, gains }: Taker): number => holdings.countOfTopic(standing.nodeId, topicId) + (gains.get(topicId) ?? 0);
+  const useAfter = ({ standing, gainedUse }: Taker): number => useOf(standing) + gainedUse;
+  const taker = fitting.reduce((best, other) => ((countOf(other) - countOf(best) || useAfter(other) - useAfter(best)) < 0 ? other : best));
+  offer.give(topicId, taker.standing);
+  spread.noteMove(topicId, offer.giver.zone, taker.standing.zone);
+  taker.gainedUse += addedUse(taker.standing);
+  taker.gains.set(topicId, (taker.gains.get(topicId) ?? 0) + 1);
+  return true;
+}

@@ -1,0 +1,64 @@
+/** For each topic, how much its producers write to this broker, and how much of that comes from the broker's own zone. */
+import type { Clock } from "../../base/clock.ts";
+import type { RecordPathFields } from "../../protocol/cost-report.ts";
+import type { TopicInflow } from "./load-report.ts";
+
+export interface ProducerMeterOptions {
+  /** By topic id: the bytes since the start. */
+  readonly listProduced: () => Iterable<readonly [string, RecordPathFields]>;
+  readonly clock: Pick<Clock, "monotonicMs">;
+}
+
+const AVERAGE_MS = 10_000;
+/** In bytes a second. */
+const LEAST_LISTED = 100;
+/** Bounds an answer. */
+const MAX_LISTED = 1_000;
+
+interface Entry {
+  /** The counts at the last sample. */
+  localBytes: number;
+  allBytes: number;
+  /** Their moving averages, in bytes a second. */
+  local: number;
+  all: number;
+  sampledMs: number;
+}
+
+export class ProducerMeter {
+  readonly #options: ProducerMeterOptions;
+  readonly #entries = new Map<string, Entry>();
+  #sampledMs: number;
+
+  constructor(options: ProducerMeterOptions) {
+    this.#options = options;
+    this.#sampledMs = options.clock.monotonicMs();
+  }
+
+  sample(): void {
+    const sampledMs = this.#options.clock.monotonicMs();
+    const elapsedMs = sampledMs - this.#sampledMs;
+    if (elapsedMs <= 0) return;
+    this.#sampledMs = sampledMs;
+    const weight = -Math.expm1(-elapsedMs / AVERAGE_MS);
+    for (const [topicId, { local, crossed, relayed, unknown }] of this.#options.listProduced()) {
+      if (!this.#entries.has(topicId)) this.#entries.set(topicId, { localBytes: 0, allBytes: 0, local: 0, all: 0, sampledMs });
+      const entry = this.#entries.get(topicId)!;
+      const all = local + crossed + relayed + unknown;
+      entry.local += (((local - entry.localBytes) * 1000) / elapsedMs - entry.local) * weight;
+      entry.all += (((all - entry.allBytes) * 1000) / elapsedMs - entry.all) * weight;
+      entry.localBytes = local;
+      entry.allBytes = all;
+      entry.sampledMs = sampledMs;
+    }
+    for (const [topicId, entry] of this.#entries) if (entry.sampledMs !== sampledMs) this.#entries.delete(topicId);
+  }
+
+  listBusiest(): readonly TopicInflow[] {
+    return [...this.#entries]
+      .filter(([, { all }]) => all >= LEAST_LISTED)
+      .sort(([, left], [, right]) => right.all - left.all)
+      .slice(0, MAX_LISTED)
+      .map(([topicId, { local, all }]) => ({ topicId, local: Math.round(local), all: Math.round(all) }));
+  }
+}

@@ -1,0 +1,46 @@
+/** The order in which brokers of several zones receive new partitions of one topic. Pure. */
+import type { BrokerState } from "../../metadata/entities.ts";
+
+interface Zone {
+  /** Indexes of `brokers`. */
+  readonly members: readonly number[];
+  /** It gets its first partition before any other zone gets a second one. */
+  readonly isOwedOne: boolean;
+  partitionCount: number;
+  turns: number;
+}
+
+export function hasSeveralZones(brokers: readonly BrokerState[]): boolean {
+  const first = brokers.find(({ rack }) => rack !== undefined)?.rack;
+  return brokers.some(({ rack }) => rack !== undefined && rack !== first);
+}
+
+/**
+ * Returns a function that names the broker for the next `count` partitions. Every zone gets one partition first, unless it is full. Then
+ * the zones get them in proportion to their brokers. Ties and the turns within a zone follow the order of `brokers`.
+ */
+export function takeZoneTurns(
+  brokers: readonly BrokerState[],
+  countExisting: (zone: string | undefined) => number,
+  isFull: (members: readonly BrokerState[]) => boolean,
+): (count: number) => BrokerState {
+  const zones = Array.from(
+    Map.groupBy(brokers.keys(), (index) => brokers[index]!.rack),
+    ([name, members]): Zone => ({
+      members,
+      isOwedOne: name !== undefined && !isFull(members.map((index) => brokers[index]!)),
+      partitionCount: countExisting(name),
+      turns: 0,
+    }),
+  );
+  const fillOf = ({ members, isOwedOne, partitionCount }: Zone): number =>
+    isOwedOne && partitionCount === 0 ? 0 : (partitionCount + 0.5) / members.length;
+  const nextOf = ({ members, turns }: Zone): number => members[turns % members.length]!;
+  return (count) => {
+    const zone = zones.reduce((best, other) => ((fillOf(other) - fillOf(best) || nextOf(other) - nextOf(best)) < 0 ? other : best));
+    const broker = brokers[nextOf(zone)]!;
+    zone.partitionCount += count;
+    zone.turns++;
+    return broker;
+  };
+}
