@@ -4,19 +4,24 @@
  *   bun test/chaos/zones.ts [CHOICE...] [--wal device,s3,peer] [--rate 15] (MB a second) [--warm-up 8] [--seconds 10]
  *                           [--override KEY=VALUE]... [--earlier FILE] (the executable of an earlier release, for the choices that end with "-earlier")
  *
- * Without a choice, it runs none, zone, reads, reads-local and all. The exit code is 1 if records are lost, if more than 0.5 % cross where
- * none should, or if Weir's counters are off by more than 5 %. Times are printed, and are never a finding. Faults are in `hosts.ts --relay`.
+ * Without a choice, it runs none, zone, reads, reads-local and all. The choices local, local-share, all-fast and all-fast-hashed have fast
+ * buckets, and their defaults are `--wal mirror-express --rate 10`.
+ *
+ * The exit code is 1 if records are lost, if more cross than the choice allows, if the group rebalances or falls behind while it is measured,
+ * or if Weir's counters are off by more than 5 %. Times are printed, and are never a finding. Faults are in `hosts.ts --relay`.
  */
 import { parseArgs } from "node:util";
 import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
+import type { RequestCounts } from "./hosts/bucket.ts";
 import { parseWalKind, whyNoHosts, ZONES } from "./hosts/hosts.ts";
 import { measure, type TopicLoad } from "./zones/measure.ts";
-import { formatRow, listFindings, listWarnings, type Row, TABLE_HEAD } from "./zones/report.ts";
+import { formatRow, type Goals, listFindings, listWarnings, type Row, TABLE_HEAD } from "./zones/report.ts";
 
 interface Choice {
   /** Latencies are those of the first one. */
   readonly topics: readonly TopicLoad[];
-  readonly staysInZones?: boolean;
+  readonly goals?: Goals;
+  readonly hasFastBuckets?: boolean;
 }
 
 const plain: TopicLoad = { configs: {}, clients: "everywhere", share: 1 };
@@ -24,13 +29,23 @@ const all: TopicLoad = { ...plain, configs: { "weir.zone.relay": "all" } };
 const reads: TopicLoad = { ...plain, configs: { "weir.zone.relay": "reads" } };
 const halves = (...topics: TopicLoad[]): Choice => ({ topics: topics.map((topic) => ({ ...topic, share: 0.5 })) });
 
+const NONE_CROSS: Goals = { crossing: 0.005 };
+const FAST_RELAYS: Goals = { crossing: 0.02, ackP50Ms: 25, ackP99Ms: 45, readP99Ms: 70 };
+const fast = (topic: TopicLoad, goals: Goals): Choice => ({ topics: [topic], goals, hasFastBuckets: true });
+
 const choices: Readonly<Record<string, Choice>> = {
   none: { topics: [plain] },
-  zone: { topics: [{ ...plain, configs: { "weir.zone": ZONES[0] }, clients: "own zone" }], staysInZones: true },
+  zone: { topics: [{ ...plain, configs: { "weir.zone": ZONES[0] }, clients: "own zone" }], goals: NONE_CROSS },
   reads: { topics: [reads] },
   // Producers send nothing across, so what crosses is due to the consumers.
-  "reads-local": { topics: [{ ...reads, clients: "beside owners" }], staysInZones: true },
-  all: { topics: [all], staysInZones: true },
+  "reads-local": { topics: [{ ...reads, clients: "beside owners" }], goals: NONE_CROSS },
+  all: { topics: [all], goals: NONE_CROSS },
+  // Rack-aware producers, and groups that the server assigns. Nothing is relayed.
+  local: fast({ ...plain, application: { protocol: "consumer", hasKeys: false } }, { crossing: 0.01, readP99Ms: 25 }),
+  "local-share": fast({ ...plain, application: { protocol: "share", hasKeys: false } }, { crossing: 0.02 }),
+  "all-fast": fast(all, FAST_RELAYS),
+  // Every producer spreads its keys over all partitions, so batches are small. The group uses the protocol of KIP-848.
+  "all-fast-hashed": fast({ ...all, application: { protocol: "consumer", hasKeys: true } }, FAST_RELAYS),
   "none-earlier": { topics: [plain] },
   // A topic without relaying beside one with it, and the same two topics before there were relays.
   beside: halves(plain, all),
@@ -41,14 +56,16 @@ const text = (fallback: string) => ({ type: "string", default: fallback }) as co
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    ...{ wal: text("device,s3,peer"), rate: text("15"), "warm-up": text("8"), seconds: text("10") },
+    ...{ "warm-up": text("8"), seconds: text("10") },
+    wal: { type: "string" },
+    rate: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
     earlier: { type: "string" },
   },
 });
 
-function getNumber(name: "rate" | "warm-up" | "seconds"): number {
-  const value = Number(values[name]);
+function getNumber(name: "rate" | "warm-up" | "seconds", fallback?: number): number {
+  const value = Number(values[name] ?? fallback);
   if (!(value > 0)) throw new Error(`--${name} needs a positive number, not "${values[name]}"`);
   return value;
 }
@@ -66,21 +83,35 @@ async function main(): Promise<number> {
   if (whyNot !== undefined) throw new Error(whyNot);
   const plans = (positionals.length > 0 ? positionals : ["none", "zone", "reads", "reads-local", "all"]).map(plan);
   const settings = Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/, 2)));
-  const options = { bytesPerSecond: getNumber("rate") * 1e6, warmUpSeconds: getNumber("warm-up"), seconds: getNumber("seconds"), settings };
+  const options = { warmUpSeconds: getNumber("warm-up"), seconds: getNumber("seconds"), settings };
+  const runs = plans.flatMap(({ name, choice, program }) => {
+    const { hasFastBuckets = false } = choice;
+    const wals = (values.wal ?? (hasFastBuckets ? "mirror-express" : "device,s3,peer")).split(",").map(parseWalKind);
+    const own = {
+      ...program,
+      ...(hasFastBuckets && { fastBuckets: true }),
+      bytesPerSecond: getNumber("rate", hasFastBuckets ? 10 : 15) * 1e6,
+    };
+    return wals.map((wal) => ({ name, choice, wal, own }));
+  });
   const rows: Row[] = [];
   console.log(TABLE_HEAD);
-  for (const wal of values.wal.split(",").map(parseWalKind)) {
-    for (const { name, choice, program } of plans) {
-      const measurement = await measure(choice.topics, { ...options, ...program, wal });
-      const row = { choice: name, wal, staysInZones: choice.staysInZones === true, hasCounters: !("executable" in program), measurement };
+  for (const ofWal of Map.groupBy(runs, ({ wal }) => wal).values()) {
+    for (const { name, choice, wal, own } of ofWal) {
+      const measurement = await measure(choice.topics, { ...options, ...own, wal });
+      const row = { choice: name, wal, goals: choice.goals ?? {}, hasCounters: !("executable" in own), measurement };
       rows.push(row);
       console.log(formatRow(row));
     }
   }
   for (const row of rows) {
-    const { requests, seconds } = row.measurement;
-    const rates = Object.entries(requests).map(([kind, count]) => `${kind} ${(count / seconds).toFixed(1)}`);
-    console.log(`${row.choice} with ${row.wal}: requests a second: ${rates.join(", ")}`);
+    const { requests, fastRequests, seconds } = row.measurement;
+    const rates = (counts: RequestCounts) =>
+      Object.entries(counts)
+        .map(([kind, count]) => `${kind} ${(count / seconds).toFixed(1)}`)
+        .join(", ");
+    console.log(`${row.choice} with ${row.wal}: requests a second: ${rates(requests)}`);
+    if (fastRequests !== undefined) console.log(`  at the fast buckets: ${rates(fastRequests)}`);
     for (const warning of listWarnings(row)) console.log(`  warning: ${warning}`);
     for (const finding of listFindings(row)) console.log(`  FINDING: ${finding}`);
   }

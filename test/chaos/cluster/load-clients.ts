@@ -97,6 +97,8 @@ export interface LoadOptions {
     readonly topic: string;
     /** For each partition, the index of its producer's zone. */
     readonly writers: readonly number[];
+    /** Producers choose the partitions themselves, in their own zone unless records have keys (`load/application.go`). */
+    readonly application?: { readonly protocol: "consumer" | "share"; readonly hasKeys: boolean } | undefined;
   };
 }
 
@@ -123,11 +125,12 @@ function listZoneFlags({ zones = {}, measured, partitions, rate }: LoadOptions):
   const flags = Object.entries(zones).map(([name, file]) => `-zone=${name}=${file}`);
   if (flags.length > 0) flags.push(`-producers=${flags.length}`, `-members=${flags.length}`);
   if (measured === undefined) return flags;
+  const { application } = measured;
   const interval = `-interval=${Math.floor((1e9 * partitions * BATCH_RECORDS * valueBytes) / rate)}ns`;
   return [
     ...flags,
     "-latencies",
-
+    ...(application === undefined ? [] : [`-application=${application.protocol}`, `-keys=${application.hasKeys}`]),
     `-topic=${measured.topic}`,
     `-writers=[${measured.writers}]`,
     interval,

@@ -4,11 +4,12 @@ import { readCpuSeconds, readMachineBusySeconds } from "../../bench/process-usag
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
 import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
-import { type Latencies, LoadClients, largestRecordBytes } from "../cluster/load-clients.ts";
+import { type Latencies, LoadClients, type LoadOptions, largestRecordBytes } from "../cluster/load-clients.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { type RequestCounts, subtractCounts } from "../hosts/bucket.ts";
 import type { Settings } from "../hosts/host.ts";
 import { Hosts, type WalKind, ZONES } from "../hosts/hosts.ts";
+import { SteadyGroup } from "./steady-group.ts";
 
 /** Each combination of the zones of owner, producer and consumer has one. */
 const PARTITIONS = 27;
@@ -19,6 +20,8 @@ export interface TopicLoad {
   readonly clients: "everywhere" | "own zone" | "beside owners";
   /** Of the run's rate. */
   readonly share: number;
+  /** Absent: each partition has one producer, and the group is classic. */
+  readonly application?: NonNullable<LoadOptions["measured"]>["application"];
 }
 
 export interface MeasureOptions {
@@ -29,6 +32,8 @@ export interface MeasureOptions {
   readonly seconds: number;
   readonly settings: Settings;
   readonly executable?: string;
+  /** Also if the WAL needs none. */
+  readonly fastBuckets?: boolean;
 }
 
 export interface Measurement {
@@ -38,6 +43,8 @@ export interface Measurement {
   /** For each direction between two zones. */
   readonly crossings: readonly { readonly atInterface: number; readonly byWeir: number }[];
   readonly requests: RequestCounts;
+  /** Of the three fast buckets together. Undefined: there are none. */
+  readonly fastRequests: RequestCounts | undefined;
   readonly brokerCpuSeconds: number;
   /** The busy share of all cores, from 0 to 1. */
   readonly cpuLoad: number;
@@ -50,19 +57,29 @@ export async function measure(topics: readonly TopicLoad[], options: MeasureOpti
   await hosts.start(ZONES.length);
   await waitUntil("every mirror has a holder", () => hosts.hasHolders());
   await using running = new AsyncDisposableStack();
-  const loads: LoadClients[] = [];
+  const groups: SteadyGroup[] = [];
   for (const [index, topic] of topics.entries()) {
-    loads.push(running.adopt(await startLoad(hosts, `measured-${index}`, topic, options), (load) => load.end()));
+    groups.push(running.adopt(await startLoad(hosts, `measured-${index}`, topic, options), ({ load }) => load.end()));
   }
-  for (const load of loads) await waitUntil("the group reads", async () => (await load.figures()).following === PARTITIONS);
+  // A relayed record is on its way for up to half a second.
+  const awaitSteady = () =>
+    Promise.all(groups.map((group, index) => group.awaitSteady(options.bytesPerSecond * topics[index]!.share))).catch((error) => {
+      throw new Error(`${error.message}; logs: ${hosts.keepLogs(`zones-${options.wal}`)}`);
+    });
+  await awaitSteady();
   await Bun.sleep(options.warmUpSeconds * 1000);
+  const assignments = await awaitSteady();
 
-  const before = await readCounters(hosts, loads);
+  const before = await readCounters(hosts, groups);
   await Bun.sleep(options.seconds * 1000);
-  const after = await readCounters(hosts, loads);
+  const after = await readCounters(hosts, groups);
 
-  const verdicts = await Promise.all(loads.map((load) => load.finish({ bytes: Number.POSITIVE_INFINITY, largestRecordBytes })));
-  const findings = verdicts.flatMap((verdict) => [...verdict.findings, ...verdict.clientErrors]);
+  const findings: string[] = [];
+  for (const [index, group] of groups.entries()) {
+    if ((await group.readAssignment().catch(String)) !== assignments[index]) findings.push("the group rebalanced in the measured time");
+  }
+  const verdicts = await Promise.all(groups.map(({ load }) => load.finish({ bytes: Number.POSITIVE_INFINITY, largestRecordBytes })));
+  findings.push(...verdicts.flatMap((verdict) => [...verdict.findings, ...verdict.clientErrors]));
   if (findings.length > 0) findings.push(`logs: ${hosts.keepLogs(`zones-${options.wal}`)}`);
   const seconds = (after.atMs - before.atMs) / 1000;
   return {
@@ -72,12 +89,13 @@ export async function measure(topics: readonly TopicLoad[], options: MeasureOpti
       byWeir: byWeir - before.crossings[index]!.byWeir,
     })),
     requests: subtractCounts(after.requests, before.requests),
+    fastRequests: hosts.fastBuckets.size === 0 ? undefined : subtractCounts(after.fastRequests, before.fastRequests),
     brokerCpuSeconds: after.brokerCpuSeconds - before.brokerCpuSeconds,
     cpuLoad: (after.busySeconds - before.busySeconds) / seconds / availableParallelism(),
   };
 }
 
-async function startLoad(hosts: Hosts, name: string, topic: TopicLoad, options: MeasureOptions): Promise<LoadClients> {
+async function startLoad(hosts: Hosts, name: string, topic: TopicLoad, options: MeasureOptions): Promise<SteadyGroup> {
   using connection = await KafkaConnection.open(await hosts.present[0]!.forward());
   const created = await createTopicRaw(connection, name, { partitions: PARTITIONS, configs: topic.configs });
   if (created.errorCode !== 0) throw new Error(`topic ${name} was refused: ${created.errorMessage}`);
@@ -92,19 +110,21 @@ async function startLoad(hosts: Hosts, name: string, topic: TopicLoad, options: 
   );
   const { wrapper, zones } = hosts.zonedLoad;
   const used = Object.entries(zones).filter(([zone]) => topic.clients !== "own zone" || zone === topic.configs["weir.zone"]);
-  return await LoadClients.start({
+  const load = await LoadClients.start({
     ...{
       bootstrap: hosts.bootstrap,
       wrapper,
       zones: Object.fromEntries(used),
-      measured: { topic: name, writers },
+      measured: { topic: name, writers, application: topic.application },
     },
     ...{ partitions: PARTITIONS, rate: options.bytesPerSecond * topic.share, seed: 1, transactions: false, patient: false },
   });
+  const protocol = topic.application?.protocol ?? "classic";
+  return new SteadyGroup(hosts, load, { groupId: `${name}-${protocol}`, protocol, members: used.length, partitions: PARTITIONS });
 }
 
 /** The pages of metrics are slow to make. So they are asked first, and everything else is read when they have come. */
-async function readCounters(hosts: Hosts, loads: readonly LoadClients[]) {
+async function readCounters(hosts: Hosts, groups: readonly SteadyGroup[]) {
   const metrics = (await Promise.all(hosts.present.map((host) => host.get("/metrics")))).map(({ text }) => text).join("\n");
   return {
     atMs: performance.now(),
@@ -113,7 +133,8 @@ async function readCounters(hosts: Hosts, loads: readonly LoadClients[]) {
       .map(({ from, to, bytes }) => ({ atInterface: bytes, byWeir: sumSamples(metrics, "weir_zone_bytes_total", { from, to }) })),
     busySeconds: readMachineBusySeconds(),
     brokerCpuSeconds: hosts.present.flatMap((host) => host.listProcesses()).reduce((sum, pid) => sum + readCpuSeconds(pid), 0),
-    latencies: await Promise.all(loads.map((load) => load.takeLatencies())),
+    latencies: await Promise.all(groups.map((group) => group.takeLatencies())),
     requests: await hosts.bucket.readCounts(),
+    fastRequests: await hosts.readFastCounts(),
   };
 }

@@ -1,20 +1,28 @@
 /** The figures of a measurement, the goals that they must meet, and their table. */
 import { S3_PRICES } from "../../../src/objectstore/store-usage.ts";
-import { countRequests } from "../hosts/bucket.ts";
+import { addCounts, countRequests } from "../hosts/bucket.ts";
 import type { WalKind } from "../hosts/hosts.ts";
 import type { Measurement } from "./measure.ts";
 
 const DOLLARS_PER_CROSSING_GB = 0.02;
-const MOST_CROSSING = 0.005;
 const MOST_COUNTER_ERROR = 0.05;
 const MOST_CPU_LOAD = 0.6;
-const MOST_ACK_MS = { p50Ms: 250, p99Ms: 500 };
+/** A group that reads less of what was acknowledged in the measured time gives figures that mean nothing. */
+const LEAST_READ = 0.8;
+
+export interface Goals {
+  /** The share of the bytes that may cross. The copy of `peer:` is exempt. */
+  readonly crossing?: number;
+  readonly ackP50Ms?: number;
+  readonly ackP99Ms?: number;
+  /** From produce to consume. */
+  readonly readP99Ms?: number;
+}
 
 export interface Row {
   readonly choice: string;
   readonly wal: WalKind;
-  /** No record is meant to cross, except as the copy of `peer:`. */
-  readonly staysInZones: boolean;
+  readonly goals: Goals;
   /** An earlier executable may have none. */
   readonly hasCounters: boolean;
   readonly measurement: Measurement;
@@ -24,7 +32,8 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 const percent = (share: number, digits: number): string => `${(share * 100).toFixed(digits)} %`;
 
 /** Shares and amounts for each GB refer to the bytes of keys and values that were acknowledged. Latencies are those of the first topic. */
-function derive({ latencies, crossings, requests, brokerCpuSeconds, seconds }: Measurement) {
+function derive({ latencies, crossings, requests: usual, fastRequests, brokerCpuSeconds, seconds }: Measurement) {
+  const requests = addCounts(usual, fastRequests ?? {});
   const produced = sum(latencies.map(({ acknowledged }) => acknowledged.bytes));
   const consumed = sum(latencies.map(({ read }) => read.bytes));
   const crossed = sum(crossings.map(({ atInterface }) => atInterface));
@@ -44,10 +53,14 @@ function derive({ latencies, crossings, requests, brokerCpuSeconds, seconds }: M
 }
 
 /** Goals about bytes, which hold on any machine. */
-export function listFindings({ measurement, wal, staysInZones, hasCounters }: Row): string[] {
+export function listFindings({ measurement, wal, goals, hasCounters }: Row): string[] {
   const { ofProduced, ofConsumed, counterError } = derive(measurement);
   const findings = [...measurement.findings];
-  if (staysInZones && wal !== "peer" && !(Math.max(ofProduced, ofConsumed) <= MOST_CROSSING)) {
+  for (const { acknowledged, read } of measurement.latencies) {
+    if (read.bytes === 0 || read.bytes < LEAST_READ * acknowledged.bytes)
+      findings.push(`the figures are void: the group read ${read.bytes} bytes while ${acknowledged.bytes} were acknowledged`);
+  }
+  if (goals.crossing !== undefined && wal !== "peer" && !(Math.max(ofProduced, ofConsumed) <= goals.crossing)) {
     findings.push(`${percent(ofProduced, 2)} of the produced and ${percent(ofConsumed, 2)} of the consumed bytes crossed`);
   }
   if (hasCounters && !(Math.abs(counterError) <= MOST_COUNTER_ERROR)) {
@@ -57,11 +70,15 @@ export function listFindings({ measurement, wal, staysInZones, hasCounters }: Ro
 }
 
 /** Goals about time, which depend on the machine. */
-export function listWarnings({ measurement }: Row): string[] {
-  const { acknowledged } = derive(measurement);
-  const isSlow = acknowledged.p50Ms > MOST_ACK_MS.p50Ms || acknowledged.p99Ms > MOST_ACK_MS.p99Ms;
+export function listWarnings({ measurement, goals }: Row): string[] {
+  const { acknowledged, read } = derive(measurement);
+  const times = [
+    ["the p50 of acknowledgements", acknowledged.p50Ms, goals.ackP50Ms ?? 250],
+    ["the p99 of acknowledgements", acknowledged.p99Ms, goals.ackP99Ms ?? 500],
+    ["the p99 from produce to consume", read.p99Ms, goals.readP99Ms ?? Number.POSITIVE_INFINITY],
+  ] as const;
   return [
-    ...(isSlow ? [`acknowledgements took more than ${MOST_ACK_MS.p50Ms} ms (p50) or ${MOST_ACK_MS.p99Ms} ms (p99)`] : []),
+    ...times.flatMap(([what, ms, mostMs]) => (ms > mostMs ? [`${what} is above ${mostMs} ms`] : [])),
     ...(measurement.cpuLoad > MOST_CPU_LOAD ? [`the machine was more than ${percent(MOST_CPU_LOAD, 0)} busy; lower --rate`] : []),
   ];
 }
@@ -95,7 +112,9 @@ export function formatRow({ choice, wal, hasCounters, measurement }: Row): strin
     hasCounters ? `${counterError < 0 ? "" : "+"}${percent(counterError, 1)}` : "-",
     ...times,
     `${figures.writesPerGb.toFixed(0)} / ${figures.readsPerGb.toFixed(0)}`,
-    ...[figures.dollarsPerTb.toFixed(2), figures.cpuSecondsPerGb.toFixed(1), percent(measurement.cpuLoad, 0)],
+    // Fast buckets also bill their bytes, which are not counted here.
+    measurement.fastRequests === undefined ? figures.dollarsPerTb.toFixed(2) : "-",
+    ...[figures.cpuSecondsPerGb.toFixed(1), percent(measurement.cpuLoad, 0)],
   ];
   return `| ${cells.join(" | ")} |`;
 }

@@ -143,13 +143,21 @@ func main() {
 	flag.BoolFunc("latencies", "measure them, with batches of at most 64 KiB", func(string) error { o.meter = &meter{}; return nil })
 	connected := flag.String("connected", "", "run only the application of connected.go, on this topic")
 	timeout := flag.Duration("timeout", 0, "of that application's requests, in place of the defaults")
+	protocol := flag.String("application", "", "run only the load of application.go, with a group of this protocol: consumer or share")
+	hasKeys := flag.Bool("keys", false, "that load's records have keys")
 	flag.Parse()
 	o.topic = topic
 	if *connected != "" {
 		o.topic = *connected
 		log.Fatal(runConnected(o, *timeout))
 	}
-	l, err := start(o)
+	var l interface{ obey(string) (any, error) }
+	var err error
+	if *protocol == "" {
+		l, err = start(o)
+	} else {
+		l, err = startApplication(o, *protocol, *hasKeys)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

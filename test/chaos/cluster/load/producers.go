@@ -70,13 +70,16 @@ func startProducers(o options) (*producers, error) {
 	return p, nil
 }
 
-func openProducer(o options) (*kgo.Client, error) {
-	settings := o.clientOptions()
+// openProducer takes each record's partition from the record, unless `partitioning` is given.
+func openProducer(o options, partitioning ...kgo.Opt) (*kgo.Client, error) {
+	if len(partitioning) == 0 {
+		partitioning = []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	}
+	settings := append(o.clientOptions(), partitioning...)
 	if o.meter != nil {
 		settings = append(settings, kgo.WithHooks(o.meter), kgo.ProducerBatchMaxBytes(64<<10))
 	}
 	return kgo.NewClient(append(settings,
-		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(2*time.Millisecond),
 		kgo.MaxBufferedRecords(1<<30),
