@@ -12,14 +12,18 @@ export class Slots {
   /** Resolves with a place taken; rejects with the signal's reason, and then none is taken. */
   take(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return Promise.reject(signal.reason);
-    if (this.#free > 0) {
-      this.#free--;
-      return Promise.resolve();
-    }
+    if (this.tryTake()) return Promise.resolve();
     return abortableWait(signal, (admit) => {
       this.#waiting.push(admit);
       return () => this.#waiting.splice(this.#waiting.indexOf(admit), 1);
     });
+  }
+
+  /** False: none is free. */
+  tryTake(): boolean {
+    if (this.#free === 0) return false;
+    this.#free--;
+    return true;
   }
 
   give(): void {

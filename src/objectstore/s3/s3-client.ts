@@ -136,16 +136,13 @@ async function noteRegion(client: S3Client, access: S3Access): Promise<void> {
 }
 
 /** `call`, or the signal's reason when that comes first: the SDK looks for credentials without minding the signal. */
-export async function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
-  const ended = Promise.withResolvers<never>();
-  const onAbort = (): void => ended.reject(signal.reason);
-  signal.addEventListener("abort", onAbort, { once: true });
-  if (signal.aborted) onAbort();
-  try {
-    return await Promise.race([call, ended.promise]);
-  } finally {
-    signal.removeEventListener("abort", onAbort);
-  }
+export function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    // The signal is that of this one call, so the listener need not be removed.
+    if (signal.aborted) reject(signal.reason);
+    else signal.addEventListener("abort", () => reject(signal.reason));
+    call.then(resolve, reject);
+  });
 }
 
 /** The SDK asks for a session twice for each request: whether there is one, and then which. */

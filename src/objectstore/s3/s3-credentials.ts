@@ -58,6 +58,11 @@ export class RenewedCredentials {
     return this.#hasWorked;
   }
 
+  /** Undefined: there are none, or a renewal is due. */
+  tryGetFresh(): Credentials | undefined {
+    return this.#current === undefined || this.#shouldRenew(this.#current) ? undefined : this.#current;
+  }
+
   /** For the SDK, at each request. Rejects with the chain's error when there are none that hold. */
   readonly provide = async (context?: unknown): Promise<Credentials> => {
     const current = this.#current;

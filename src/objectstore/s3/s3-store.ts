@@ -138,7 +138,7 @@ export class S3Store implements ObjectStore {
     this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
     this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), this.#direct?.warmUp(WARM_EVERY_MS)]));
     const place = { client: this.#client, bucket: options.bucket, keyPrefix: this.#keyPrefix, ca: access.authorities };
-    const parts = { ...clientOptions, clock: options.clock, wantsSpare: () => this.#warmth.isHeld };
+    const parts = { ...clientOptions, credentials: this.#credentials, clock: options.clock, wantsSpare: () => this.#warmth.isHeld };
     this.#direct = options.isDirect === true ? new S3Direct({ ...place, ...parts }) : undefined;
     this.#quickGet = isDirectoryBucket(options.bucket) ? undefined : new S3QuickGet(this.#client, this.#keyPrefix, options.clock);
     this.#getsWholeQuickly = options.getsQuickly === true;
@@ -161,8 +161,8 @@ export class S3Store implements ObjectStore {
     return this.#call("createOnce", key, options, async (abortSignal) => {
       try {
         const input = this.#putInput(key, bytes);
-        const isCreated = this.#direct !== undefined && (await this.#direct.tryCreate(key, bytes, input.ChecksumCRC32C, abortSignal));
-        if (!isCreated) await this.#client.send(new PutObjectCommand({ ...input, IfNoneMatch: "*" }), { abortSignal });
+        const direct = this.#direct && (await this.#direct.tryCreate(key, bytes, input.ChecksumCRC32C, abortSignal));
+        if (direct === undefined) await this.#client.send(new PutObjectCommand({ ...input, IfNoneMatch: "*" }), { abortSignal });
         return { outcome: "created" };
       } catch (error) {
         if (isPreconditionFailed(error)) return { outcome: "exists" };
@@ -362,7 +362,7 @@ export class S3Store implements ObjectStore {
   ): Promise<{ bytes: Uint8Array; checksum: string | undefined } | undefined> {
     try {
       const direct = await this.#direct?.tryGet(key, range, into, abortSignal);
-      if (direct !== undefined) return { bytes: direct.body, checksum: direct.headers.get("x-amz-checksum-crc32c") };
+      if (direct !== undefined) return { bytes: direct.body, checksum: direct.checksum };
     } catch (error) {
       if (isMissingObject(error)) return undefined;
       throw error;
@@ -457,7 +457,7 @@ export class S3Store implements ObjectStore {
     let sent = false;
     let generation = this.#credentials.generation;
     try {
-      await this.#slots.take(timeout.signal);
+      if (!this.#slots.tryTake()) await this.#slots.take(timeout.signal);
       try {
         sent = true;
         generation = this.#credentials.generation;
@@ -489,10 +489,13 @@ export class S3Store implements ObjectStore {
   }
 }
 
+const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+/** The four bytes, big-endian, in base64. */
 function encodeChecksum(crc: number): string {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(crc);
-  return bytes.toString("base64");
+  let text = "";
+  for (let shift = 26; shift > 0; shift -= 6) text += BASE64[(crc >>> shift) & 63];
+  return `${text}${BASE64[(crc & 3) << 4]}==`;
 }
 
 /** The object's size from "bytes 0-9/100"; an answer without Content-Range is the whole object. */

@@ -2,13 +2,17 @@
  * Reads one HTTP/1.1 response (RFC 9112) from the chunks of a connection, in bounded memory.
  *
  * Invariant: an answer is returned only when its end is certain. Whatever could be read in two ways is an error.
+ *
+ * Headers are read by plain loops. Between two answers the processor's caches go cold, and then regular expressions, `split` and a Map
+ * cost several times as much.
  */
 
 export interface HttpAnswer {
   readonly status: number;
   readonly reason: string;
-  /** Names in lower case. Repeated headers are joined by commas. */
-  readonly headers: ReadonlyMap<string, string>;
+  readonly date: string | undefined;
+  /** Of `x-amz-checksum-crc32c`. */
+  readonly checksum: string | undefined;
   readonly body: Uint8Array;
   /** The connection may carry another request. */
   readonly isReusable: boolean;
@@ -20,24 +24,28 @@ export class BadAnswer extends Error {
 
 /** For all that is not the body: status lines, headers, the sizes of chunks and trailers. */
 const MAX_FRAMING_BYTES = 64 * 1024;
-const STATUS_LINE = /^HTTP\/1\.([01]) ([1-5]\d\d)(?: (.*))?$/;
-const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
+const LF = 0x0a;
+const CR = 0x0d;
+const SPACE = 0x20;
 const CHUNK_SIZE = /^([0-9a-f]{1,8})[ \t]*(?:;.*)?$/i;
 const NO_BYTES = new Uint8Array(0);
 
-type Expected = "head" | "body" | "chunk-size" | "chunk" | "chunk-end" | "trailer" | "close" | "nothing";
+type Expected = "status" | "header" | "body" | "chunk-size" | "chunk" | "chunk-end" | "trailer" | "close" | "nothing";
 
 export class AnswerParser {
   readonly #maxBodyBytes: number;
   readonly #into: Uint8Array | undefined;
-  readonly #headers = new Map<string, string>();
-  #expected: Expected = "head";
-  /** The beginning of a head or a line whose end has not arrived. */
+  #expected: Expected = "status";
+  /** The beginning of a line whose end has not arrived. */
   #text = "";
   #framingBytes = 0;
   #status = 0;
   #reason = "";
   #isReusable = false;
+  #length: string | undefined;
+  #encoding: string | undefined;
+  #date: string | undefined;
+  #checksum: string | undefined;
   #body: Uint8Array = NO_BYTES;
   #filledBytes = 0;
   /** Of the body or of the present chunk. */
@@ -54,7 +62,7 @@ export class AnswerParser {
     let at = 0;
     while (at < chunk.length && this.#expected !== "nothing") {
       const isBody = this.#expected === "body" || this.#expected === "chunk" || this.#expected === "close";
-      at = isBody ? this.#readBody(chunk, at) : this.#readText(chunk, at);
+      at = isBody ? this.#readBody(chunk, at) : this.#readLine(chunk, at);
     }
     return this.#expected === "nothing" ? this.#finish(this.#isReusable && at === chunk.length) : undefined;
   }
@@ -66,51 +74,54 @@ export class AnswerParser {
 
   #finish(isReusable: boolean): HttpAnswer {
     const body = this.#filledBytes === this.#body.length ? this.#body : this.#body.subarray(0, this.#filledBytes);
-    return { status: this.#status, reason: this.#reason, headers: this.#headers, body, isReusable };
+    return { status: this.#status, reason: this.#reason, date: this.#date, checksum: this.#checksum, body, isReusable };
   }
 
-  #readText(chunk: Buffer, at: number): number {
-    const ending = this.#expected === "head" ? "\r\n\r\n" : "\r\n";
-    while (at < chunk.length) {
-      // An ending may have begun in the previous chunk. Then the text is taken line by line.
-      const found = this.#text === "" ? chunk.indexOf(ending, at, "latin1") : -1;
-      const end = found >= 0 ? found + ending.length : chunk.indexOf(0x0a, at) + 1 || chunk.length;
-      this.#framingBytes += end - at;
-      if (this.#framingBytes > MAX_FRAMING_BYTES) throw new BadAnswer("the headers of the answer are too long");
-      const text = this.#text + chunk.toString("latin1", at, end);
-      at = end;
-      this.#text = text.endsWith(ending) ? "" : text;
-      if (this.#text !== "") continue;
-      this.#takeText(text.slice(0, -ending.length));
-      break;
-    }
-    return at;
+  #readLine(chunk: Buffer, at: number): number {
+    let end = at;
+    while (end < chunk.length && chunk[end] !== LF) end++;
+    this.#framingBytes += Math.min(end + 1, chunk.length) - at;
+    if (this.#framingBytes > MAX_FRAMING_BYTES) throw new BadAnswer("the headers of the answer are too long");
+    const text = this.#text + chunk.toString("latin1", at, end);
+    this.#text = end === chunk.length ? text : "";
+    if (end === chunk.length) return end;
+    if (text.charCodeAt(text.length - 1) !== CR) throw new BadAnswer("a line of the answer does not end with CRLF");
+    this.#takeLine(text.slice(0, -1));
+    return end + 1;
   }
 
-  #takeText(text: string): void {
-    if (this.#expected === "head") this.#takeHead(text);
-    else if (this.#expected === "chunk-size") this.#takeChunkSize(text);
-    else if (text === "") this.#expected = this.#expected === "trailer" ? "nothing" : "chunk-size";
+  #takeLine(line: string): void {
+    if (this.#expected === "status") this.#takeStatus(line);
+    else if (this.#expected === "header") this.#takeHeader(line);
+    else if (this.#expected === "chunk-size") this.#takeChunkSize(line);
+    else if (line === "") this.#expected = this.#expected === "trailer" ? "nothing" : "chunk-size";
     else if (this.#expected === "chunk-end") throw new BadAnswer("a chunk of the answer is longer than its size");
   }
 
-  #takeHead(text: string): void {
-    const lines = text.split("\r\n");
-    const first = STATUS_LINE.exec(lines[0]!);
-    if (first === null || first[2] === "101") throw new BadAnswer("the answer is not HTTP/1.1");
-    this.#status = Number(first[2]);
-    if (this.#status < 200) return;
-    this.#reason = first[3] ?? "";
-    const headers = this.#headers;
-    for (let index = 1; index < lines.length; index++) {
-      const line = lines[index]!;
-      const name = line.slice(0, Math.max(0, line.indexOf(":"))).toLowerCase();
-      if (!HEADER_NAME.test(name) || line.includes("\n")) throw new BadAnswer("the answer has a malformed header");
-      const [earlier, value] = [headers.get(name), line.slice(name.length + 1).trim()];
-      headers.set(name, earlier === undefined ? value : `${earlier}, ${value}`);
+  #takeStatus(line: string): void {
+    this.#isReusable = beginsWith(line, "http/1.1 ");
+    this.#status = parseDigits(line.slice(9, 12));
+    this.#reason = line.slice(13);
+    const isHttp = (this.#isReusable || beginsWith(line, "http/1.0 ")) && (line.length === 12 || line[12] === " ");
+    if (!isHttp || !(this.#status >= 100 && this.#status < 600) || this.#status === 101) throw new BadAnswer("the answer is not HTTP/1.1");
+    this.#expected = "header";
+  }
+
+  #takeHeader(line: string): void {
+    if (line === "") {
+      if (this.#status < 200) this.#expected = "status";
+      else this.#beginBody(this.#length, this.#encoding);
+      return;
     }
-    this.#isReusable = first[1] === "1" && !/\bclose\b/i.test(headers.get("connection") ?? "");
-    this.#beginBody(headers.get("content-length"), headers.get("transfer-encoding"));
+    let colon = 0;
+    while (colon < line.length && line.charCodeAt(colon) > SPACE && line[colon] !== ":") colon++;
+    if (colon === 0 || line[colon] !== ":") throw new BadAnswer("the answer has a malformed header");
+    if (this.#status < 200) return;
+    if (beginsWith(line, "content-length:")) this.#length = addValue(this.#length, line, colon);
+    else if (beginsWith(line, "transfer-encoding:")) this.#encoding = addValue(this.#encoding, line, colon);
+    else if (beginsWith(line, "date:")) this.#date = addValue(this.#date, line, colon);
+    else if (beginsWith(line, "x-amz-checksum-crc32c:")) this.#checksum = addValue(this.#checksum, line, colon);
+    else if (beginsWith(line, "connection:") && /\bclose\b/i.test(line)) this.#isReusable = false;
   }
 
   #beginBody(length: string | undefined, encoding: string | undefined): void {
@@ -123,8 +134,8 @@ export class AnswerParser {
       this.#expected = "close";
       this.#leftBytes = Number.POSITIVE_INFINITY;
     } else {
-      if (!/^\d{1,15}$/.test(length)) throw new BadAnswer("the answer has a malformed length");
-      this.#leftBytes = Number(length);
+      this.#leftBytes = parseDigits(length);
+      if (Number.isNaN(this.#leftBytes)) throw new BadAnswer("the answer has a malformed length");
       if (this.#status < 300 && this.#leftBytes === this.#into?.length) this.#body = this.#into;
       this.#makeRoom(this.#leftBytes);
       this.#expected = this.#leftBytes === 0 ? "nothing" : "body";
@@ -157,4 +168,32 @@ export class AnswerParser {
     larger.set(this.#body);
     this.#body = larger;
   }
+}
+
+/** Ignores the case of `text`. `start` is in lower case. */
+function beginsWith(text: string, start: string): boolean {
+  if (text.length < start.length) return false;
+  for (let index = 0; index < start.length; index++) {
+    const code = text.charCodeAt(index);
+    if ((code >= 0x41 && code <= 0x5a ? code + 0x20 : code) !== start.charCodeAt(index)) return false;
+  }
+  return true;
+}
+
+/** The values of a repeated header are joined by commas. */
+function addValue(earlier: string | undefined, line: string, colon: number): string {
+  let [start, end] = [colon + 1, line.length];
+  while (start < end && line.charCodeAt(start) <= SPACE) start++;
+  while (start < end && line.charCodeAt(end - 1) <= SPACE) end--;
+  return earlier === undefined ? line.slice(start, end) : `${earlier}, ${line.slice(start, end)}`;
+}
+
+/** NaN unless the text consists of decimal digits. */
+function parseDigits(text: string): number {
+  let value = text === "" ? Number.NaN : 0;
+  for (let index = 0; index < text.length; index++) {
+    const digit = text.charCodeAt(index) - 0x30;
+    value = digit >= 0 && digit <= 9 ? value * 10 + digit : Number.NaN;
+  }
+  return value;
 }

@@ -16,7 +16,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { tryFindProxy } from "../../../base/system/proxy.ts";
 import type { ClientOptions } from "../s3-client.ts";
-import type { Credentials } from "../s3-credentials.ts";
+import type { Credentials, RenewedCredentials } from "../s3-credentials.ts";
 import { toServiceError } from "../s3-errors.ts";
 import { BadAnswer, type HttpAnswer } from "./answer-parser.ts";
 import { ConnectionPool } from "./connection-pool.ts";
@@ -26,6 +26,7 @@ import { S3Signer } from "./s3-signer.ts";
 
 export interface S3DirectOptions extends ClientOptions {
   readonly client: S3Client;
+  readonly credentials: RenewedCredentials;
   readonly bucket: string;
   /** What the store puts before each key. */
   readonly keyPrefix: string;
@@ -37,6 +38,7 @@ export interface S3DirectOptions extends ClientOptions {
 }
 
 interface Route extends S3Address {
+  readonly origin: string;
   readonly signer: S3Signer;
   readonly pool: ConnectionPool;
 }
@@ -73,9 +75,9 @@ export class S3Direct {
     this.#options = options;
   }
 
-  /** PUT with `If-None-Match: *`. False: declined. `checksum`: the CRC32C as S3 takes it. */
-  async tryCreate(key: string, body: Uint8Array, checksum: string, signal: AbortSignal): Promise<boolean> {
-    return body.length <= MAX_DIRECT_BYTES && (await this.#trySend(key, { body, checksum }, signal)) !== undefined;
+  /** PUT with `If-None-Match: *`. Undefined: declined. `checksum`: the CRC32C as S3 takes it. */
+  tryCreate(key: string, body: Uint8Array, checksum: string, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    return body.length > MAX_DIRECT_BYTES ? Promise.resolve(undefined) : this.#trySend(key, { body, checksum }, signal);
   }
 
   /** Undefined: declined. `into` is as in `GetOptions`. */
@@ -106,7 +108,8 @@ export class S3Direct {
     const route = this.#route ?? (await this.#findRoute());
     if (route === undefined) return undefined;
     const session = sessions && (await sessions.provide());
-    const credentials = session ?? (await client.config.credentials());
+    // A renewal must begin in the SDK, which tells the chain its region and its handler.
+    const credentials = session ?? this.#options.credentials.tryGetFresh() ?? (await client.config.credentials());
     if (this.#isDeclining() || !this.#fitsHeaders(credentials)) return undefined;
     const isCreate = body !== undefined;
     const [method, path, wantsChecksum] = [isCreate ? "PUT" : "GET", route.path + key, !isCreate && range === undefined];
@@ -130,7 +133,7 @@ export class S3Direct {
       if (isCreate && !(error instanceof NotConnected)) throw error;
       return undefined;
     }
-    onAnswer?.({ serverUrl: route.url.origin, dateMs: this.#parseDate(answer.headers.get("date") ?? "") });
+    onAnswer?.({ serverUrl: route.origin, dateMs: this.#parseDate(answer.date ?? "") });
     return this.#judge(answer, isCreate);
   }
 
@@ -174,10 +177,10 @@ export class S3Direct {
       this.#declineFor(Number.POSITIVE_INFINITY);
       return undefined;
     }
-    const { protocol, hostname, port } = address.url;
+    const { origin, protocol, hostname, port } = address.url;
     const isSecure = protocol === "https:";
     const server = { hostname: hostname.replace(/^\[(.*)\]$/, "$1"), port: Number(port || (isSecure ? 443 : 80)), isSecure, ca };
-    this.#route = { ...address, signer: new S3Signer(address), pool: new ConnectionPool(server, clock) };
+    this.#route = { ...address, origin, signer: new S3Signer(address), pool: new ConnectionPool(server, clock) };
     return this.#route;
   }
 }

@@ -2,7 +2,7 @@
  * AWS Signature Version 4 for requests without a query and with an unsigned payload. The signing key is derived once for each day and
  * secret, so a request costs one hash and one HMAC.
  */
-import { createHmac, hash } from "node:crypto";
+import { createHmac } from "node:crypto";
 import type { Credentials } from "../s3-credentials.ts";
 
 export interface SigningScope {
@@ -28,13 +28,15 @@ export interface UnsignedRequest {
 
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const PAYLOAD = "UNSIGNED-PAYLOAD";
+const BLOCK_BYTES = 64;
+const DIGEST_BYTES = 32;
 
 export class S3Signer {
   readonly #scope: SigningScope;
   #second = Number.NaN;
   /** "20260131T235959Z" */
   #time = "";
-  #key: { readonly day: string; readonly secret: string; readonly scope: string; readonly bytes: Buffer } | undefined;
+  #key: SigningKey | undefined;
 
   constructor(scope: SigningScope) {
     this.#scope = scope;
@@ -44,7 +46,7 @@ export class S3Signer {
   sign(request: UnsignedRequest, credentials: Credentials, isSession: boolean, wallMs: number): string {
     const { method, host, path, checksum, isCreate, range, wantsChecksum } = request;
     const time = this.#formatTime(wallMs);
-    const { scope, bytes } = this.#getKey(time, credentials.secretAccessKey);
+    const key = this.#getKey(time, credentials.secretAccessKey);
     let [names, canonical, lines] = ["host", `host:${host}\n`, `host: ${host}\r\n`];
     const add = (name: string, value: string): void => {
       names += `;${name}`;
@@ -59,9 +61,8 @@ export class S3Signer {
     add("x-amz-content-sha256", PAYLOAD);
     add("x-amz-date", time);
     if (credentials.sessionToken) add(isSession ? "x-amz-s3session-token" : "x-amz-security-token", credentials.sessionToken);
-    const digest = hash("sha256", `${method}\n${path}\n\n${canonical}\n${names}\n${PAYLOAD}`, "hex");
-    const signature = createHmac("sha256", bytes).update(`${ALGORITHM}\n${time}\n${scope}\n${digest}`).digest("hex");
-    return `${lines}authorization: ${ALGORITHM} Credential=${credentials.accessKeyId}/${scope}, SignedHeaders=${names}, Signature=${signature}\r\n`;
+    const signature = key.sign(time, `${method}\n${path}\n\n${canonical}\n${names}\n${PAYLOAD}`);
+    return `${lines}authorization: ${ALGORITHM} Credential=${credentials.accessKeyId}/${key.scope}, SignedHeaders=${names}, Signature=${signature}\r\n`;
   }
 
   #formatTime(wallMs: number): string {
@@ -73,12 +74,46 @@ export class S3Signer {
     return this.#time;
   }
 
-  #getKey(time: string, secret: string): { readonly scope: string; readonly bytes: Buffer } {
-    if (this.#key?.secret === secret && time.startsWith(this.#key.day)) return this.#key;
+  #getKey(time: string, secret: string): SigningKey {
     const day = time.slice(0, 8);
-    const parts = [day, this.#scope.region, this.#scope.service, "aws4_request"];
-    const bytes = parts.reduce<Buffer>((key, part) => createHmac("sha256", key).update(part).digest(), Buffer.from(`AWS4${secret}`));
-    this.#key = { day, secret, scope: parts.join("/"), bytes };
+    if (this.#key?.secret === secret && this.#key.day === day) return this.#key;
+    this.#key = new SigningKey(secret, day, this.#scope);
     return this.#key;
+  }
+}
+
+/** HMAC-SHA256 (RFC 2104) with pads that are made once. Two plain hashes cost half as much as an Hmac object. */
+class SigningKey {
+  readonly secret: string;
+  readonly day: string;
+  readonly scope: string;
+  /** Each has its pad, and then room for what is hashed with it. */
+  readonly #inner: Buffer;
+  readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES, 0x5c);
+  readonly #innerDigest = this.#outer.subarray(BLOCK_BYTES);
+
+  constructor(secret: string, day: string, { region, service }: SigningScope) {
+    const parts = [day, region, service, "aws4_request"];
+    this.secret = secret;
+    this.day = day;
+    this.scope = parts.join("/");
+    this.#inner = Buffer.alloc(BLOCK_BYTES + this.#toText(`${day}T000000Z`, "").length, 0x36);
+    const key = parts.reduce<Buffer>((known, part) => createHmac("sha256", known).update(part).digest(), Buffer.from(`AWS4${secret}`));
+    for (const [index, byte] of key.entries()) {
+      this.#inner[index]! ^= byte;
+      this.#outer[index]! ^= byte;
+    }
+  }
+
+  /** Returns hexadecimal digits. */
+  sign(time: string, canonicalRequest: string): string {
+    this.#inner.write(this.#toText(time, canonicalRequest), BLOCK_BYTES, "latin1");
+    Bun.SHA256.hash(this.#inner, this.#innerDigest);
+    return Bun.SHA256.hash(this.#outer, "hex");
+  }
+
+  /** The "string to sign". Its length is the same for all requests. */
+  #toText(time: string, canonicalRequest: string): string {
+    return `${ALGORITHM}\n${time}\n${this.scope}\n${Bun.SHA256.hash(canonicalRequest, "hex")}`;
   }
 }

@@ -12,7 +12,7 @@ function drawAnswer(random: SeededRandom): { status: number; body: Uint8Array; w
   const status = [200, 206, 404, 503][random.nextInt(4)]!;
   const body = Uint8Array.from({ length: random.nextInt(MAX_BYTES + 1) }, () => [13, 10, 48, 255][random.nextInt(4)]!);
   const text = Buffer.from(body).toString("latin1");
-  let wire = `${random.chance(20) ? "HTTP/1.1 100 Continue\r\n\r\n" : ""}HTTP/1.1 ${status} Some Reason\r\nX-One:  a \r\nx-one:b\r\n`;
+  let wire = `${random.chance(20) ? "HTTP/1.1 100 Continue\r\n\r\n" : ""}HTTP/1.1 ${status} Some Reason\r\nDate:  a \r\nx-one: 1\r\ndate:b\r\n`;
   if (random.chance(50)) wire += `Content-Length: ${body.length}\r\n\r\n${text}`;
   else {
     wire += "Transfer-Encoding: chunked\r\n\r\n";
@@ -49,7 +49,7 @@ test("an answer is complete with its last byte and not before, in whatever chunk
   for (let round = 0; round < 1_000; round++) {
     const { status, body, wire } = drawAnswer(random);
     const answer = feed(wire, random, [1, 5, 100, 5_000][round % 4]!) as HttpAnswer;
-    expect([answer.status, answer.body, answer.headers.get("x-one"), answer.isReusable]).toEqual([status, body, "a, b", true]);
+    expect([answer.status, answer.body, answer.date, answer.isReusable]).toEqual([status, body, "a, b", true]);
     expect(feed(wire.subarray(0, random.nextInt(wire.length)), random, 50)).toBe("incomplete");
   }
 });
@@ -79,6 +79,8 @@ test.each([
   ["a chunk beyond its size", `${OK}transfer-encoding: chunked\r\n\r\n1\r\nab\r\n`],
   ["an endless header", `${OK}a: ${"b".repeat(70_000)}`],
   ["endless interim answers", "HTTP/1.1 100 Continue\r\n\r\n".repeat(3_000)],
+  ["a space before a colon", `${OK}content-length : 0\r\n`],
+  ["a line without CR", `${OK}content-length: 0\n`],
   ["another protocol", "SSH-2.0\r\n\r\n"],
 ])("%s is an error", (_, text) => {
   expect(() => parse(text)).toThrow(BadAnswer);
