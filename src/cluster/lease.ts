@@ -47,6 +47,11 @@ export class Lease {
     return this.#renewedMs > sinceMs || getHolderConfirmedMs() > sinceMs;
   }
 
+  /** Since the newest read of the log began that has shown no takeover of this broker. */
+  get unreadMs(): number {
+    return this.#options.clock.monotonicMs() - this.#renewedMs;
+  }
+
   /** A read of the log that began at `beganMs` has shown no takeover of this broker. */
   renew(beganMs: number): void {
     this.#renewedMs = Math.max(this.#renewedMs, beganMs);

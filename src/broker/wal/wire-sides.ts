@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.ts";
 import type { Lease } from "../../cluster/lease.ts";
 import type { Config } from "../../config/config.ts";
 import { changesSides } from "../../config/wal-kinds.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
@@ -12,6 +13,9 @@ import { BucketSide } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE, type SideListing, type WalSide } from "../../storage/wal/sides/wal-side.ts";
 import type { RegisteredParts } from "../parts.ts";
 import { choosePace, listWantedBuckets } from "./wanted-buckets.ts";
+
+/** Among other brokers, the log is read four times a second. A takeover begins about 2.5 s after its owner has fallen silent. */
+const DOUBT_AFTER_MS = 2_000;
 
 export interface Sides {
   /** Undefined: the WAL has only its device. */
@@ -43,6 +47,8 @@ export async function wireSides({ config, world, metadata, work }: RegisteredPar
     assert(store !== undefined, "a side is in a bucket that this broker was not configured with");
     return new ScopedStore(store, metadata.image.clusterId);
   };
+  const hasOthers = (): boolean => metadata.image.brokers().some((broker) => broker.nodeId !== config.nodeId && isRunning(broker));
+  const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && hasOthers();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");
     return new BucketSide({
@@ -53,6 +59,7 @@ export async function wireSides({ config, world, metadata, work }: RegisteredPar
       ...choosePace(config, listing.place.store),
       confirmByLog: () => metadata.confirmEpoch(),
       hasLease: () => lease?.isHeld ?? true,
+      ...(config.walRemote?.kind === "express" ? { mayBeTakenOver } : {}),
     });
   };
   return {

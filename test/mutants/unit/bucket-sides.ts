@@ -65,6 +65,14 @@ export const BUCKET_SIDE_RULES: readonly Mutant[] = [
     tests: SEAL_TESTS,
   },
   {
+    name: "bucket-side-keeps-fast-pace-in-doubt",
+    harm: "an owner that is cut off stays ahead of its takeover until its lease ends",
+    file: `${SIDES}/bucket-side.ts`,
+    find: "mayBeTakenOver?.() === true ? DOUBTED_PACE : this.#options",
+    replace: "this.#options",
+    tests: ["test/sim/machines/express.test.ts"],
+  },
+  {
     name: "bucket-side-object-crosses-cut",
     harm: "a takeover fences a key that the owner never uses",
     file: `${SIDES}/bucket-side.ts`,

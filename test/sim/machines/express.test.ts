@@ -170,7 +170,7 @@ test("a mirror whose bucket is down returns with its device, and serves its reco
   expectRecords(cluster, "a", "b");
 });
 
-test.each<string>(["is lost"])("a tail of 2,000 objects is taken over within 5 s if its owner %s", async (fate) => {
+test.each(["is lost", "still writes"])("a tail of 2,000 objects is taken over within 5 s if its owner %s", async (fate) => {
   const cluster = start("express", ROOMY);
   const owner = cluster.hosts[1]!;
   const { walId, side } = cluster.getCustody(owner);

@@ -2,6 +2,7 @@
  * A side in a bucket, as its owner writes it. Commits gather into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
  *
  * An idle side sends at once. After that it sends all that waits once in each interval, and earlier only when enough bytes wait.
+ * An owner that may have been taken over slows down. A takeover needs two requests for each object, and could not overtake it otherwise.
  *
  * Invariants: a key has one content. No object crosses an upload cut, so the committed position is always a key.
  */
@@ -33,10 +34,13 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   readonly confirmByLog: () => Promise<void>;
   /** False: no new object is begun. */
   readonly hasLease: () => boolean;
+  /** True: the side keeps `DOUBTED_PACE` at most. */
+  readonly mayBeTakenOver?: () => boolean;
   readonly crc32c: Crc32c;
 }
 
 const OBJECT_BYTES = 4 * 1024 * 1024;
+const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
 /** The WAL closes its open commit when the interval ends. This side waits a little longer, so that the commit need not wait for the next. */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
@@ -56,12 +60,13 @@ export class BucketSide implements WalSide {
   readonly #writer: BucketWriter;
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
-  readonly #sendBytes: number;
   /** Those at which no object has begun yet. */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #openObjects = 0;
+  /** Of the present interval. */
+  #sendBytes: number;
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
   #isSendDeferred = false;
@@ -122,11 +127,13 @@ export class BucketSide implements WalSide {
   }
 
   #beginInterval(): void {
-    const { clock, intervalMs, keepsRate } = this.#options;
+    const { clock, keepsRate, mayBeTakenOver } = this.#options;
+    const { intervalMs, sendBytes = OBJECT_BYTES } = mayBeTakenOver?.() === true ? DOUBTED_PACE : this.#options;
+    this.#sendBytes = sendBytes;
     const nowMs = clock.monotonicMs();
     const lateMs = nowMs - this.#intervalEndMs;
     const isInStep = keepsRate && lateMs >= -SLACK_MS.early && lateMs <= SLACK_MS.late;
-    this.#intervalEndMs = (isInStep ? this.#intervalEndMs : nowMs) + intervalMs;
+    this.#intervalEndMs = (isInStep ? this.#intervalEndMs : nowMs) + Math.max(intervalMs, this.#options.intervalMs);
   }
 
   /** The commits of one turn of the event loop share an object. */
