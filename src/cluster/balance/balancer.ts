@@ -104,7 +104,7 @@ export class Balancer {
 
   /** Call it with each survey. A round that it begins runs in the background. */
   look(surveyed: readonly Surveyed[]): void {
-    const { clock, onBug } = this.#options;
+    const { metadata, clock, onBug } = this.#options;
     if (this.#isInRound) return;
     const situation = this.#assess(surveyed);
     if (surveyed.some(({ isMoving }) => isMoving)) {
@@ -112,7 +112,7 @@ export class Balancer {
       this.#gaps.postpone();
     } else if (situation.isByLoad) {
       this.#patience.observe(situation.standings, situation.mean, clock.monotonicMs());
-      this.#gaps.observe(() => situation.listGaps().keys(), clock.monotonicMs());
+      this.#gaps.observe(() => situation.listGaps().keys(), metadata.image.parts.topicsById.size, clock.monotonicMs());
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);

@@ -1,16 +1,17 @@
 /** For how long topics have lacked partitions in each zone, and when the balancer may fill those gaps. */
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
-/** A look reads every partition. */
 const LOOK_EVERY_MS = 10_000;
+/** A look reads every topic, and holds up the planner's requests for about a millisecond per thousand. So many topics make it rarer. */
+const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {
   /** By zone. */
   #sinceMs = new Map<string, number>();
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  observe(listZonesWithGaps: () => Iterable<string>, nowMs: number): void {
-    if (nowMs - this.#lookedMs < LOOK_EVERY_MS) return;
+  observe(listZonesWithGaps: () => Iterable<string>, topicCount: number, nowMs: number): void {
+    if (nowMs - this.#lookedMs < Math.max(LOOK_EVERY_MS, topicCount * PAUSE_PER_TOPIC_MS)) return;
     this.#lookedMs = nowMs;
     this.#sinceMs = new Map(Array.from(listZonesWithGaps(), (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
