@@ -1,187 +1,203 @@
 /**
- * What does background work add to the latency of a light producer?
+ * The latency that the broker itself causes, alone and beside its background work. Needs root and Go.
  *
- *   bun test/bench/tail-latency.ts [--work uploads,merging,compaction,reader] [--slices 6] [--executable PATH] [--override NAME=VALUE ...]
+ *   bun test/bench/tail-latency.ts [--rows alone,merging,compaction,reader] [--runs 3] [--seconds 7] [--warm-up 8] [--against EXECUTABLE] [--override NAME=VALUE]...
  *
- * The producer sends 1,000 requests of 1 kB a second. Each kind of work gets a new broker, and at most 30 s. The producer runs in slices of
- * 2 s, and the work comes and goes. The broker's metrics say in which slices it ran. The table has the medians of both kinds of slices.
+ * A producer sends 10,000 requests of 1 kB a second to a volume with the limits of gp3. Every run has a new broker, which serves all rows
+ * one after the other. Seven seconds contain one upload, so uploads are part of every row. The work of a row starts with its window. The table
+ * shows how much it read from the bucket within the window, and a window with too little is an error. With --against, the two executables alternate.
  */
+import { mkdtempSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { SystemProcessor } from "../../src/machine/processor.ts";
 import { setConfigs } from "../conformance/kafka/admin/config-requests.ts";
 import { KafkaConnection } from "../support/kafka-connection.ts";
+import { GP3, LimitedVolume } from "../support/limited-volume.ts";
 import { produceBatch } from "../support/raw-client.ts";
-import { TemporaryFolder } from "../support/temporary.ts";
 import { mustRunTool } from "../support/tools.ts";
 import { sumMetric, WeirProcess, weirExecutable } from "../support/weir-process.ts";
 import { KeyedBatches } from "./keyed-batches.ts";
-import { buildRawLoad, type HeldLoad, holdRawLoad, type RawFlags, rawArguments } from "./raw-load.ts";
-import { formatNumber, formatSpread, summarize } from "./statistics.ts";
+import { buildRawLoad, holdRawLoad, type RawFlags, rawArguments } from "./raw-load.ts";
+import { alternate } from "./row.ts";
+import { formatSpread, summarize } from "./statistics.ts";
 
-const SLICE_SECONDS = 2;
-const WARM_UP_SECONDS = 4;
-const PARTITIONS = 100;
 const TOPIC_RESOURCE = 2;
-const LIGHT = { topic: "light", partitions: 1, conns: 2, rate: 1_000 };
-const BULK = { topic: "bulk", partitions: PARTITIONS, conns: 2, records: 16 };
-const MERGE_INTERVAL_MS = 5_000;
-const QUICK_UPLOADS = { "upload.interval.ms": "500" };
+const READ_BYTES = "weir_store_received_bytes_total";
+const MEASURED = { topic: "measured", partitions: 6, conns: 4, rate: 10_000 };
+const BULK = { topic: "bulk", partitions: 100 };
+const KEYED = { topic: "keyed", partitions: 4 };
+const BULK_MEGABYTES = 400;
+const KEYED_MEGABYTES = 200;
+const MIN_READ_MEGABYTES = 30;
+/** From the end of the warm-up to the first merge. */
+const MERGE_DELAY_MS = 2_000;
+const WAIT_MS = 120_000;
+/** The cache is too small for the bulk topic, so the reader stays cold. */
+const SETTINGS = { "merge.interval.ms": "-1", "log.cleaner.backoff.ms": "200", "block.cache.bytes": "32MiB" };
 
 const { values } = parseArgs({
   options: {
-    work: { type: "string", default: "uploads,merging,compaction,reader" },
-    slices: { type: "string", default: "6" },
-    executable: { type: "string", default: weirExecutable },
+    rows: { type: "string", default: "alone,merging,compaction,reader" },
+    runs: { type: "string", default: "3" },
+    seconds: { type: "string", default: "7" },
+    "warm-up": { type: "string", default: "8" },
+    against: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
   },
 });
-const overrides = Object.fromEntries(values.override.map((pair) => pair.split(/=(.*)/s).slice(0, 2)));
 const program = await buildRawLoad();
 const processor = new SystemProcessor();
 
 interface Work {
-  readonly settings: Readonly<Record<string, string>>;
-  /** One of these counters rises by a megabyte while the work runs. */
-  readonly counters: readonly string[];
-  /** Returns the broker that is measured, if that is a new one. */
-  prepare?(weir: WeirProcess, start: () => Promise<WeirProcess>): Promise<WeirProcess>;
-  /** Not measured. May return a load that runs beside the slice. */
-  beforeSlice(weir: WeirProcess, slice: number): Promise<HeldLoad | undefined>;
+  /** Writes its input, before the broker is restarted. */
+  readonly fill?: (weir: WeirProcess) => Promise<void>;
+  readonly load?: RawFlags;
+  /** For work that the broker starts by itself. */
+  awaitStart?(weir: WeirProcess): Promise<void>;
+  begin?(weir: WeirProcess): Promise<void>;
+  /** Returns when nothing of the work is left for the next row. */
+  end?(weir: WeirProcess): Promise<void>;
 }
 
 const commandOf = (weir: WeirProcess, flags: RawFlags): string[] => [program, ...rawArguments({ addr: weir.bootstrap, ...flags })];
-const runLoad = (weir: WeirProcess, flags: RawFlags): Promise<string> => mustRunTool(commandOf(weir, flags));
 
-async function awaitUploads(weir: WeirProcess): Promise<void> {
-  for (;;) {
-    const text = await weir.metrics();
-    if (sumMetric(text, "weir_upload_waiting_bytes") === 0 && sumMetric(text, "weir_upload_parts") === 0) return;
-    await Bun.sleep(100);
-  }
+async function runLoad(weir: WeirProcess, flags: RawFlags): Promise<void> {
+  await mustRunTool(commandOf(weir, flags));
 }
 
-async function fill(weir: WeirProcess, megabytes: number): Promise<void> {
-  await runLoad(weir, { ...BULK, megabytes });
-  await awaitUploads(weir);
-}
-
-/** Returns when a merge has begun to read, or after an interval without one. */
-async function awaitMerge(weir: WeirProcess): Promise<void> {
-  const read = (): Promise<number | undefined> => weir.readMetric("weir_store_received_bytes_total");
-  const before = await read();
-  const endMs = performance.now() + MERGE_INTERVAL_MS;
-  while (performance.now() < endMs && (await read()) === before) await Bun.sleep(50);
-}
-
-/** 64 MB, of which compaction removes about half. Nothing is compacted until the policy is changed. */
-async function fillWithKeys(weir: WeirProcess, connection: KafkaConnection): Promise<void> {
-  await setPolicy(connection, "delete");
-  const batches = new KeyedBatches({ recordCount: 16, valueBytes: 1_000, timestampMs: Date.now() });
-  const send = async (_: unknown, partition: number): Promise<void> => {
-    const batch = batches.make(() => Math.floor(Math.random() * 8_000));
-    const { errorCode } = await produceBatch(connection, BULK.topic, partition % 4, batch);
-    if (errorCode !== 0) throw new Error(`Produce answered error ${errorCode}`);
-  };
-  for (let round = 0; round < 100; round += 1) await Promise.all(Array.from({ length: 40 }, send));
-  await awaitUploads(weir);
-}
-
-async function setPolicy(connection: KafkaConnection, policy: string): Promise<void> {
-  const configs = { "cleanup.policy": policy, "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01" };
-  const errorCode = await setConfigs(connection, TOPIC_RESOURCE, BULK.topic, configs);
+async function configure(weir: WeirProcess, topic: string, configs: Readonly<Record<string, string>>): Promise<void> {
+  using connection = await KafkaConnection.open(weir.kafkaPort);
+  const errorCode = await setConfigs(connection, TOPIC_RESOURCE, topic, configs);
   if (errorCode !== 0) throw new Error(`IncrementalAlterConfigs answered error ${errorCode}`);
 }
 
+async function awaitMetrics(weir: WeirProcess, what: string, isDone: (read: (name: string) => number) => boolean): Promise<void> {
+  for (const endMs = performance.now() + WAIT_MS; performance.now() < endMs; await Bun.sleep(50)) {
+    const text = await weir.metrics();
+    if (isDone((name) => sumMetric(text, name) ?? 0)) return;
+  }
+  throw new Error(`${what} did not come within ${WAIT_MS} ms:\n${weir.logTail()}`);
+}
+
+const fillBulk = (weir: WeirProcess): Promise<void> => runLoad(weir, { ...BULK, conns: 2, records: 16, megabytes: BULK_MEGABYTES });
+
+/** Compaction removes about half of it. */
+async function fillKeyed(weir: WeirProcess): Promise<void> {
+  using connection = await KafkaConnection.open(weir.kafkaPort);
+  const batches = new KeyedBatches({ recordCount: 16, valueBytes: 1_000, timestampMs: Date.now() });
+  const send = async (_: unknown, at: number): Promise<void> => {
+    const batch = batches.make(() => Math.floor(Math.random() * KEYED_MEGABYTES * 150));
+    const { errorCode } = await produceBatch(connection, KEYED.topic, at % KEYED.partitions, batch);
+    if (errorCode !== 0) throw new Error(`Produce answered error ${errorCode}`);
+  };
+  for (let bytes = 0; bytes < KEYED_MEGABYTES * 1e6; bytes += 40 * 16_000) await Promise.all(Array.from({ length: 40 }, send));
+}
+
 const WORK: Readonly<Record<string, Work>> = {
-  // Another producer sends 16 MB/s in all slices. That fills an object in every second one.
-  uploads: {
-    settings: { "upload.size.bytes": "64000000", "upload.interval.ms": "60000" },
-    counters: ["weir_store_sent_bytes_total"],
-    async prepare(weir) {
-      await runLoad(weir, { ...BULK, megabytes: 136 });
-      return weir;
-    },
-    beforeSlice: (weir) => holdRawLoad(commandOf(weir, { ...BULK, rate: 1_000, seconds: SLICE_SECONDS })),
-  },
-  // The uploads of 100 MB are joined and compressed again.
+  alone: {},
   merging: {
-    settings: { ...QUICK_UPLOADS, "merge.interval.ms": String(MERGE_INTERVAL_MS) },
-    counters: ["weir_store_received_bytes_total", "weir_merge_object_bytes_total"],
-    async beforeSlice(weir, slice) {
-      await (slice % 2 === 0 ? fill(weir, 100) : awaitMerge(weir));
-      return undefined;
+    fill: fillBulk,
+    async awaitStart(weir) {
+      const before = (await weir.readMetric(READ_BYTES)) ?? 0;
+      await awaitMetrics(weir, "the start of a merge", (read) => read(READ_BYTES) > before);
     },
+    end: (weir) => weir.waitForLog("merge.done", WAIT_MS),
   },
   compaction: {
-    settings: { ...QUICK_UPLOADS, "log.cleaner.backoff.ms": "200" },
-    counters: ["weir_store_received_bytes_total"],
-    async beforeSlice(weir, slice) {
-      using connection = await KafkaConnection.open(weir.kafkaPort);
-      await (slice % 2 === 0 ? fillWithKeys(weir, connection) : setPolicy(connection, "compact"));
-      return undefined;
-    },
+    fill: fillKeyed,
+    begin: (weir) =>
+      configure(weir, KEYED.topic, {
+        "cleanup.policy": "compact",
+        "segment.ms": "100",
+        "min.cleanable.dirty.ratio": "0.01",
+      }),
+    end: (weir) => awaitMetrics(weir, "the end of compaction", (read) => read("weir_compaction_runs_total") >= KEYED.partitions),
   },
-  // After a restart only the objects have the records, and the cache is too small for them. The consumer reads 100 MB/s.
-  reader: {
-    settings: { ...QUICK_UPLOADS, "block.cache.bytes": String(32 << 20) },
-    counters: ["weir_store_received_bytes_total"],
-    async prepare(weir, start) {
-      await fill(weir, 190);
-      await weir.stop();
-      return await start();
-    },
-    async beforeSlice(weir, slice) {
-      const flags = { topic: BULK.topic, partitions: PARTITIONS, mode: "catch-up", seconds: 0, "read-megabytes": 100 };
-      return slice % 2 === 0 ? undefined : await holdRawLoad(commandOf(weir, flags));
-    },
-  },
+  reader: { fill: fillBulk, load: { ...BULK, mode: "catch-up", seconds: Number(values.seconds) / 2, "read-megabytes": 100 } },
 };
-
-interface Slice {
-  readonly hasWork: boolean;
-  readonly p99Ms: number;
-  readonly busyShare: number;
-}
-
-async function runSlice(weir: WeirProcess, work: Work, slice: number): Promise<Slice> {
-  const readCounters = async (): Promise<number> => {
-    const text = await weir.metrics();
-    return work.counters.reduce((sum, name) => sum + (sumMetric(text, name) ?? 0), 0);
-  };
-  await using light = await holdRawLoad(commandOf(weir, { ...LIGHT, seconds: SLICE_SECONDS }));
-  await using beside = await work.beforeSlice(weir, slice);
-  const before = { bytes: await readCounters(), idleMs: processor.readIdleMs(), atMs: performance.now() };
-  const [result] = await Promise.all([light.run(), beside?.run()]);
-  const busyShare = 1 - (processor.readIdleMs() - before.idleMs) / (performance.now() - before.atMs) / processor.readCores();
-  return { hasWork: (await readCounters()) - before.bytes > 1e6, p99Ms: result.p99 ?? Number.NaN, busyShare };
-}
-
-async function measure(work: Work): Promise<readonly Slice[]> {
-  using temporary = new TemporaryFolder("tail-latency");
-  await using brokers = new AsyncDisposableStack();
-  const settings = { wal: `file:${temporary.path}/wal?size=512MiB`, "ring.capacity.bytes": "128MiB", ...work.settings, ...overrides };
-  const start = async (): Promise<WeirProcess> =>
-    brokers.use(await WeirProcess.start({ folder: temporary.path, executable: values.executable, settings }));
-  const first = await start();
-  for (const { topic, partitions } of [LIGHT, BULK]) await runLoad(first, { mode: "create", topic, partitions });
-  const weir = (await work.prepare?.(first, start)) ?? first;
-  await runLoad(weir, { ...LIGHT, rate: 10_000, size: 100, seconds: WARM_UP_SECONDS });
-  const slices: Slice[] = [];
-  for (let slice = 0; slice < Number(values.slices); slice += 1) slices.push(await runSlice(weir, work, slice));
-  await weir.stop();
-  return slices;
-}
-
-console.log(
-  "| Work | p99 without, ms | p99 with, ms | Added, ms | Slices without, with | Machine busy with, % |\n|---|---|---|---|---|---|",
-);
-for (const name of values.work.split(",")) {
+const rows = values.rows.split(",").map((name) => {
   const work = WORK[name];
-  if (work === undefined) throw new Error(`--work is a list of ${Object.keys(WORK).join(", ")}, not ${JSON.stringify(name)}`);
-  const slices = await measure(work);
-  const [quiet, working] = [slices.filter(({ hasWork }) => !hasWork), slices.filter(({ hasWork }) => hasWork)];
-  const [without, within] = [quiet, working].map((some) => summarize(some.map(({ p99Ms }) => p99Ms)));
-  const added = without === undefined || within === undefined ? "" : formatNumber(within.median - without.median);
-  const busy = formatSpread(summarize(working.map(({ busyShare }) => 100 * busyShare)));
-  console.log(`| ${name} | ${formatSpread(without)} | ${formatSpread(within)} | ${added} | ${quiet.length}, ${working.length} | ${busy} |`);
+  if (work === undefined) throw new Error(`--rows is a list of ${Object.keys(WORK).join(", ")}, not ${JSON.stringify(name)}`);
+  return { name, work };
+});
+
+const merging = rows.find(({ name }) => name === "merging");
+
+interface Figures {
+  readonly p50: number;
+  readonly p99: number;
+  readonly p999: number;
+  readonly busyPercent: number;
+  readonly readMegabytes: number;
+}
+
+async function measureRow(weir: WeirProcess, name: string, work: Work): Promise<Figures> {
+  const readBytes = async (): Promise<number> => (await weir.readMetric(READ_BYTES)) ?? 0;
+  await using producer = await holdRawLoad(commandOf(weir, { ...MEASURED, seconds: values.seconds }));
+  await using beside = work.load && (await holdRawLoad(commandOf(weir, work.load)));
+  await work.awaitStart?.(weir);
+  const before = { bytes: await readBytes(), idleMs: processor.readIdleMs(), atMs: performance.now() };
+  const measure = async (): Promise<Figures> => {
+    const result = await producer.run();
+    const idleShare = (processor.readIdleMs() - before.idleMs) / (performance.now() - before.atMs) / processor.readCores();
+    const { p50 = Number.NaN, p99 = Number.NaN, "p99.9": p999 = Number.NaN } = result;
+    return { p50, p99, p999, busyPercent: 100 * (1 - idleShare), readMegabytes: ((await readBytes()) - before.bytes) / 1e6 };
+  };
+  const [figures] = await Promise.all([measure(), work.begin?.(weir), beside?.run()]);
+  if (work.fill !== undefined && figures.readMegabytes < MIN_READ_MEGABYTES)
+    throw new Error(`${name} read only ${figures.readMegabytes} MB within its window:\n${weir.logTail()}`);
+  await work.end?.(weir);
+  return figures;
+}
+
+/** After the restart only the bucket has the input of the work. The bucket is in memory, so that the machine's disk has no part in the figures. */
+async function measureRun(executable: string): Promise<readonly Figures[]> {
+  const folder = mkdtempSync("/dev/shm/weir-bench-");
+  using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) };
+  using volume = new LimitedVolume(2 ** 29);
+  await mustRunTool([executable, "wal", "format", volume.path]);
+  const args = values.override.flatMap((setting) => ["--override", setting]);
+  const start = (settings: Readonly<Record<string, string>>): Promise<WeirProcess> =>
+    WeirProcess.start({
+      folder,
+      executable,
+      args,
+      wrapper: volume.wrapper,
+      settings: { wal: `block:${volume.path}`, ...SETTINGS, ...settings },
+    });
+  {
+    await using first = await start({ "upload.size.bytes": "16MiB" });
+    for (const { topic, partitions } of [MEASURED, BULK, KEYED]) await runLoad(first, { mode: "create", topic, partitions });
+    for (const fill of new Set(rows.map(({ work }) => work.fill))) await fill?.(first);
+    await first.stop(WAIT_MS);
+  }
+  volume.limit(GP3);
+  await using weir = await start(
+    merging === undefined ? {} : { "merge.interval.ms": String(1000 * Number(values["warm-up"]) + MERGE_DELAY_MS) },
+  );
+  await runLoad(weir, { ...MEASURED, seconds: values["warm-up"] });
+  const figures = new Map<string, Figures>();
+  // The broker's timer starts the merge, so that row comes first.
+  for (const { name, work } of new Set([merging ?? [], rows].flat())) figures.set(name, await measureRow(weir, name, work));
+  return rows.map(({ name }) => figures.get(name)!);
+}
+
+const executables = values.against === undefined ? [weirExecutable] : [weirExecutable, values.against];
+const results = new Map(executables.map((executable) => [executable, [] as (readonly Figures[])[]]));
+await alternate(Number(values.runs), executables, async (executable) => {
+  results.get(executable)?.push(await measureRun(executable));
+});
+
+const alone = rows.findIndex(({ name }) => name === "alone");
+console.log("| Row | ack p50, ms | p99, ms | p99 above alone, ms | p99.9, ms | Machine busy, % | Read from the bucket, MB |");
+console.log(`|${"---|".repeat(7)}`);
+for (const [at, { name }] of rows.entries()) {
+  for (const [executable, runs] of results) {
+    const show = (pick: (row: Figures, run: readonly Figures[]) => number): string =>
+      formatSpread(summarize(runs.map((run) => pick(run[at]!, run))));
+    const added = alone < 0 || at === alone ? "" : show(({ p99 }, run) => p99 - run[alone]!.p99);
+    const latencies = [show(({ p50 }) => p50), show(({ p99 }) => p99), added, show(({ p999 }) => p999)];
+    const label = executable === weirExecutable ? name : `${name}, the other executable`;
+    console.log(`| ${[label, ...latencies, show((row) => row.busyPercent), show((row) => row.readMegabytes)].join(" | ")} |`);
+  }
 }
