@@ -48,6 +48,11 @@ pub fn map_ring(capacity_bytes: f64) -> Result<Uint8Array> {
     Ok(unsafe { Uint8Array::with_external_data(start.as_ptr(), capacity, |_, _| {}) })
 }
 
+#[napi(js_name = "populateRing")]
+pub fn populate_ring(part: Uint8ArraySlice) {
+    ring::populate_later(part.as_ptr() as usize, part.len());
+}
+
 #[napi(js_name = "lz4FrameCompress")]
 pub fn lz4_frame_compress(bytes: Uint8ArraySlice) -> Result<Uint8Array> {
     to_bytes(codecs::lz4_frame_compress(&bytes))

@@ -3,6 +3,8 @@
 use std::io;
 use std::ptr::NonNull;
 
+use crate::background;
+
 /// Behind these bytes the mapping asks for huge pages. They save a page fault for each 4 KiB of the first lap, and a direct write pins one
 /// page where it would pin hundreds. A broker that has written little stays small.
 const SMALL_PAGES_BYTES: usize = 2 << 20;
@@ -27,6 +29,15 @@ pub fn map(capacity: usize) -> io::Result<NonNull<u8>> {
         unsafe { libc::madvise(address.byte_add(SMALL_PAGES_BYTES), capacity - SMALL_PAGES_BYTES, libc::MADV_HUGEPAGE) };
     }
     NonNull::new(address.cast()).ok_or_else(|| io::Error::other("mmap returned address 0"))
+}
+
+/// Makes the pages of a range resident on a background thread, so that whoever writes there next does not wait for the kernel to clear
+/// them. No byte changes. Kernels before 5.14 refuse, and the writer then has the page faults.
+pub fn populate_later(address: usize, length: usize) {
+    background::run(move || {
+        // SAFETY: this advice neither reads nor changes content. For a range that is not mapped it fails.
+        unsafe { libc::madvise(address as *mut libc::c_void, length, libc::MADV_POPULATE_WRITE) };
+    });
 }
 
 #[cfg(test)]

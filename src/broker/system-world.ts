@@ -95,6 +95,7 @@ export function makeSystemWorld(
     blockCodecs: addon,
     keyTables: addon,
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
+    populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),
     openSideStore: (store) => {
       const place = findSideStore(store, config.objectStore);

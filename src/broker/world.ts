@@ -47,6 +47,8 @@ export interface World {
   readonly pageWidth?: number | undefined;
   /** Page-aligned, its untouched pages not resident. */
   allocateRing(capacityBytes: number): Uint8Array;
+  /** As in `Addon`. */
+  readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   /** Rejects with a Trouble that names the setting. */
   openObjectStore(): Promise<ObjectStore>;
   /** A store for WAL sides, with connections and request slots of its own. `store`: as in `SidePlace`. Rejects with a Trouble. */

@@ -12,6 +12,9 @@ export interface Addon {
   /** Anonymous private mapping (MAP_NORESERVE, page-aligned, untouched pages not resident). Throws when it cannot be mapped. */
   mapRing(capacityBytes: number): Uint8Array;
 
+  /** A hint: a background thread makes this part of a ring resident. It begins at a page. No byte changes, and the part may be in use. */
+  populateRing(part: Uint8Array): void;
+
   /**
    * CRC32C (Castagnoli) of bytes[start, end), continuing from `seed` (a former result; 0 to begin).
    * Returns an unsigned 32-bit number.

@@ -68,6 +68,7 @@ function makeAddon(raw: RawAddon): Addon {
   return {
     version: raw.version(),
     mapRing: (capacityBytes) => raw.mapRing(capacityBytes),
+    populateRing: (part) => raw.populateRing(part),
     makeCertificate: (commonName) => raw.makeCertificate(commonName),
     crc32c: linkCrc32c(raw),
     openDevice: (options) => openNativeDevice(raw, options, new SystemClock()),

@@ -6,6 +6,7 @@ export interface RawAddon extends KeyTables {
   /** In order: crc32c_at (native/src/checksum.rs). */
   functionAddresses(): number[];
   mapRing(capacityBytes: number): Uint8Array;
+  populateRing(part: Uint8Array): void;
   makeCertificate(commonName: string): Certificate;
   openDevice(options: OpenDeviceOptions, ring: () => void): RawDevice;
   inspectDevice(path: string): DeviceInspection;

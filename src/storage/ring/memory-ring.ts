@@ -14,20 +14,29 @@ import { WAL_BLOCK_BYTES } from "../wal/wal-device.ts";
 /** What a reused block is filled with under `poisonReused`. */
 export const POISON_BYTE = 0xdb;
 
+/** A huge page. The first write to one waits until the kernel has cleared it, which can take milliseconds in a virtual machine. */
+const STEP_BLOCKS = (2 * 1024 * 1024) / WAL_BLOCK_BYTES;
+const AHEAD_BLOCKS = 2 * STEP_BLOCKS;
+
 export class MemoryRing {
   readonly bytes: Buffer;
   readonly capacityBlocks: number;
   readonly #poisonReused: boolean;
+  readonly #populate: ((part: Uint8Array) => void) | undefined;
   /** First block not yet claimed. */
   #head = 0;
   /** First block whose bytes may not be overwritten yet. */
   #tail = 0;
+  /** First block that `populate` has not received. The first step is left out, so that a broker that has written little stays small. */
+  #populatedEnd = STEP_BLOCKS;
 
-  constructor(memory: Uint8Array, poisonReused: boolean) {
+  /** `populate` receives each part of the memory once, shortly before the first lap reaches it. */
+  constructor(memory: Uint8Array, poisonReused: boolean, populate?: (part: Uint8Array) => void) {
     assert(memory.length > 0 && memory.length % WAL_BLOCK_BYTES === 0, `ring size is not whole blocks: ${memory.length}`);
     this.bytes = Buffer.from(memory.buffer, memory.byteOffset, memory.byteLength);
     this.capacityBlocks = memory.length / WAL_BLOCK_BYTES;
     this.#poisonReused = poisonReused;
+    this.#populate = populate;
   }
 
   get head(): number {
@@ -58,6 +67,15 @@ export class MemoryRing {
       this.bytes.fill(POISON_BYTE, place, place + blocks * WAL_BLOCK_BYTES);
     }
     this.#head += blocks;
+    if (this.#populatedEnd < this.capacityBlocks) this.#populateAhead();
+  }
+
+  #populateAhead(): void {
+    const wantedEnd = Math.min(this.#head + Math.min(this.#head, AHEAD_BLOCKS), this.capacityBlocks);
+    for (; this.#populatedEnd < wantedEnd; this.#populatedEnd += STEP_BLOCKS) {
+      const place = this.#populatedEnd * WAL_BLOCK_BYTES;
+      this.#populate?.(this.bytes.subarray(place, place + STEP_BLOCKS * WAL_BLOCK_BYTES));
+    }
   }
 
   /** Leaves the rest of the mapping unused, so that the next claim begins at its start. */

@@ -76,7 +76,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   assertSlotNotBehind(options, header);
   const known = options.getCommittedPosition(header.walId);
   const from = known ?? BLANK_POSITION;
-  const ring = new MemoryRing(options.ring, options.poisonReused ?? false);
+  const ring = new MemoryRing(options.ring, options.poisonReused ?? false, options.populateRing);
   const scanner = new WalScanner({ device, header, crc32c, clock, logger, ring });
   const startedMs = clock.monotonicMs();
   const result = await scanner.scan(from);

@@ -199,6 +199,8 @@ export interface OpenWalOptions {
   readonly device: WalDevice;
   /** Ring memory, page-aligned for the native device; length a multiple of WAL_BLOCK_BYTES. See ring/. */
   readonly ring: Uint8Array;
+  /** As in `MemoryRing`. */
+  readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly logger: Logger;
