@@ -17,6 +17,7 @@ import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../
 import { messageOf } from "../base/trouble.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
+import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import type { Rejection, RoutedRequest } from "./dispatcher.ts";
 import { describeFrameSize } from "./foreign-protocol.ts";
 import { FrameCutter } from "./frame-cutter.ts";
@@ -80,6 +81,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private chunkLease: MemoryLease | undefined;
   /** A frame of the first chunk may be referred to after its answer. */
   private isChunkKept = false;
+  /** Of the pool, if the first chunk is a copy. */
+  private chunkMemory: Uint8Array | undefined;
+  /** The last request has left nothing, so the next chunk will probably come back to the pool. */
+  private isProducing = false;
   private gatheringLease: MemoryLease | undefined;
   private budgetWait: BudgetWait | undefined;
   private heldBytes = 0;
@@ -190,9 +195,17 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.metrics.receivedBytes.add(chunk.length);
     this.meter?.noteReceived(chunk.length);
     if (this.isEnding || this.isClosed || chunk.length === 0) return;
-    this.chunks.push(chunk);
+    const isPooled = this.isProducing && this.chunks.length === 0 && chunk.length <= POOLED_CHUNK_BYTES;
+    this.chunks.push(isPooled ? this.copyToPool(chunk) : chunk);
     if (this.chunks.length === 1) this.cutter.position = 0;
     this.cut();
+  }
+
+  private copyToPool(chunk: Uint8Array): Uint8Array {
+    this.chunkMemory = this.shared.chunkPool.copy(chunk);
+    const copy = this.chunkMemory.subarray(0, chunk.length);
+    this.recycleChunk(chunk);
+    return copy;
   }
 
   drained(): void {
@@ -358,6 +371,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.progressBytes = 0;
     this.progressMarkMs = this.lastActivityMs;
     this.clientId = request.clientId ?? this.clientId;
+    this.isProducing = leavesNothing(request);
     this.line.add(request, lease);
   }
 
@@ -403,9 +417,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
     const chunk = this.chunks.shift();
     this.cutter.position = 0;
     if (chunk !== undefined && !this.isChunkKept) {
-      if (this.chunkLease === undefined) this.recycleChunk(chunk);
-      else this.chunkLease.recycleAfterwards(chunk, this.recycleChunk);
+      const recycle = this.chunkMemory === undefined ? this.recycleChunk : this.shared.chunkPool.give;
+      if (this.chunkLease === undefined) recycle(this.chunkMemory ?? chunk);
+      else this.chunkLease.recycleAfterwards(this.chunkMemory ?? chunk, recycle);
     }
+    this.chunkMemory = undefined;
     this.isChunkKept = false;
     this.chunkLease?.release();
     this.chunkLease = undefined;

@@ -19,6 +19,7 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl } from "./accept-control.ts";
 import { BanFilter } from "./ban-filter.ts";
 import { CertificateWatch } from "./certificate-watch.ts";
+import { ChunkPool } from "./chunk-pool.ts";
 import { Connection, type ListenerIdentity } from "./connection.ts";
 import { Dispatcher, type RoutedRequest } from "./dispatcher.ts";
 import { LoginFailures } from "./login-failures.ts";
@@ -165,6 +166,7 @@ export class KafkaServer {
         retainedBytes: Math.min(RETAINED_FRAME_BYTES, options.requestMemoryBytes),
         idleMs: FRAME_BUFFERS_IDLE_MS,
       }),
+      chunkPool: new ChunkPool(),
       staging: new Uint8Array(STAGING_BYTES),
       flusher: new TurnFlusher(clock),
       metrics: {

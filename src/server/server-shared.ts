@@ -3,6 +3,7 @@ import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
+import type { ChunkPool } from "./chunk-pool.ts";
 import type { Dispatcher, RoutedRequest } from "./dispatcher.ts";
 import type { LoginRules } from "./login.ts";
 import type { MemoryGate } from "./memory-gate.ts";
@@ -61,6 +62,7 @@ export interface ServerShared<Connection> {
   readonly traffic?: Pick<ZoneTraffic, "meterClient"> | undefined;
   /** For frames that span chunks. */
   readonly frameBuffers: BufferPool;
+  readonly chunkPool: ChunkPool;
   /** Where answers are gathered before a write; holds nothing between calls. */
   readonly staging: Uint8Array;
   readonly flusher: TurnFlusher;

@@ -7,6 +7,7 @@ import type { TransportConnection } from "../../../src/base/transport.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import type { Records } from "../../../src/protocol/field-types.ts";
 import type { Mechanisms } from "../../../src/security/sasl/exchange.ts";
+import { ChunkPool } from "../../../src/server/chunk-pool.ts";
 import { Connection } from "../../../src/server/connection.ts";
 import { Dispatcher } from "../../../src/server/dispatcher.ts";
 import type { ListenerLogin, LoginRules } from "../../../src/server/login.ts";
@@ -165,6 +166,7 @@ export interface TestServer {
   readonly clock: ManualClock;
   readonly gate: MemoryGate;
   readonly frameBuffers: BufferPool;
+  readonly chunkPool: ChunkPool;
   readonly closes: { readonly reason: CloseReason; readonly message: string; readonly clientId: string | null }[];
   readonly failures: unknown[];
   connect(): { readonly socket: FakeSocket; readonly connection: Connection };
@@ -190,6 +192,7 @@ export function makeServer(
   const logger = new RecordingLogger();
   const gate = new MemoryGate(memoryBytes);
   const frameBuffers = new BufferPool({ clock, retainedBytes: 8_000_000, idleMs: 1000, poisonReleased: true });
+  const chunkPool = new ChunkPool(true);
   const dispatcher = new Dispatcher(clock, metrics);
   dispatcher.setHandlers(handlers);
   const closes: { reason: CloseReason; message: string; clientId: string | null }[] = [];
@@ -210,6 +213,7 @@ export function makeServer(
     limits: { ...TEST_LIMITS, ...limits },
     logins,
     frameBuffers,
+    chunkPool,
     staging: new Uint8Array(256 * 1024),
     flusher: new TurnFlusher(clock),
     metrics: {
@@ -228,6 +232,7 @@ export function makeServer(
     clock,
     gate,
     frameBuffers,
+    chunkPool,
     closes,
     failures,
     connect: () => {
