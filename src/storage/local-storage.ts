@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
@@ -87,6 +88,11 @@ export interface LocalStorageOptions {
 const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, walEpoch: 0 };
 const CHECKPOINT_ATTEMPTS = 4;
 
+/** An object and its blocks, whose lengths the pool rounds up by a quarter at most. */
+const RETAINED_REWRITE_OBJECTS = 2.5;
+/** Longer than the wait between two objects at the default limit of merging. */
+const REWRITE_MEMORY_IDLE_MS = 2_000;
+
 export class LocalStorage implements Storage, MovableStorage {
   readonly hold = new AppendHold();
   readonly #lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
@@ -111,6 +117,8 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #largeLoadBudget: MemoryBudget;
   readonly #fetchBudget: MemoryBudget;
   readonly #uploadBudget: MemoryBudget;
+  /** Of merging and log compaction. */
+  readonly #rewriteBuffers: BufferPool;
   readonly #open = new Map<StreamKey, LocalStream>();
   /** Open streams, and closed ones whose tail is not in objects yet. */
   readonly #logs = new Map<StreamKey, StreamLog>();
@@ -133,6 +141,12 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#fetchBudget = new MemoryBudget(Math.max(Math.floor(options.catchUpMemoryBytes / 4), SEGMENT_TAIL_BYTES));
     const maxParallelUploads = options.maxParallelUploads ?? 4;
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
+    this.#rewriteBuffers = new BufferPool({
+      clock: options.clock,
+      retainedBytes: RETAINED_REWRITE_OBJECTS * options.uploadSizeBytes,
+      idleMs: REWRITE_MEMORY_IDLE_MS,
+      poisonReleased: options.poisonReleased ?? false,
+    });
     this.#cache = new SegmentCache({
       store: options.store,
       ranges: options.ranges,
@@ -428,7 +442,8 @@ export class LocalStorage implements Storage, MovableStorage {
 
   get #rewriting() {
     const { segmentZstdLevel: zstdLevel, uploadSizeBytes: objectBytes } = this.#lasting;
-    return { ...this.#lasting, zstdLevel, objectBytes, compression: this.#compression, writer: this.#writer, budget: this.#uploadBudget };
+    const memory = { budget: this.#uploadBudget, buffers: this.#rewriteBuffers };
+    return { ...this.#lasting, ...memory, zstdLevel, objectBytes, compression: this.#compression, writer: this.#writer };
   }
 
   noteCompacted(id: StreamId, endOffset: number): void {

@@ -9,10 +9,11 @@ import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import type { KeyTables } from "../../native/addon.ts";
-import { CODEC_NONE, readStoredBatch, type StoredBatch, viewOf, writeInt64 } from "../../partition/batch/batch-layout.ts";
+import { CODEC_NONE, readStoredBatch, type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { makeEmptyBatch, NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "../../partition/batch/record-content.ts";
 import { nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
+import { setInt16, setInt32, setInt64Number } from "../../protocol/big-endian.ts";
 import {
   ATTRIBUTES_AT,
   BASE_TIMESTAMP_AT,
@@ -131,15 +132,15 @@ function writeBatch(
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
   bytes.set(old.subarray(0, BATCH_HEADER_BYTES));
   bytes.set(packed, BATCH_HEADER_BYTES);
-  const view = viewOf(bytes);
-  view.setInt32(LENGTH_AT, bytes.length - BATCH_LOG_OVERHEAD);
-  view.setInt32(RECORD_COUNT_AT, count);
-  if ((attributes & LOG_APPEND_TIME_BIT) === 0) writeInt64(view, MAX_TIMESTAMP_AT, Math.max(maxTimestampMs, NO_TIMESTAMP));
+  // A DataView would give each batch an ArrayBuffer, and those make a collection long.
+  setInt32(bytes, LENGTH_AT, bytes.length - BATCH_LOG_OVERHEAD);
+  setInt32(bytes, RECORD_COUNT_AT, count);
+  if ((attributes & LOG_APPEND_TIME_BIT) === 0) setInt64Number(bytes, MAX_TIMESTAMP_AT, Math.max(maxTimestampMs, NO_TIMESTAMP));
   if (horizonMs !== undefined) {
-    view.setInt16(ATTRIBUTES_AT, attributes | DELETE_HORIZON_BIT);
-    writeInt64(view, BASE_TIMESTAMP_AT, horizonMs);
+    setInt16(bytes, ATTRIBUTES_AT, attributes | DELETE_HORIZON_BIT);
+    setInt64Number(bytes, BASE_TIMESTAMP_AT, horizonMs);
   }
-  view.setUint32(CRC_AT, crc32c(bytes, ATTRIBUTES_AT, bytes.length));
+  setInt32(bytes, CRC_AT, crc32c(bytes, ATTRIBUTES_AT, bytes.length));
   return bytes;
 }
 
@@ -148,12 +149,11 @@ export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
   const { attributes, baseOffset, leaderEpoch: term } = readStoredBatch(viewOf(bytes), 0);
   if ((attributes & CONTROL_BIT) !== 0) return makeEmptyBatch({ baseOffset, offsets: 1, term }, crc32c);
   const empty = bytes.slice(0, BATCH_HEADER_BYTES);
-  const view = viewOf(empty);
-  view.setInt32(LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
-  view.setInt32(RECORD_COUNT_AT, 0);
-  view.setInt16(ATTRIBUTES_AT, view.getInt16(ATTRIBUTES_AT) & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT));
-  writeInt64(view, BASE_TIMESTAMP_AT, NO_TIMESTAMP);
-  writeInt64(view, MAX_TIMESTAMP_AT, NO_TIMESTAMP);
-  view.setUint32(CRC_AT, crc32c(empty, ATTRIBUTES_AT, empty.length));
+  setInt32(empty, LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LOG_OVERHEAD);
+  setInt32(empty, RECORD_COUNT_AT, 0);
+  setInt16(empty, ATTRIBUTES_AT, attributes & ~(COMPRESSION_MASK | DELETE_HORIZON_BIT));
+  setInt64Number(empty, BASE_TIMESTAMP_AT, NO_TIMESTAMP);
+  setInt64Number(empty, MAX_TIMESTAMP_AT, NO_TIMESTAMP);
+  setInt32(empty, CRC_AT, crc32c(empty, ATTRIBUTES_AT, empty.length));
   return empty;
 }

@@ -23,7 +23,8 @@ import { NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
 import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
 import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
 import { type AbortedTransaction, findMarkerFrom } from "../../partition/transaction-state.ts";
-import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
+import { getInt64Number } from "../../protocol/big-endian.ts";
+import { CONTROL_BIT, MAX_TIMESTAMP_AT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 import type { NewBatch, RewriteResult, RewriteRules, Rewriter } from "../../storage/compaction/rewriter.ts";
 import type { RangeLimits } from "../../storage/merge/merge-plan.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
@@ -187,7 +188,7 @@ function makeRules({ stateEnd, purgedEnd }: CompactionPlan, options: BatchCompac
       const isNeeded = isTold || isReplayed || batch.baseOffset >= keptOffset;
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
-    if (bytes !== undefined) return { bytes, maxTimestampMs: readStoredBatch(viewOf(bytes), 0).maxTimestampMs };
+    if (bytes !== undefined) return { bytes, maxTimestampMs: getInt64Number(bytes, MAX_TIMESTAMP_AT) };
     // A fork may end where the run does, and no range ends with a gap.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };

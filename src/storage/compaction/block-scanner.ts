@@ -4,9 +4,10 @@
  * Reads are started ahead of what is looked at. A partition of many has a small range in each object, and one request after the other would
  * take longer than its records took to arrive.
  */
-import { allocateUnfilled } from "../../base/buffer-pool.ts";
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Jobs } from "../../base/jobs.ts";
+import type { GetOptions } from "../../objectstore/object-store.ts";
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
 import { openBlock } from "../segment/open-block.ts";
@@ -17,6 +18,7 @@ import { type StreamId, streamKey } from "../types.ts";
 
 export interface BlockScannerOptions extends IndexSource {
   readonly jobs: Jobs;
+  readonly buffers: BufferPool;
 }
 
 export interface ScannedBlock {
@@ -37,6 +39,8 @@ interface BlockRead {
   readonly sizeBytes: number;
   readonly isLast: boolean;
   readonly stored: Promise<Uint8Array>;
+  /** Of the pool. The store may read into it. */
+  readonly memory: Uint8Array;
 }
 
 /** Stored bytes that one GET asks for at most, unless a block alone is larger. */
@@ -55,25 +59,21 @@ export class BlockScanner {
     this.#options = options;
   }
 
-  /**
-   * `isReused`: a block's memory is used again for the next one, because fresh memory costs more than what is read in it. Otherwise blocks
-   * are the caller's.
-   *
-   * Rejects with a Trouble: the store's, "segment-missing" or "segment-damaged".
-   */
-  async *scan(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal, isReused: boolean): AsyncGenerator<ScannedBlock> {
-    const { crc32c, jobs } = this.#options;
-    let memory: Uint8Array = new Uint8Array(0);
-    for await (const { range, index, entries, isLast, stored } of this.#readAhead(stream, ranges, signal)) {
+  /** A block is valid until the next one is asked for. Rejects with a Trouble: the store's, "segment-missing" or "segment-damaged". */
+  async *scan(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal): AsyncGenerator<ScannedBlock> {
+    const { crc32c, jobs, buffers } = this.#options;
+    for await (const { range, index, entries, isLast, stored, memory } of this.#readAhead(stream, ranges, signal)) {
       const bytes = await stored;
       const start = entries[0]!.position;
       for (const entry of entries) {
         const own = bytes.subarray(entry.position - start, entry.position - start + entry.storedBytes);
-        if (!isReused || memory.length < entry.rawBytes) memory = allocateUnfilled(entry.rawBytes);
-        const block = await openBlock(index, stream, entry, own, crc32c, jobs, memory);
+        const raw = buffers.take(entry.rawBytes);
+        const block = await openBlock(index, stream, entry, own, crc32c, jobs, raw);
         const batchCount = entry.endOffset <= range.endOffset ? block.batchCount : block.findBatch(range.endOffset);
         yield { range, entry, block, batchCount, isLast: isLast && entry === entries.at(-1) };
+        buffers.give(raw);
       }
+      buffers.give(memory);
     }
   }
 
@@ -107,10 +107,11 @@ export class BlockScanner {
         const entries = takeSome(blocks);
         const start = entries[0]!.position;
         const end = entries.at(-1)!.position + entries.at(-1)!.storedBytes;
-        const stored = this.#read(stream, range.objectKey, { start, end }, signal);
+        const memory = this.#options.buffers.take(end - start);
+        const stored = this.#read(stream, range.objectKey, { start, end }, { signal, into: memory.subarray(0, end - start) });
         // A caller that gets there receives the failure. Nobody does when the scan has ended before.
         stored.catch(() => undefined);
-        yield { range, index, entries, sizeBytes: end - start, isLast: blocks.length === 0, stored };
+        yield { range, index, entries, sizeBytes: end - start, isLast: blocks.length === 0, stored, memory };
       }
     }
     return undefined;
@@ -125,8 +126,8 @@ export class BlockScanner {
     return index;
   }
 
-  async #read(stream: StreamId, objectKey: string, place: { start: number; end: number }, signal: AbortSignal): Promise<Uint8Array> {
-    const bytes = await this.#options.store.get(objectKey, place, { signal });
+  async #read(stream: StreamId, objectKey: string, place: { start: number; end: number }, options: GetOptions): Promise<Uint8Array> {
+    const bytes = await this.#options.store.get(objectKey, place, options);
     if (bytes === undefined) throw segmentMissing(objectKey, streamKey(stream));
     return bytes;
   }

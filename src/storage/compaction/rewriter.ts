@@ -7,17 +7,16 @@
  * so that no range ends with a gap.
  */
 
-import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Pacer } from "../../base/rates/pacer.ts";
 import { Turns } from "../../base/turns.ts";
 import type { MemoryBudget } from "../cache/memory-budget.ts";
 import { type RangeLimits, RangeSpan } from "../merge/merge-plan.ts";
 import type { CommittedRange, ObjectReplacementPort, RangeCompaction } from "../ports.ts";
-import { DataBlock, type IsBatchCompressed } from "../segment/data-block.ts";
-import { repackBlock } from "../segment/repack-block.ts";
+import type { IsBatchCompressed } from "../segment/data-block.ts";
+import { moveBlock, type RepackedBatch, type RepackedBlock, repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
-import { type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
+import { SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
 import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
@@ -46,9 +45,9 @@ export interface NewBatch {
 }
 
 export interface RewriteRules {
-  /** What is left of a batch; undefined: nothing. */
+  /** What is left of a batch; undefined: nothing. The batch is valid during the call, and the result until the next one. */
   readonly compact: (batch: Uint8Array) => NewBatch | undefined;
-  /** What stands for a batch whose offsets must stay covered. */
+  /** What stands for a batch whose offsets must stay covered, in memory of its own. */
   readonly empty: (batch: Uint8Array) => NewBatch;
   /** What becomes one range. */
   readonly limits: RangeLimits;
@@ -70,11 +69,6 @@ export interface RewriteResult {
   readonly objectCount: number;
   /** Memory that was held for the new objects. */
   readonly bufferBytes: number;
-}
-
-interface PendingBatch extends NewBatch {
-  readonly baseOffset: number;
-  readonly lastOffset: number;
 }
 
 /** Memory of an output: its blocks, and the object that they are copied into. */
@@ -103,7 +97,7 @@ export class Rewriter {
     const lease = await this.#options.budget.acquire(SCAN_BYTES, signal);
     let whole = 0;
     try {
-      for await (const { block, batchCount, entry, isLast } of this.#scanner.scan(stream, ranges, signal, true)) {
+      for await (const { block, batchCount, entry, isLast } of this.#scanner.scan(stream, ranges, signal)) {
         for (let batch = 0; batch < batchCount; batch += 1) {
           if (!visit(block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1)))) return whole;
           if (turns.isOver) await turns.next();
@@ -125,7 +119,7 @@ export class Rewriter {
     compaction: RangeCompaction,
     signal: AbortSignal,
   ): Promise<RewriteResult> {
-    const { budget, objectBytes } = this.#options;
+    const { budget, objectBytes, store, buffers } = this.#options;
     // Small partitions leave the memory to uploads.
     const logBytes = ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
     const bufferBytes = SCAN_BYTES + COPIES * Math.min(objectBytes, logBytes);
@@ -134,7 +128,7 @@ export class Rewriter {
     try {
       let output = new Output(this.#options);
       let at = 0;
-      for await (const scanned of this.#scanner.scan(stream, ranges, signal, false)) {
+      for await (const scanned of this.#scanner.scan(stream, ranges, signal)) {
         const { range, entry, isLast: isRangeEnd } = scanned;
         const storedBefore = output.storedBytes;
         await output.add(scanned, rules);
@@ -152,9 +146,11 @@ export class Rewriter {
           continue;
         }
         await rules.uncover?.(output.ranges[0]!.baseOffset, range.endOffset);
-        const { bytes, sizeBytes, maxTimestampMs } = await output.finish(stream, rules);
+        const { bytes, memory, sizeBytes, maxTimestampMs } = await output.finish(stream);
         const objectKey = await this.#options.writer.write(bytes, signal);
-        total.writtenBytes += bytes.length;
+        const objectSizeBytes = bytes.length;
+        if (store.keepsNoBytes === true) buffers.give(memory);
+        total.writtenBytes += objectSizeBytes;
         total.objectCount += 1;
         // Writing may have waited for the store for long. The object may hold the records of a topic that was deleted meanwhile.
         if (!rules.isWanted()) {
@@ -172,7 +168,7 @@ export class Rewriter {
         };
         // Each object counts: a long run may never reach its end, because merges replace its last ranges or its broker restarts.
         const told = next === undefined ? compaction : { ...compaction, endOffset: range.endOffset };
-        const request = { objectKey, objectSizeBytes: bytes.length, replacements: [replacement], compaction: told };
+        const request = { objectKey, objectSizeBytes, replacements: [replacement], compaction: told };
         rules.onReplacing();
         const [isAccepted] = await this.#options.replacements.replaceRanges(request);
         if (isAccepted !== true) return { ...total, isComplete: false };
@@ -198,11 +194,13 @@ class Output {
   isChanged = false;
   readonly #options: RewriterOptions;
   readonly #turns: Turns;
-  readonly #blocks: FinishedBlock[] = [];
-  #pending: PendingBatch[] = [];
+  readonly #blocks: RepackedBlock[] = [];
+  #pending: RepackedBatch[] = [];
+  /** Of the pool. It has copies of the pending batches, because their blocks do not stay. */
+  #staging: Uint8Array | undefined;
   #pendingBytes = 0;
-  /** The last batch that was added, if nothing is left of it. */
-  #removed: { readonly bytes: Uint8Array; readonly baseOffset: number; readonly lastOffset: number } | undefined;
+  /** What stands for the last batch that was added, if nothing is left of it. */
+  #removed: RepackedBatch | undefined;
   #term = 0;
   #isCompressed = false;
   #payloadBytes = 0;
@@ -239,56 +237,52 @@ class Output {
       const kept = rules.compact(old);
       this.isChanged ||= kept?.bytes !== old && Buffer.compare(rules.empty(old).bytes, old) !== 0;
       const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
-      this.#removed = kept === undefined ? { bytes: old, ...offsets } : undefined;
+      this.#removed = kept === undefined && batch === batchCount - 1 ? { ...rules.empty(old), ...offsets } : undefined;
       if (this.#turns.isOver) await this.#turns.next();
       if (kept === undefined) continue;
       if (this.#pending.length > 0 && this.#pendingBytes + kept.bytes.length > BLOCK_TARGET_BYTES) await this.#closeBlock();
-      this.#pending.push({ ...kept, ...offsets });
+      const isLarge = kept.bytes.length > BLOCK_TARGET_BYTES;
+      this.#pending.push({ ...kept, ...offsets, bytes: isLarge ? kept.bytes : this.#stage(kept.bytes) });
       this.#pendingBytes += kept.bytes.length;
       this.#isCompressed ||= entry.codec === CODEC_ZSTD || (hasYielded && !this.#options.isBatchCompressed(old, 0));
+      if (isLarge) await this.#closeBlock();
     }
   }
 
+  #stage(batch: Uint8Array): Uint8Array {
+    this.#staging ??= this.#options.buffers.take(BLOCK_TARGET_BYTES);
+    this.#staging.set(batch, this.#pendingBytes);
+    return this.#staging.subarray(this.#pendingBytes, this.#pendingBytes + batch.length);
+  }
+
   async #closeBlock(): Promise<void> {
-    const batches = this.#pending;
-    if (batches.length === 0) return;
-    const raw = DataBlock.create(batches.length, this.#pendingBytes);
-    for (const [at, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
-      raw.bytes.set(bytes, raw.addBatch(at, baseOffset, lastOffset, maxTimestampMs, bytes.length));
-    }
-    const { jobs, zstdLevel } = this.#options;
-    const packed = await repackBlock(raw, this.#isCompressed, jobs, zstdLevel);
-    const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
-    this.#blocks.push({
-      ...packed,
-      term: this.#term,
-      baseOffset: batches[0]!.baseOffset,
-      endOffset: batches.at(-1)!.lastOffset + 1,
-      maxTimestampMs: newest.maxTimestampMs,
-      maxTimestampBaseOffset: newest.baseOffset,
-    });
-    if (newest.maxTimestampMs >= 0) this.#maxTimestampMs = Math.max(this.#maxTimestampMs ?? 0, newest.maxTimestampMs);
-    this.storedBytes += packed.stored.length;
+    if (this.#pending.length === 0) return;
+    const block = await repackBlock(this.#pending, this.#term, this.#isCompressed, this.#options);
+    if (this.#staging !== undefined) this.#options.buffers.give(this.#staging);
+    this.#staging = undefined;
+    this.#blocks.push(block);
+    if (block.maxTimestampMs >= 0) this.#maxTimestampMs = Math.max(this.#maxTimestampMs ?? 0, block.maxTimestampMs);
+    this.storedBytes += block.stored.length;
     this.#payloadBytes += this.#pendingBytes;
     this.#pending = [];
     this.#pendingBytes = 0;
     this.#isCompressed = false;
   }
 
-  async finish(stream: StreamId, rules: RewriteRules) {
+  async finish(stream: StreamId) {
     if (this.#removed !== undefined) {
-      const empty = rules.empty(this.#removed.bytes);
-      this.#pending.push({ ...this.#removed, ...empty });
-      this.#pendingBytes += empty.bytes.length;
+      this.#pending.push(this.#removed);
+      this.#pendingBytes += this.#removed.bytes.length;
     }
     await this.#closeBlock();
-    const { crc32c } = this.#options;
-    const writer = new SegmentWriter(allocateUnfilled(segmentBytes(1, this.#blocks.length, this.storedBytes, 0)), crc32c);
+    const { crc32c, buffers } = this.#options;
+    const memory = buffers.take(segmentBytes(1, this.#blocks.length, this.storedBytes, 0));
+    const writer = new SegmentWriter(memory, crc32c);
     writer.beginStream(stream, undefined);
     for (const block of this.#blocks) {
-      writer.addBlock(block);
+      moveBlock(block, writer, buffers);
       if (this.#turns.isOver) await this.#turns.next();
     }
-    return { bytes: writer.finish(), sizeBytes: this.#payloadBytes, maxTimestampMs: this.#maxTimestampMs };
+    return { bytes: writer.finish(), memory, sizeBytes: this.#payloadBytes, maxTimestampMs: this.#maxTimestampMs };
   }
 }

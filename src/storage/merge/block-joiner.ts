@@ -5,15 +5,12 @@
  * Records outside the wanted offsets are left out. These lie below the log start, or behind the end of what a fork has of its source.
  */
 import { assert } from "../../base/assert.ts";
-import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Jobs } from "../../base/jobs.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { DataBlock, type IsBatchCompressed } from "../segment/data-block.ts";
+import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
 import { openBlock } from "../segment/open-block.ts";
-import { repackBlock } from "../segment/repack-block.ts";
+import { type RepackedBatch, type RepackedBlock, type RepackOptions, repackBlock } from "../segment/repack-block.ts";
 import { type BlockCodec, CODEC_ZSTD, segmentDamaged } from "../segment/segment-format.ts";
-import type { FinishedBlock } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
 import type { PlannedJoin, SourceBlock } from "./merge-plan.ts";
@@ -21,12 +18,10 @@ import type { PlannedJoin, SourceBlock } from "./merge-plan.ts";
 /** The batch without its records below `offset`. It still covers the same offsets. */
 export type TrimBatch = (batch: Uint8Array, offset: number) => Uint8Array;
 
-export interface BlockJoinerOptions {
+export interface BlockJoinerOptions extends RepackOptions {
   readonly trimBatch: TrimBatch;
   readonly isBatchCompressed: IsBatchCompressed;
-  readonly jobs: Jobs;
   readonly crc32c: Crc32c;
-  readonly zstdLevel: number;
 }
 
 /** The stored bytes of a block of an input. */
@@ -43,13 +38,6 @@ export class DamagedSource extends Error {
   }
 }
 
-interface Batch {
-  readonly bytes: Uint8Array;
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly maxTimestampMs: number;
-}
-
 /** Whether the join may stay uncompressed only because an upload had no processor time for it. */
 export function hasYielded(join: PlannedJoin): boolean {
   return join.every(({ entry }) => entry.codec !== CODEC_ZSTD) && join.some(({ index }) => isYieldedKey(index.objectKey));
@@ -62,21 +50,22 @@ export async function joinBlocks(
   getStored: GetStored,
   catchesUp: boolean,
   options: BlockJoinerOptions,
-): Promise<FinishedBlock> {
-  const { jobs, crc32c, zstdLevel, trimBatch, isBatchCompressed } = options;
+): Promise<RepackedBlock> {
+  const { jobs, crc32c, buffers, trimBatch, isBatchCompressed } = options;
   const [first] = join;
   assert(first !== undefined, "a block is made of at least one");
   const isOwed = catchesUp && hasYielded(join);
   const isCopied = !isOwed && join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
-  const batches: Batch[] = [];
-  const opened: DataBlock[] = [];
+  const batches: RepackedBatch[] = [];
+  const opened: Uint8Array[] = [];
   for (const source of join) {
     const { index, entry } = source;
     const stored = getStored(source);
     try {
       if (!isCopied) {
-        opened.push(await openBlock(index, stream, entry, stored, crc32c, jobs));
-        takeBatches(opened.at(-1)!, source, trimBatch, batches);
+        const memory = buffers.take(entry.rawBytes);
+        opened.push(memory);
+        takeBatches(await openBlock(index, stream, entry, stored, crc32c, jobs, memory), source, trimBatch, batches);
       } else if (crc32c(stored, 0, stored.length) !== entry.crc)
         throw segmentDamaged(index.objectKey, index.describeBlock(stream, entry), "wrong CRC32C");
     } catch (error) {
@@ -91,22 +80,13 @@ export async function joinBlocks(
   }
   const plainLead = batches.reduce((sum, { bytes }) => sum + (isBatchCompressed(bytes, 0) ? -bytes.length : bytes.length), 0);
   const isCompressed = isOwed ? plainLead > 0 : join.some(({ entry }) => entry.codec === CODEC_ZSTD);
-  const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
-  const joined = makeBlock(batches);
-  // The next join gets this memory without page faults, and without waiting for the garbage collector.
-  for (const { bytes } of opened) freeNow(bytes);
-  return {
-    ...(await repackBlock(joined, isCompressed, jobs, zstdLevel)),
-    term: first.entry.term,
-    baseOffset: batches[0]!.baseOffset,
-    endOffset: batches.at(-1)!.lastOffset + 1,
-    maxTimestampMs: newest.maxTimestampMs,
-    maxTimestampBaseOffset: newest.baseOffset,
-  };
+  const joined = repackBlock(batches, first.entry.term, isCompressed, options);
+  for (const memory of opened) buffers.give(memory);
+  return await joined;
 }
 
 /** Adds the wanted batches to `batches`. */
-function takeBatches(block: DataBlock, { fromOffset, endOffset }: SourceBlock, trimBatch: TrimBatch, batches: Batch[]): void {
+function takeBatches(block: DataBlock, { fromOffset, endOffset }: SourceBlock, trimBatch: TrimBatch, batches: RepackedBatch[]): void {
   for (let at = block.findBatch(fromOffset); at < block.batchCount && block.baseOffset(at) < endOffset; at += 1) {
     const whole = block.bytes.subarray(block.batchStart(at), block.batchStart(at + 1));
     const bytes = block.baseOffset(at) < fromOffset ? trimBatch(whole, fromOffset) : whole;
@@ -114,13 +94,4 @@ function takeBatches(block: DataBlock, { fromOffset, endOffset }: SourceBlock, t
     const baseOffset = Math.max(block.baseOffset(at), fromOffset);
     batches.push({ bytes, baseOffset, lastOffset: block.lastOffset(at), maxTimestampMs: block.maxTimestampMs(at) });
   }
-}
-
-function makeBlock(batches: readonly Batch[]): DataBlock {
-  const payloadBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
-  const block = DataBlock.create(batches.length, payloadBytes);
-  for (const [at, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
-    block.bytes.set(bytes, block.addBatch(at, baseOffset, lastOffset, maxTimestampMs, bytes.length));
-  }
-  return block;
 }

@@ -10,6 +10,7 @@
  * A damaged block stays where it is, and so does the rest of its range; the pass goes on without it.
  */
 
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
@@ -23,9 +24,10 @@ import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplac
 import type { CompressionBudget } from "../segment/compression-budget.ts";
 import type { IsBatchCompressed } from "../segment/data-block.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
+import type { RepackedBlock } from "../segment/repack-block.ts";
 import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
-import { compareStreams, type FinishedBlock, writeSegment } from "../segment/segment-writer.ts";
+import { compareStreams, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
@@ -65,6 +67,8 @@ export interface MergerOptions {
   readonly objectBytes: number;
   /** Shared with uploads. */
   readonly budget: MemoryBudget;
+  /** Shared with log compaction. */
+  readonly buffers: BufferPool;
   /** Of the bytes that are read and written. Shared with log compaction. */
   readonly pacer: Pacer;
 }
@@ -445,9 +449,9 @@ export class Merger {
       for (const ofObject of dividePack(runs, pass.sizes.pieceBytes)) {
         const lease = await pass.window.acquire(storedBytesOf(ofObject), pass.signal);
         const output = await this.#build(ofObject, input, pass);
+        sizeBytes += output?.bytes.length ?? 0;
         if (output === undefined) lease.release();
         else writes.push(markHandled(this.#write(output, pass.signal).finally(() => lease.release())));
-        sizeBytes += output?.bytes.length ?? 0;
       }
     } finally {
       pass.commits.push(markHandled(this.#commit(writes, pass)));
@@ -455,9 +459,11 @@ export class Merger {
     return sizeBytes;
   }
 
-  async #write({ bytes, replacements, hasYielded }: Output, signal: AbortSignal): Promise<ObjectReplacement> {
+  async #write({ bytes, memory, replacements, hasYielded }: Output, signal: AbortSignal): Promise<ObjectReplacement> {
     const objectKey = await this.#options.writer.write(bytes, signal, (key) => mergedKey(hasYielded ? yieldedKey(key) : key));
-    return { objectKey, objectSizeBytes: bytes.length, replacements };
+    const objectSizeBytes = bytes.length;
+    if (this.#options.store.keepsNoBytes === true) this.#options.buffers.give(memory);
+    return { objectKey, objectSizeBytes, replacements };
   }
 
   /** In one turn, so that the objects share a slot of the metadata log. Those that were written are committed even if another has failed. */
@@ -486,7 +492,7 @@ export class Merger {
 
   /** Without the runs that turn out to be damaged. Undefined: all are. */
   async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<Output | undefined> {
-    const { crc32c, clock } = this.#options;
+    const { crc32c, clock, buffers } = this.#options;
     const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
     const catchesUp = isOwed && (pass.mustCompress || this.hasSpareProcessors());
     const turns = new Turns(clock);
@@ -496,7 +502,7 @@ export class Merger {
       for (const { objectKey } of missing) this.#noteDamage(run.stream, objectKey, `segment object ${objectKey} is missing`);
       if (missing.length > 0) continue;
       try {
-        const blocks: FinishedBlock[] = [];
+        const blocks: RepackedBlock[] = [];
         for (const join of run.joins) {
           blocks.push(await joinBlocks(run.stream, join, input.get, catchesUp, this.#options));
           if (turns.isOver) await turns.next();
@@ -512,7 +518,7 @@ export class Merger {
         else throw error;
       }
     }
-    return sections.length === 0 ? undefined : await makeOutput(sections, crc32c, turns);
+    return sections.length === 0 ? undefined : await makeOutput(sections, crc32c, buffers, turns);
   }
 
   /** Without a stream, nothing in the object can be read. */

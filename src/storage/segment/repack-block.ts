@@ -1,23 +1,75 @@
-/** What is stored of a block that is made of others. */
-import { freeNow } from "../../base/buffer-pool.ts";
+/** Makes a block of batches that come from other blocks, and an object of such blocks. Both use pooled memory. */
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { Jobs } from "../../base/jobs.ts";
-import type { DataBlock } from "./data-block.ts";
+import { DataBlock, rawBlockBytes } from "./data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD } from "./segment-format.ts";
-import type { FinishedBlock } from "./segment-writer.ts";
+import type { FinishedBlock, SegmentWriter } from "./segment-writer.ts";
 
-/** Takes the block's memory: the caller reads it no more. The block is compressed if that is wanted and makes it smaller. */
+/** Smaller blocks are not kept in the pool's memory, so that its list stays short. */
+const POOLED_FROM_BYTES = 64 * 1024;
+
+export interface RepackOptions {
+  readonly jobs: Jobs;
+  readonly zstdLevel: number;
+  readonly buffers: BufferPool;
+}
+
+export interface RepackedBatch {
+  readonly bytes: Uint8Array;
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly maxTimestampMs: number;
+}
+
+export interface RepackedBlock extends FinishedBlock {
+  /** The pool's buffer that `stored` lies in. */
+  readonly memory?: Uint8Array | undefined;
+}
+
+/** The block is compressed if that is wanted and makes it smaller. The batches are copied before the promise is returned. */
 export async function repackBlock(
-  { bytes, batchCount }: DataBlock,
+  batches: readonly RepackedBatch[],
+  term: number,
   isCompressionWanted: boolean,
-  jobs: Jobs,
-  zstdLevel: number,
-): Promise<Pick<FinishedBlock, "stored" | "codec" | "rawBytes" | "batchCount">> {
-  const rawBytes = bytes.length;
+  { jobs, zstdLevel, buffers }: RepackOptions,
+): Promise<RepackedBlock> {
+  const payloadBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  const rawBytes = rawBlockBytes(batches.length, payloadBytes);
+  const memory = buffers.take(rawBytes);
+  const raw = DataBlock.create(batches.length, payloadBytes, memory);
+  for (const [at, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
+    raw.bytes.set(bytes, raw.addBatch(at, baseOffset, lastOffset, maxTimestampMs, bytes.length));
+  }
   const span = Uint32Array.of(0, rawBytes);
-  if (isCompressionWanted) await jobs.zstdCompressBlocks(bytes, span, zstdLevel, 1);
-  if (span[1] === rawBytes) return { stored: bytes, codec: CODEC_NONE, rawBytes, batchCount };
-  const stored = copyBytes(bytes.subarray(0, span[1]));
-  freeNow(bytes);
-  return { stored, codec: CODEC_ZSTD, rawBytes, batchCount };
+  if (isCompressionWanted) await jobs.zstdCompressBlocks(raw.bytes, span, zstdLevel, 1);
+  const storedBytes = span[1]!;
+  const isKept = storedBytes === rawBytes && rawBytes >= POOLED_FROM_BYTES;
+  const stored = isKept ? { stored: raw.bytes, memory } : copyStored(memory.subarray(0, storedBytes), buffers);
+  if (!isKept) buffers.give(memory);
+  const newest = batches.reduce((found, batch) => (batch.maxTimestampMs > found.maxTimestampMs ? batch : found));
+  return {
+    ...stored,
+    codec: storedBytes === rawBytes ? CODEC_NONE : CODEC_ZSTD,
+    rawBytes,
+    batchCount: batches.length,
+    term,
+    baseOffset: batches[0]!.baseOffset,
+    endOffset: batches.at(-1)!.lastOffset + 1,
+    maxTimestampMs: newest.maxTimestampMs,
+    maxTimestampBaseOffset: newest.baseOffset,
+  };
+}
+
+function copyStored(bytes: Uint8Array, buffers: BufferPool): Pick<RepackedBlock, "stored" | "memory"> {
+  if (bytes.length < POOLED_FROM_BYTES) return { stored: copyBytes(bytes) };
+  const memory = buffers.take(bytes.length);
+  memory.set(bytes);
+  return { stored: memory.subarray(0, bytes.length), memory };
+}
+
+/** Adds the block to an object, and returns its memory. Nobody reads `stored` after this. */
+export function moveBlock({ memory, ...block }: RepackedBlock, writer: SegmentWriter, buffers: BufferPool): void {
+  writer.addBlock(block);
+  if (memory !== undefined) buffers.give(memory);
 }
