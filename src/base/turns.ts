@@ -11,6 +11,16 @@ const MAX_TURN_MS = 2;
 /** Of the others' time. Below 1, so that two such works do not lengthen each other's turns. */
 const SHARE = 1 / 2;
 
+const MIN_TURN_BYTES = 256 * 1024;
+const MAX_TURN_BYTES = 1024 * 1024;
+/** About what a socket takes in that time. */
+const BYTES_PER_MS = 1024 * 1024;
+
+/** The same rule for work that is counted in bytes. `othersMs` have passed since its last turn. */
+export function findTurnBytes(othersMs: number): number {
+  return Math.min(Math.max(Math.floor(SHARE * othersMs * BYTES_PER_MS), MIN_TURN_BYTES), MAX_TURN_BYTES);
+}
+
 export class Turns {
   readonly #clock: Clock;
   #endMs: number;

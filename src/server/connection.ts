@@ -15,6 +15,7 @@ import type { TimerHandle } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
 import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
+import { findTurnBytes } from "../base/turns.ts";
 import type { Output } from "../protocol/writer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
@@ -475,7 +476,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   private flush(): void {
     if (this.isClosed) return;
-    const { outcome, writtenBytes } = this.output.flush();
+    const { outcome, writtenBytes } = this.output.flush(findTurnBytes(this.shared.clock.monotonicMs() - this.lastActivityMs));
     if (outcome === "paused") this.flushLater();
     if (writtenBytes > 0) {
       this.lastActivityMs = this.shared.clock.monotonicMs();

@@ -12,8 +12,6 @@ import type { OutputPiece } from "../protocol/writer.ts";
 export const STAGING_BYTES = 256 * 1024;
 /** Pieces from here on are written from where they lie. */
 const DIRECT_WRITE_BYTES = 64 * 1024;
-/** One flush ends after this much, so that other connections are served while a fast consumer receives a long answer. */
-const TURN_BYTES = 1024 * 1024 + DIRECT_WRITE_BYTES;
 /** Popped pieces are dropped from the array in runs of this many. */
 const COMPACT_AT = 256;
 
@@ -61,15 +59,17 @@ export class OutputQueue {
     }
   }
 
-  /** Hands the socket as much as it takes. Returns the bytes taken beside the outcome. */
-  flush(): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
+  /** Hands the socket what it takes, up to about `turnBytes`. So other connections are served while a fast consumer receives a long answer. */
+  flush(turnBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
+    // The margin is for the headers around that many bytes of records.
+    const maxBytes = turnBytes + DIRECT_WRITE_BYTES;
     let writtenBytes = 0;
     while (this.#loading === undefined) {
       this.#dropFinished();
       const head = this.#pieces[this.#first];
       if (head === undefined) return { outcome: "empty", writtenBytes };
-      if (writtenBytes >= TURN_BYTES) return { outcome: "paused", writtenBytes };
-      const bytes = directBytes(head, this.#firstOffset)?.subarray(0, TURN_BYTES - writtenBytes) ?? this.#stage();
+      if (writtenBytes >= maxBytes) return { outcome: "paused", writtenBytes };
+      const bytes = directBytes(head, this.#firstOffset)?.subarray(0, maxBytes - writtenBytes) ?? this.#stage();
       if (bytes.length === 0) {
         this.#load(head as ByteSource);
         break;

@@ -20,6 +20,7 @@ import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
 import { Rewriter } from "./compaction/rewriter.ts";
 import type { TrimBatch } from "./merge/block-joiner.ts";
+import { OUTPUT_MEMORY_SHARE } from "./merge/merge-plan.ts";
 import { Merger } from "./merge/merger.ts";
 import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
 import { CompressionBudget, type ProcessorTimes } from "./segment/compression-budget.ts";
@@ -88,8 +89,6 @@ export interface LocalStorageOptions {
 const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, walEpoch: 0 };
 const CHECKPOINT_ATTEMPTS = 4;
 
-/** An object and its blocks, whose lengths the pool rounds up by a quarter at most. */
-const RETAINED_REWRITE_OBJECTS = 2.5;
 /** Longer than the wait between two objects at the default limit of merging. */
 const REWRITE_MEMORY_IDLE_MS = 2_000;
 
@@ -143,7 +142,7 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
-      retainedBytes: RETAINED_REWRITE_OBJECTS * options.uploadSizeBytes,
+      retainedBytes: OUTPUT_MEMORY_SHARE * options.uploadSizeBytes,
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
     });

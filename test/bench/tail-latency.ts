@@ -3,8 +3,8 @@
  *
  *   bun test/bench/tail-latency.ts [--rows alone,merging,compaction,reader] [--runs 3] [--seconds 7] [--warm-up 8] [--against EXECUTABLE] [--override NAME=VALUE]...
  *
- * A producer sends 10,000 requests of 1 kB a second to a volume with the limits of gp3. Every run has a new broker, which serves all rows
- * one after the other. Seven seconds contain one upload, so uploads are part of every row. The work of a row starts with its window. The table
+ * A producer sends 10,000 requests of 1 kB a second to a volume with the limits of gp3. Every run has a new broker, which serves the rows
+ * one after the other. It is restarted for merging. Seven seconds contain one upload, so uploads are part of every row. The work of a row starts with its window. The table
  * shows how much it read from the bucket within the window, and a window with too little is an error. With --against, the two executables alternate.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -101,7 +101,6 @@ const WORK: Readonly<Record<string, Work>> = {
       const before = (await weir.readMetric(READ_BYTES)) ?? 0;
       await awaitMetrics(weir, "the start of a merge", (read) => read(READ_BYTES) > before);
     },
-    end: (weir) => weir.waitForLog("merge.done", WAIT_MS),
   },
   compaction: {
     fill: fillKeyed,
@@ -120,8 +119,6 @@ const rows = values.rows.split(",").map((name) => {
   if (work === undefined) throw new Error(`--rows is a list of ${Object.keys(WORK).join(", ")}, not ${JSON.stringify(name)}`);
   return { name, work };
 });
-
-const merging = rows.find(({ name }) => name === "merging");
 
 interface Figures {
   readonly p50: number;
@@ -172,13 +169,21 @@ async function measureRun(executable: string): Promise<readonly Figures[]> {
     await first.stop(WAIT_MS);
   }
   volume.limit(GP3);
-  await using weir = await start(
-    merging === undefined ? {} : { "merge.interval.ms": String(1000 * Number(values["warm-up"]) + MERGE_DELAY_MS) },
-  );
-  await runLoad(weir, { ...MEASURED, seconds: values["warm-up"] });
   const figures = new Map<string, Figures>();
-  // The broker's timer starts the merge, so that row comes first.
-  for (const { name, work } of new Set([merging ?? [], rows].flat())) figures.set(name, await measureRow(weir, name, work));
+  const serve = async (served: typeof rows, settings: Readonly<Record<string, string>>): Promise<void> => {
+    if (served.length === 0) return;
+    await using weir = await start(settings);
+    await runLoad(weir, { ...MEASURED, seconds: values["warm-up"] });
+    for (const { name, work } of served) figures.set(name, await measureRow(weir, name, work));
+    await weir.stop(WAIT_MS);
+  };
+  // Only a timer starts a merge, and it would go on in the other rows.
+  const isMerging = ({ name }: { readonly name: string }): boolean => name === "merging";
+  await serve(
+    rows.filter((row) => !isMerging(row)),
+    {},
+  );
+  await serve(rows.filter(isMerging), { "merge.interval.ms": String(1000 * Number(values["warm-up"]) + MERGE_DELAY_MS) });
   return rows.map(({ name }) => figures.get(name)!);
 }
 

@@ -12,6 +12,7 @@ import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs } from "../../base/jobs.ts";
+import { findTurnBytes } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
@@ -29,8 +30,6 @@ export const FETCH_MAX_BYTES = 4 * 1024 * 1024;
 const RETAINED_RANGE_BYTES = 2 * FETCH_MAX_BYTES;
 const RETAINED_BLOCK_BYTES = 16 * 1024 * 1024;
 const MEMORY_IDLE_MS = 2_000;
-/** Stored bytes that are checked before the event loop serves others again. Many ranges can arrive in one turn. */
-const TURN_BYTES = 1024 * 1024;
 /** Checkpoints of an object that come with one request. Where they are larger, each is read by itself. */
 const CHECKPOINTS_READ_BYTES = 256 * 1024;
 const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
@@ -84,7 +83,8 @@ export class SegmentCache {
   readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
   readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
   #rangeRequests = 0;
-  #turnBytes = 0;
+  /** Stored bytes that may be checked before the event loop serves others again. Many ranges can arrive in one turn. */
+  #turnBytes = findTurnBytes(0);
   #nextTurn: Promise<void> | undefined;
 
   constructor(options: SegmentCacheOptions) {
@@ -302,8 +302,8 @@ export class SegmentCache {
   /** Held once, for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
     const lease = await this.#openingBudget.acquire(entry.rawBytes);
-    while (this.#turnBytes >= TURN_BYTES) await this.#awaitNextTurn();
-    this.#turnBytes += stored.length;
+    while (this.#turnBytes <= 0) await this.#awaitNextTurn();
+    this.#turnBytes -= stored.length;
     const memory = this.#blockBuffers.take(entry.rawBytes);
     try {
       const block = await openBlock(index, stream, entry, stored, this.#crc32c, this.#jobs, memory);
@@ -318,9 +318,10 @@ export class SegmentCache {
   }
 
   #awaitNextTurn(): Promise<void> {
+    const pausedMs = this.#clock.monotonicMs();
     this.#nextTurn ??= new Promise((resolve) =>
       this.#clock.defer(() => {
-        this.#turnBytes = 0;
+        this.#turnBytes = findTurnBytes(this.#clock.monotonicMs() - pausedMs);
         this.#nextTurn = undefined;
         resolve();
       }),

@@ -3,14 +3,18 @@
  * because all objects hold streams in the same order.
  */
 import { assert } from "../../base/assert.ts";
+import type { BufferPool } from "../../base/buffer-pool.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { POOLED_FROM_BYTES } from "../segment/repack-block.ts";
 import type { PlannedRun, SourceBlock } from "./merge-plan.ts";
 
 interface Piece {
   readonly start: number;
   end: number;
   bytes: Uint8Array | undefined;
+  /** Of the pool. */
+  memory?: Uint8Array;
 }
 
 /** Reading so much that nobody needs is cheaper than another request. */
@@ -41,7 +45,12 @@ export class InputBytes {
   }
 
   /** `bytesPerSecond`: the limit of merging. Rejects with a Trouble of the store. */
-  static async read(store: ObjectStore, runs: readonly PlannedRun[], bytesPerSecond: number, signal: AbortSignal): Promise<InputBytes> {
+  static async read(
+    { store, buffers }: { readonly store: ObjectStore; readonly buffers: BufferPool },
+    runs: readonly PlannedRun[],
+    bytesPerSecond: number,
+    signal: AbortSignal,
+  ): Promise<InputBytes> {
     const pieces = new Map<string, Piece[]>();
     let spareBytes = runs.reduce((sum, { storedBytes }) => sum + storedBytes, 0) * WASTE_SHARE;
     for (const { index, entry } of runs.flatMap((run) => run.joins.flat())) {
@@ -57,10 +66,18 @@ export class InputBytes {
     const waiting = [...pieces].flatMap(([key, ofObject]) => ofObject.map((piece) => ({ key, piece })));
     const missing = new Set<string>();
     await forEachAtOnce(waiting.reverse(), countParallelReads(bytesPerSecond), async ({ key, piece }) => {
-      piece.bytes = await store.get(key, { start: piece.start, end: piece.end }, { signal });
+      const { start, end } = piece;
+      if (end - start >= POOLED_FROM_BYTES) piece.memory = buffers.take(end - start);
+      const into = piece.memory?.subarray(0, end - start);
+      piece.bytes = await store.get(key, { start, end }, into === undefined ? { signal } : { signal, into });
       if (piece.bytes === undefined) missing.add(key);
     });
     return new InputBytes(pieces, missing);
+  }
+
+  /** Nobody reads a block of it after this. */
+  giveBack(buffers: BufferPool): void {
+    for (const { memory } of [...this.#pieces.values()].flat()) if (memory !== undefined) buffers.give(memory);
   }
 
   readonly get = ({ index, entry }: SourceBlock): Uint8Array => {

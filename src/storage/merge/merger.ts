@@ -438,10 +438,10 @@ export class Merger {
 
   /** Answers the bytes of the pack's objects when their writes have begun. */
   async #startPack(packed: readonly PlannedRun[], pass: Pass): Promise<number> {
-    const { store, pacer } = this.#options;
+    const { buffers, pacer } = this.#options;
     const runs = packed.filter((run) => this.#isCurrent(run));
     if (runs.length === 0) return 0;
-    const input = await InputBytes.read(store, runs, pacer.bytesPerSecond, pass.signal);
+    const input = await InputBytes.read(this.#options, runs, pacer.bytesPerSecond, pass.signal);
     if (pass.commits.length >= UNCOMMITTED_PACKS) await pass.commits.shift();
     const writes: Promise<ObjectReplacement>[] = [];
     let sizeBytes = 0;
@@ -456,6 +456,7 @@ export class Merger {
     } finally {
       pass.commits.push(markHandled(this.#commit(writes, pass)));
     }
+    input.giveBack(buffers);
     return sizeBytes;
   }
 

@@ -7,7 +7,7 @@ import { CODEC_NONE, CODEC_ZSTD } from "./segment-format.ts";
 import type { FinishedBlock, SegmentWriter } from "./segment-writer.ts";
 
 /** Smaller blocks are not kept in the pool's memory, so that its list stays short. */
-const POOLED_FROM_BYTES = 64 * 1024;
+export const POOLED_FROM_BYTES = 64 * 1024;
 
 export interface RepackOptions {
   readonly jobs: Jobs;

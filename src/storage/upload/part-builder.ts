@@ -61,7 +61,8 @@ const OVERHEAD_BYTES = 64 * 1024;
 const WORTHWHILE_RATIO = 0.95;
 /** Blocks of a stream stored without trying after one that was not worthwhile. */
 const BLOCKS_NOT_TRIED = 15;
-const MEMORY_IDLE_MS = 5_000;
+/** Longer than the default interval of uploads. Otherwise each of them would have the page faults of new memory. */
+const MEMORY_IDLE_MS = 12_000;
 /** The pool rounds lengths up by a quarter at most. */
 const RETAINED_OBJECTS = 2.5;
 

@@ -129,8 +129,8 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     scenario: "compaction",
     harm: "a range that log compaction has written says that its records are older than they are",
     file: REWRITER,
-    find: "Math.max(this.#maxTimestampMs ?? 0, newest.maxTimestampMs)",
-    replace: "Math.min(this.#maxTimestampMs ?? newest.maxTimestampMs, batches[0]!.maxTimestampMs)",
+    find: "Math.max(this.#maxTimestampMs ?? 0, block.maxTimestampMs)",
+    replace: "Math.min(this.#maxTimestampMs ?? block.maxTimestampMs, this.#pending[0]!.maxTimestampMs)",
   },
   {
     name: "merge-replaces-what-was-cleaned",

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../src/base/clock.ts";
-import { Turns } from "../../../src/base/turns.ts";
+import { findTurnBytes, Turns } from "../../../src/base/turns.ts";
 
 const STEP_MS = 1 / 8;
 
@@ -20,4 +20,8 @@ test("a turn is short on an idle event loop, grows with the others' time, and ha
     lengthsMs.push(nowMs - beganMs);
   }
   expect(lengthsMs).toEqual([0.25, 1, 2, 0.25]);
+});
+
+test("a turn moves few bytes on a quiet event loop, and more on a busy one", () => {
+  expect([0, 0.3, 1, 2, 60_000].map((othersMs) => findTurnBytes(othersMs) / 1024)).toEqual([256, 256, 512, 1024, 1024]);
 });

@@ -92,3 +92,41 @@ test("a connection that ends early gives its frames back when their answers sett
   expect(server.frameBuffers.freeBytes).toBeGreaterThanOrEqual(50_000);
   expect(server.gate.budget.usedBytes).toBe(0);
 });
+
+test("small chunks of a producer are copied, and their memory is reused only after their answers", async () => {
+  const { handler, answerNext } = waitingHandler(true);
+  const server = makeServer([handler]);
+  const { socket, connection } = server.connect();
+  const payloads = Array.from({ length: 40 }, (_, index) => bytesOf(900 + index, index));
+  const frames = payloads.map((payload, index) => frameOf(PIPELINED_KEY, 1, index, payload));
+  for (let at = 0; at < frames.length; at += 2) {
+    connection.data(Buffer.concat(frames.slice(at, at + 2)));
+    answerNext();
+    await server.clock.settle();
+    if (at === 2) expect(server.chunkPool.freeBytes).toBe(0);
+  }
+  for (const _ of payloads) answerNext();
+  await server.clock.settle();
+  expect(answersIn(socket.sent).map((answer) => answer.records.toString("hex"))).toEqual(payloads.map((bytes) => bytes.toString("hex")));
+  expect(server.chunkPool.freeBytes).toBeGreaterThan(0);
+  expect(server.chunkPool.freeBytes).toBeLessThan(19 * 2048);
+  expect(server.gate.budget.usedBytes).toBe(0);
+});
+
+test("a copied chunk with a request whose frame may be kept is not reused", async () => {
+  const { handler, answerNext } = waitingHandler(true);
+  let kept: Uint8Array = new Uint8Array(0);
+  const keeper = serialHandler((request) => {
+    kept = request.payload;
+    return { records: new Uint8Array(0) };
+  });
+  const server = makeServer([handler, keeper]);
+  const { socket, connection } = server.connect();
+  for (const [index, key] of [PIPELINED_KEY, SERIAL_KEY, PIPELINED_KEY, PIPELINED_KEY].entries()) {
+    connection.data(frameOf(key, 1, index, bytesOf(500, index)));
+    answerNext();
+    await server.clock.settle();
+  }
+  expect(answersIn(socket.sent).length).toBe(4);
+  expect(Buffer.from(kept).equals(bytesOf(500, 1))).toBe(true);
+});

@@ -10,7 +10,7 @@ test("a long answer leaves in several turns, also when the socket takes everythi
   };
   const queue = new OutputQueue({ write }, new Uint8Array(STAGING_BYTES), () => {});
   queue.push([answer.subarray(0, 50), answer.subarray(50, -1), answer.subarray(-1)]);
-  const outcomes = Array.from({ length: 5 }, () => queue.flush().outcome);
+  const outcomes = Array.from({ length: 5 }, () => queue.flush(1024 * 1024).outcome);
   expect(outcomes).toEqual(["paused", "paused", "paused", "paused", "empty"]);
   expect(Buffer.concat(written).equals(answer)).toBe(true);
 });
