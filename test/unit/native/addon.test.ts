@@ -86,6 +86,16 @@ describe("mapRing", () => {
     expect(countUsedPages(ring)).toBeGreaterThan(0);
   });
 
+  test("populateRing makes a part resident and changes no byte", async () => {
+    const ring = addon.mapRing(2 ** 20);
+    ring[PAGE_BYTES] = 9;
+    const part = ring.subarray(0, 2 ** 19);
+    addon.populateRing(part);
+    while (countUsedPages(part) < part.length / PAGE_BYTES) await new Promise(setImmediate);
+    expect(countUsedPages(ring.subarray(2 ** 19))).toBe(0);
+    expect(part.reduce((sum, byte) => sum + byte, 0)).toBe(9);
+  });
+
   test("what cannot be mapped is an error with a code", () => {
     expect(() => addon.mapRing(0)).toThrow(expect.objectContaining({ code: "EINVAL" }));
     expect(() => addon.mapRing(-4096)).toThrow(expect.objectContaining({ code: "EINVAL" }));

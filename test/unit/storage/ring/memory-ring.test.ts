@@ -46,3 +46,26 @@ test("what is kept for reads is in one piece, and is overwritten like everything
   expect(ring.tryView(0, 4 * BLOCK, 1)).toEqual(new Uint8Array([1]));
   expect(ring.heldBlocks).toBe(0);
 });
+
+test("each part is made resident once, before the first lap reaches it, and none for a ring that is hardly used", () => {
+  const mebibyte = 1024 * 1024;
+  const parts: number[][] = [];
+  const ring = new MemoryRing(new Uint8Array(13 * mebibyte), false, (part) =>
+    parts.push([part.byteOffset / mebibyte, part.length / mebibyte]),
+  );
+  const write = (mebibytes: number): void => {
+    for (let block = 0; block < (mebibytes * mebibyte) / BLOCK; block++) {
+      ring.claim(1);
+      ring.release(ring.head);
+    }
+  };
+  write(1);
+  expect(parts).toEqual([]);
+  write(4);
+  expect(parts.map(([start]) => start)).toEqual([2, 4, 6, 8]);
+  write(30);
+  expect(parts.slice(4)).toEqual([
+    [10, 2],
+    [12, 1],
+  ]);
+});
