@@ -172,6 +172,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     keyTables: native.keyTables,
     // Smaller than configured: the configuration allows no ring that laps within minutes.
     allocateRing: () => makeRing(process, faults, sizes.ringBytes),
+    populateRing: () => {},
     openObjectStore: async () => new RetryingStore(openBucket(), process.clock, process.random),
     openSideStore: async (store) => {
       const isOwn = store === CLUSTER_STORE;
