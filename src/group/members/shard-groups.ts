@@ -191,7 +191,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected reviewZones(group: G): void {
     const { logger, metrics, wallMs, image } = this.#options;
     const nowMs = wallMs();
-    if (!group.zones.isReviewDue(nowMs) || group.epoch > group.targetEpoch || !this.isCurrent(group)) return;
+    if (!group.zones.isReviewDue(nowMs, group.targetEpoch) || group.epoch > group.targetEpoch || !this.isCurrent(group)) return;
     const { targetEpoch } = group;
     const isTargetOld = isTargetDue(group, { nowMs, assignmentIntervalMs: ZONE_REBALANCE_INTERVAL_MS });
     const members = [...group.members()];

@@ -67,6 +67,7 @@ export class GroupZones {
   /** The zone of the connection of each member that this coordinator has heard from. */
   readonly #heard = new Map<string, Zone>();
   #reviewedMs = Number.NEGATIVE_INFINITY;
+  #reviewedEpoch: number | undefined;
   /** Of the target and zones for which the assignor last found nothing better. */
   #settledHash: number | bigint | undefined;
 
@@ -91,14 +92,15 @@ export class GroupZones {
     return zones.size === 0 ? undefined : { ofMember: (memberId) => zones.get(memberId), ofPartition };
   }
 
-  /** `nowMs`: the wall clock, which may be set back. */
-  isReviewDue(nowMs: number): boolean {
-    return Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;
+  /** `nowMs`: the wall clock, which may be set back. A new target is reviewed at once, so that `crossing` describes it. */
+  isReviewDue(nowMs: number, targetEpoch: number): boolean {
+    return targetEpoch !== this.#reviewedEpoch || Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;
   }
 
   /** Undefined: the group keeps its target. */
   review(group: ReviewedGroup, ofPartition: FindOwnerZone, nowMs: number): ZoneGain | undefined {
     this.#reviewedMs = nowMs;
+    this.#reviewedEpoch = group.targetEpoch;
     const zones = this.find(group.members, ofPartition);
     const present = zones === undefined ? undefined : survey(group.listTargets(), zones);
     this.crossing = present?.crossing ?? 0;

@@ -226,6 +226,8 @@ test("a review counts the partitions that cross, and runs the assignor again onl
     [undefined, 1, 1],
     [undefined, 1, 1],
   ]);
+  const isDue = (laterMs: number, targetEpoch: number) => zones.isReviewDue(ZONE_REBALANCE_INTERVAL_MS + laterMs, targetEpoch);
+  expect([isDue(29_000, 2), isDue(30_000, 2), isDue(-30_000, 2), isDue(0, 3)]).toEqual([false, true, true, true]);
   owners[2] = "c";
   expect(review()).toEqual([undefined, 2, 2]);
   zones.forget("m");
