@@ -47,12 +47,12 @@ export const EXPRESS_SCENARIOS: readonly Scenario[] = [
   // Restarts change the kind. So the broker that takes over or sweeps may have no fast bucket in its `wal`.
   withFastBuckets("mixed", 2, { kinds: [...BOTH, ...BOTH, "s3", "peer", "device"], strikes: { ...ALL_KINDS.strikes, ...AT_FAST_BUCKETS } }),
   withFastBuckets("relays", 3, { strikes: { ...EVERYTHING, ...AT_RELAYS } }, { ...relaying(1, 40_000), ...ONLY_LOGS }),
-  // Members name their zones, and the server assigns by them. With longer pauses they would keep missing their rebalance timeout.
+  // Members name their zones, and the server assigns by them. A pause lasts up to 8 times `pauseMs`, and must end within the rebalance timeout.
   withFastBuckets(
     "groups",
     1,
     { count: 4, strikes: { ...EVERYTHING, ...AT_RELAYS } },
-    { ...relaying(1, 40_000), subscribers: 3, leisure: 2 },
+    { ...relaying(1, 40_000), subscribers: 3, pauseMs: 200 },
   ),
   withFastBuckets("queues", 1, {}, { ...NO_OTHERS, ...RELAYED, shares: { ...PLAIN, members: 3 }, partitions: 3, pauseMs: 1_000 }),
   // Strikes overlap all the time, and clients are busy.
