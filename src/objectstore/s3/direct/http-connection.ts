@@ -7,7 +7,7 @@
 import type { Socket } from "bun";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import { toClientOptions } from "../../../base/tls-options.ts";
-import { AnswerParser, type HttpAnswer } from "./answer-parser.ts";
+import { AnswerParser, BadAnswer, type HttpAnswer } from "./answer-parser.ts";
 
 export interface Server {
   /** An IPv6 address has no brackets. */
@@ -188,6 +188,10 @@ export class HttpConnection {
       this.close(error);
     }
     if (answer === undefined) return;
+    if (answer.status < 300 && this.#unsent.length > 0) {
+      this.close(new BadAnswer("the answer reports a success before the request was sent in full"));
+      return;
+    }
     this.#takeExchange()?.resolve(answer);
     if (answer.isReusable && this.#unsent.length === 0) this.#becomeIdle();
     else this.close();

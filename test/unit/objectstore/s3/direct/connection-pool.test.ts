@@ -129,6 +129,13 @@ test.each(["whole", "cancelled", "answered early"])("a body larger than the sock
   expect([isChanged, count === HEAD.length + body.length]).toEqual([false, fate === "whole"]);
 });
 
+test("a success that comes before the body has left does not count as one", async () => {
+  const { socket, status } = await begin(new Uint8Array(24 * 1024 * 1024));
+  socket.pause();
+  socket.write(answerWith(200));
+  expect(await status).toMatchObject({ name: "BadAnswer" });
+});
+
 test("a handshake that hangs ends after 3 s, and says that nothing was sent", async () => {
   pool = openPool(true);
   const { status, closed } = await begin();
