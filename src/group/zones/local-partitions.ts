@@ -88,8 +88,10 @@ class Pools {
    * `bundle`: topics of which each member has the same partition numbers. Undefined: all that the members have, each topic on its own.
    * `even`: which members have one more than the others may change.
    */
-  place(members: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
-    if (members.length < 2) return;
+  place(subscribers: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
+    if (subscribers.length < 2) return;
+    // A review and a heartbeat list the members in different orders. If their results differed, the group could rebalance for ever.
+    const members = subscribers.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1));
     const known = new Map<string, Partitions[]>();
     const list = (assignment: Assignment | undefined, creates: boolean): Partitions[] => {
       const items: Partitions[] = [];

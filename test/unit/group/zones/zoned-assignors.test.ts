@@ -280,3 +280,16 @@ describe("sticky with zones", () => {
     }
   });
 });
+
+// A heartbeat lists its own member last. A review that promises more than that heartbeat gives would raise the epoch every five minutes.
+test.each(ASSIGNORS)("%s: the order of the members cannot make a group rebalance for ever", (_name, assign) => {
+  for (let seed = 0; seed < 500; seed++) {
+    const { members, counts, zones } = makeCase(seed, assign, seed % 2 === 0, { members: 8, topics: 2, partitions: 5 });
+    const settled = after(members, assign(members, counts));
+    const promised = countLocal(assign(settled, counts, zones), zones);
+    for (const speaker of settled) {
+      const given = countLocal(assign([...settled.filter((member) => member !== speaker), speaker], counts, zones), zones);
+      expect([seed, given]).toEqual([seed, promised]);
+    }
+  }
+});
