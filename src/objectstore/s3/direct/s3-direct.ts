@@ -134,16 +134,18 @@ export class S3Direct {
       return undefined;
     }
     onAnswer?.({ serverUrl: route.origin, dateMs: this.#parseDate(answer.date ?? "") });
-    return this.#judge(answer, isCreate);
+    return this.#judge(answer, isCreate, session?.sessionToken);
   }
 
-  #judge(answer: HttpAnswer, isCreate: boolean): HttpAnswer | undefined {
+  #judge(answer: HttpAnswer, isCreate: boolean, sessionToken: string | undefined): HttpAnswer | undefined {
     const { status, body } = answer;
     // S3 may report a failure in the body of a 200.
     if (status < 300 && !(isCreate && body.length > 0 && Buffer.from(body).includes("<Error"))) return answer;
     const error = toServiceError(answer);
     if (status < 300 || status >= 500 || ORDINARY_FAILURES.has(status) || (!isCreate && error.name === "NoSuchKey")) throw error;
-    this.#declineFor(REFUSED_FOR_MS);
+    // The SDK sends this request with a new session, which the next one can use here.
+    if (sessionToken !== undefined && error.name === "ExpiredToken") this.#options.sessions?.noteRefused(sessionToken);
+    else this.#declineFor(REFUSED_FOR_MS);
     return undefined;
   }
 
