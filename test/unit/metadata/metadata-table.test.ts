@@ -13,6 +13,7 @@ import { changeResource, type ResourceConfigs } from "../../../src/metadata/reso
 import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, TOKEN_KEY_NOTES } from "../../../src/metadata/tables/broker-notes.ts";
 import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metadata/tables/ended-epochs.ts";
 import { MetadataTable, NUMBER } from "../../../src/metadata/tables/metadata-table.ts";
+import { PARCEL_BUCKETS, PARCEL_SWEEPS } from "../../../src/metadata/tables/parcel-buckets.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/tables/reboots.ts";
 import { SETTLED_COUNTS } from "../../../src/metadata/tables/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../../../src/metadata/tables/wal-places.ts";
@@ -89,6 +90,8 @@ const ROWS = [
   row(REBOOTS, "a b", true, 214, "", "a b", "1"),
   row(QUARANTINES, "h:1", { brokerEpoch: 5, count: 2, bytes: 4096 }, 215, "addresses", "h:1", "5;2;4096"),
   row(SETTLED_COUNTS, 5, new Map([["wal", 12]]), 216, "", "5", '[["wal",12]]'),
+  row(PARCEL_BUCKETS, 5, "s3://a/weir", 217, "5", "store", "s3://a/weir"),
+  row(PARCEL_SWEEPS, 5, 99, 217, "5", "swept", "99"),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {
