@@ -230,7 +230,8 @@ test("what recovery found is not held any longer than until its streams are open
 test("a stream that is closed, and all of it in objects, is not held any longer", async () => {
   const world = await openWorld();
   const logs = new TrackedObjects();
-  for (let partition = 0; partition < 60; partition++) {
+  // The runtime itself may hold a handful, which must stay well below a tenth.
+  for (let partition = 0; partition < 240; partition++) {
     const id = { ...STREAM_A, partition };
     world.metadata.add(id);
     const stream = openStream(world, id);
