@@ -422,6 +422,7 @@ class Simulation {
           : undefined,
       nameBroker: (host) => this.#hosts?.nameBroker(host) ?? host,
       confirmsAnswers: this.#hosts !== undefined,
+      followLog: () => this.#nodes?.followLog() ?? (() => true),
       isUntouched: (host) => !this.#nemesis.isOver && this.#listUntouched().includes(host),
     };
   }

@@ -95,6 +95,8 @@ export class TableTopic {
   policy: string;
   /** Since then log compaction removes nothing; undefined: it may. */
   keptSinceMs: number | undefined;
+  /** Until every broker has read that change, an owner may serve records whose removal was committed before it. */
+  isKeptKnown = (): boolean => true;
   /** A change of its settings was asked for twice: the first request may still be carried out, after later ones. */
   mayChangeLate = false;
   /** Writers begin nothing more with it. */
@@ -126,6 +128,8 @@ export interface TableReading {
   readonly given: ReadonlySet<SentRecord>;
   /** `TableTopic.keptSinceMs` when it began. */
   readonly keptSinceMs: number | undefined;
+  /** `TableTopic.isKeptKnown` when it began. */
+  readonly isKeptKnown: boolean;
 }
 
 export class TableLog {
@@ -284,7 +288,7 @@ export class TableLog {
   }
 
   /** What is missing is gone for good, and while log compaction leaves the topic alone, nothing may be missing. */
-  private checkGone({ reader, from, end, given, keptSinceMs }: TableReading): void {
+  private checkGone({ reader, from, end, given, keptSinceMs, isKeptKnown }: TableReading): void {
     const { nowMs } = this.model.history;
     if (this.keptSinceMs !== this.of.keptSinceMs) this.kept.clear();
     this.keptSinceMs = this.of.keptSinceMs;
@@ -293,7 +297,7 @@ export class TableLog {
       const record = this.getAt(offset);
       if (record === undefined) continue;
       if (given.has(record)) {
-        if (isKept) this.kept.add(record);
+        if (isKept && isKeptKnown) this.kept.add(record);
       } else if (isKept && (this.kept.has(record) || record.sentMs > keptSinceMs)) {
         this.find("lost-write", `${reader} was not given ${describe(record)}, which nothing may remove`);
         return;

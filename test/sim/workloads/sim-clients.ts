@@ -67,6 +67,8 @@ export interface ClientPlace {
   readonly confirmsAnswers: boolean;
   /** Nothing breaks this broker, or its connections with clients. */
   isUntouched(host: string): boolean;
+  /** Answers a test of whether every broker has read the metadata log as far as it is written now. */
+  followLog(): () => boolean;
 }
 
 /** Connects, runs `work` over the connection, and does so again after each loss until `work` returns. `target`: what the broker must lead or coordinate. `isRead`: as for `SimRoutes.find`. */

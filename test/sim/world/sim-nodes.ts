@@ -129,6 +129,12 @@ export class SimNodes implements SimBrokers {
     return this.ownership.image;
   }
 
+  /** See `ClientPlace.followLog`. */
+  followLog(): () => boolean {
+    const slot = this.ownership.image?.slot ?? 0;
+    return () => this.nodes.every(({ current }) => (current?.world.readGauge("weir_metadata_slot") ?? slot) >= slot);
+  }
+
   start(): void {
     for (const node of this.nodes) this.startNode(node);
   }

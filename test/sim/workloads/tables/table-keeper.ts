@@ -184,6 +184,7 @@ export class TableKeeper {
       if (errorCode !== 0) this.find(topic, `a change of its policy was answered with error ${errorCode} (${errorMessage})`);
     if (policy !== "delete" || topic.mayChangeLate) return;
     topic.keptSinceMs = this.place.history.nowMs;
+    topic.isKeptKnown = this.place.followLog();
     // What is there now must stay, also when a run of log compaction is under way.
     for (const log of topic.logs) await this.reader.readTable(log, log.startOffset, false);
   }

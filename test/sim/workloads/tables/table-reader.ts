@@ -94,6 +94,7 @@ export class TableReader {
     const newest = new Map<number, SentRecord>();
     const given = new Set<SentRecord>();
     const { keptSinceMs } = log.of;
+    const isKeptKnown = log.of.isKeptKnown();
     const onTry = (): void => stopWhenGone(log);
     let from = first;
     const startMs = scheduler.nowMs;
@@ -165,7 +166,7 @@ export class TableReader {
         continue;
       }
       this.ends.set(log, position);
-      log.check({ reader, from, end: position, isCommitted, newest, given, keptSinceMs });
+      log.check({ reader, from, end: position, isCommitted, newest, given, keptSinceMs, isKeptKnown });
       return count;
     }
     return undefined;
