@@ -8,8 +8,8 @@ import type { ClusterImage } from "../metadata/image.ts";
 import { PARCEL_PREFIX, parseParcelKey } from "../metadata/log/keys.ts";
 import { hasEnded, isAwaitingSweep } from "../metadata/tables/ended-epochs.ts";
 import { PARCEL_BUCKETS, readParcelBuckets } from "../metadata/tables/parcel-buckets.ts";
-import { listWholeFolder, type ObjectInfo, type ObjectStore } from "../objectstore/object-store.ts";
-import { ScopedStore } from "../objectstore/scoped-store.ts";
+import { listWholeFolder, type ObjectInfo } from "../objectstore/object-store.ts";
+import { withFolder } from "../objectstore/scoped-store.ts";
 import { type AuditedCluster, listPages } from "./audited-cluster.ts";
 import { countObject, type ObjectCount, type ReportFinding } from "./findings.ts";
 import { refuseOtherCluster } from "./object-report.ts";
@@ -53,10 +53,14 @@ export async function auditParcels(
   }
   for (const place of new Set(readParcelBuckets(before).values())) {
     const isSwept = (epoch: number): boolean => PARCEL_BUCKETS.get(before, epoch) === place;
-    await withZoneBucket(cluster, openSideStore, place, async (bucket) => {
-      for await (const objects of listWholeFolder(bucket, PARCEL_PREFIX))
-        listed.push({ objects, where: `in ${bucket.description}, `, isSwept });
-    }).catch((error: unknown) => summary.unlisted.push(keepTrouble(error).message));
+    try {
+      await withFolder(await openSideStore(place), cluster.clusterId, async (bucket) => {
+        for await (const objects of listWholeFolder(bucket, PARCEL_PREFIX))
+          listed.push({ objects, where: `in ${bucket.description}, `, isSwept });
+      });
+    } catch (error) {
+      summary.unlisted.push(keepTrouble(error).message);
+    }
   }
   // A writer may have registered during the listing.
   if (listed.length > 0) await log.readToEnd();
@@ -68,20 +72,6 @@ export async function auditParcels(
     }
   }
   return summary.objects + summary.unlisted.length === 0 ? undefined : summary;
-}
-
-async function withZoneBucket<Result>(
-  { clusterId }: AuditedCluster,
-  openSideStore: OpenSideStore,
-  place: string,
-  use: (bucket: ObjectStore) => Promise<Result>,
-): Promise<Result> {
-  const opened = await openSideStore(place);
-  try {
-    return await use(new ScopedStore(opened, clusterId));
-  } finally {
-    await opened.close();
-  }
 }
 
 /** Undefined: it is none. A writer that has ended during the listing may have deleted its parcels since. */
@@ -107,7 +97,7 @@ export async function reportParcel(key: string, cluster: AuditedCluster, openSid
   const { brokerEpoch } = parseParcelKey(key)!;
   const place = PARCEL_BUCKETS.get(image, brokerEpoch);
   let info = await cluster.store.head(key);
-  if (place !== undefined) info ??= await withZoneBucket(cluster, openSideStore, place, (bucket) => bucket.head(key));
+  if (place !== undefined) info ??= await withFolder(await openSideStore(place), cluster.clusterId, (bucket) => bucket.head(key));
   if (info === undefined) {
     const message = `${key} is not in the bucket. Brokers delete their parcels after a minute`;
     throw new Trouble({ code: "object-missing", message, retryable: false });

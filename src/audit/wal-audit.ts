@@ -12,7 +12,7 @@ import { isProbeKey } from "../metadata/log/keys.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
 import { getDeadSideLimit } from "../metadata/takeovers/sweep-notes.ts";
 import { listWholeFolder, type ObjectInfo, type ObjectStore } from "../objectstore/object-store.ts";
-import { ScopedStore } from "../objectstore/scoped-store.ts";
+import { withFolder } from "../objectstore/scoped-store.ts";
 import { isFence, parseSideKey, sideHeaderKey, WAL_PREFIX } from "../storage/wal/sides/bucket-keys.ts";
 import { CLUSTER_STORE } from "../storage/wal/sides/wal-side.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
@@ -42,15 +42,11 @@ export async function auditWals(options: WalAuditOptions): Promise<WalSummary | 
   const summary: WalSummary = { inUse: { objects: 0, bytes: 0 }, awaitingSweep: { objects: 0, bytes: 0 }, fences: 0, unlisted: [] };
   await auditPlace(CLUSTER_STORE, cluster.store, summary, options);
   for (const place of new Set([...cluster.log.image.custodies()].flatMap(({ stores }) => stores))) {
-    let opened: ObjectStore | undefined;
     try {
-      opened = await openSideStore(place);
-      await auditPlace(place, new ScopedStore(opened, cluster.clusterId), summary, options);
+      await withFolder(await openSideStore(place), cluster.clusterId, (store) => auditPlace(place, store, summary, options));
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       summary.unlisted.push(error.message);
-    } finally {
-      await opened?.close();
     }
   }
   const { inUse, awaitingSweep, fences, unlisted } = summary;

@@ -70,3 +70,16 @@ export class ScopedStore extends StoreDecorator {
     return key.slice(this.#prefix.length);
   }
 }
+
+/** Gives `use` one folder of a store that was opened for it alone, and closes that store afterwards. */
+export async function withFolder<Result>(
+  opened: ObjectStore,
+  folder: string,
+  use: (store: ObjectStore) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await use(new ScopedStore(opened, folder));
+  } finally {
+    await opened.close();
+  }
+}

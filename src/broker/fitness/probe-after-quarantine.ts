@@ -7,7 +7,7 @@ import type { Config } from "../../config/config.ts";
 import { readQuarantine } from "../../metadata/balance/quarantines.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { probeKey } from "../../metadata/log/keys.ts";
-import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { withFolder } from "../../objectstore/scoped-store.ts";
 import type { StartRetry } from "../start/start-retry.ts";
 import { chooseFirstSide } from "../wal/wire-sides.ts";
 import type { World } from "../world.ts";
@@ -16,11 +16,7 @@ import type { World } from "../world.ts";
 export async function probeAfterQuarantine(config: Config, world: World, image: ClusterImage, retry: StartRetry): Promise<void> {
   const place = chooseFirstSide(config)?.place;
   if (place?.kind !== "bucket" || readQuarantine(image, { listeners: config.advertisedListeners }) === undefined) return;
-  const store = await world.openSideStore(place.store);
-  try {
-    const folder = new ScopedStore(store, image.clusterId);
-    await retry.run("probing the WAL's folder", () => createAndDelete(folder, probeKey("wal", config.nodeId), 0));
-  } finally {
-    await store.close();
-  }
+  await withFolder(await world.openSideStore(place.store), image.clusterId, (folder) =>
+    retry.run("probing the WAL's folder", () => createAndDelete(folder, probeKey("wal", config.nodeId), 0)),
+  );
 }

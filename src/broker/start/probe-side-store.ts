@@ -3,8 +3,9 @@
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import { changesSides } from "../../config/wal-kinds.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { probeAndRace } from "../../objectstore/race-probe.ts";
-import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { withFolder } from "../../objectstore/scoped-store.ts";
 import { listOtherBuckets } from "../wal/wanted-buckets.ts";
 import type { World } from "../world.ts";
 import type { StartRetry } from "./start-retry.ts";
@@ -13,19 +14,16 @@ const CHANGING_DEADLINE_MS = 3_000;
 
 /** Rejects with a Trouble. A WAL that changes sides does not wait for an outage of such a bucket, because it can use the cluster's. */
 export async function probeSideStore(config: Config, world: World, clusterId: string, retry: StartRetry): Promise<void> {
-  const probe = async (place: string): Promise<void> => {
-    const store = await world.openSideStore(place);
-    const scoped = new ScopedStore(store, clusterId);
+  const probeFolder = async (scoped: ObjectStore): Promise<void> => {
     try {
       if (changesSides(config)) await probeAndRace(scoped, world.random, { deadlineMs: CHANGING_DEADLINE_MS });
       else await retry.run("probing the WAL's bucket", () => probeAndRace(scoped, world.random));
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       if (!changesSides(config) || !error.retryable) throw blameWalSetting(error, config);
-    } finally {
-      await store.close();
     }
   };
+  const probe = async (place: string): Promise<void> => withFolder(await world.openSideStore(place), clusterId, probeFolder);
   const failure = (await Promise.allSettled(listOtherBuckets(config).map(probe))).find((result) => result.status === "rejected");
   if (failure !== undefined) throw failure.reason;
 }

@@ -12,9 +12,9 @@ import { parcelPrefix } from "../../metadata/log/keys.ts";
 import { hasEnded } from "../../metadata/tables/ended-epochs.ts";
 import { PARCEL_BUCKETS, PARCEL_SWEEPS, readParcelBuckets } from "../../metadata/tables/parcel-buckets.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
-import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { withFolder } from "../../objectstore/scoped-store.ts";
 import { type DeletionResult, deletePaced, logDeletionTrouble } from "./paced-deletion.ts";
-import { getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
+import { getChorePauseMs, getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
 import type { WalSweepDependencies } from "./wal-sweep.ts";
 
 export type ParcelSweepDependencies = Omit<WalSweepDependencies, "store">;
@@ -39,7 +39,7 @@ export class ParcelSweep {
     this.#deps = dependencies;
     this.#tasks = new PeriodicTasks(dependencies);
     this.#passes = this.#tasks.every(
-      () => this.#getPauseMs(),
+      () => getChorePauseMs(this.#chores, dependencies),
       () => this.#pass(),
     );
     dependencies.log.onImage(() => this.#plan());
@@ -70,12 +70,6 @@ export class ParcelSweep {
     this.#passes.reschedule();
   }
 
-  #getPauseMs(): number | undefined {
-    if (this.#chores.size === 0 || !this.#deps.isInCharge()) return undefined;
-    const dueMs = this.#chores.values().reduce((first, chore) => Math.min(first, chore.dueMs), Number.POSITIVE_INFINITY);
-    return Math.max(0, dueMs - this.#deps.clock.monotonicMs());
-  }
-
   async #pass(): Promise<void> {
     const { clock, graceMs, sweepIntervalMs } = this.#deps;
     const due = [...this.#chores.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs());
@@ -96,16 +90,13 @@ export class ParcelSweep {
   async #sweepBucket(place: string, chores: readonly Chore[]): Promise<boolean> {
     const { log, clock, logger, openSideStore } = this.#deps;
     const { signal } = this.#tasks;
-    let opened: ObjectStore | undefined;
     let result: DeletionResult;
     try {
-      opened = await openSideStore(place);
-      const store = new ScopedStore(opened, log.image.clusterId);
-      result = await deletePaced(listParcels(store, chores, signal), { store, clock, signal, mayGoOn: () => !signal.aborted });
+      result = await withFolder(await openSideStore(place), log.image.clusterId, (store) =>
+        deletePaced(listParcels(store, chores, signal), { store, clock, signal, mayGoOn: () => !signal.aborted }),
+      );
     } catch (error) {
       result = { deletedCount: 0, keptCount: 0, trouble: keepTrouble(error) };
-    } finally {
-      await opened?.close();
     }
     if (signal.aborted) return false;
     // An operator may delete a bucket that no broker uses any more.

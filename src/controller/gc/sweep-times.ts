@@ -17,6 +17,16 @@ export function getSecondSweepPauseMs(firstAtMs: number, intervalMs: number, clo
   return Math.min(intervalMs, Math.max(0, firstAtMs + intervalMs - clock.earliestWallMs()));
 }
 
+/** Until the first of the chores is due. Undefined: there is none, or another broker does them. */
+export function getChorePauseMs(
+  chores: ReadonlyMap<unknown, { readonly dueMs: number }>,
+  { clock, isInCharge }: { readonly clock: Clock; readonly isInCharge: () => boolean },
+): number | undefined {
+  if (chores.size === 0 || !isInCharge()) return undefined;
+  const dueMs = chores.values().reduce((first, chore) => Math.min(first, chore.dueMs), Number.POSITIVE_INFINITY);
+  return Math.max(0, dueMs - clock.monotonicMs());
+}
+
 /** After a drain or a takeover, an idle cluster has no controller. The serving broker with the lowest node id then does its chores. */
 export function standsInForController(image: ClusterImage, nodeId: number): boolean {
   const controller = image.getBroker(image.controllerNodeId);

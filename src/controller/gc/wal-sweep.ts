@@ -13,7 +13,7 @@ import { ALL_SIDES, getDeadSideLimit, readSweepNote } from "../../metadata/takeo
 import type { WalCustody } from "../../metadata/takeovers/takeover-state.ts";
 import { listWholeFolder, type ObjectStore } from "../../objectstore/object-store.ts";
 import { listLeftProbes } from "../../objectstore/probe-store.ts";
-import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { withFolder } from "../../objectstore/scoped-store.ts";
 import { isFence, parseSideKey, walPrefix } from "../../storage/wal/sides/bucket-keys.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
@@ -22,7 +22,7 @@ import type { Change } from "../changes.ts";
 import { listDeadClaims } from "../node-id.ts";
 import { isStillNeeded, isSweptTwice } from "../removal-rules.ts";
 import { type DeletionResult, deletePaced, logDeletionTrouble, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
-import { getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
+import { getChorePauseMs, getFirstSweepPauseMs, getSecondSweepPauseMs } from "./sweep-times.ts";
 
 export interface WalSweepDependencies {
   readonly log: MetadataLog;
@@ -62,7 +62,7 @@ export class WalSweep {
     this.#deps = dependencies;
     this.#tasks = new PeriodicTasks(dependencies);
     this.#passes = this.#tasks.every(
-      () => this.#getPauseMs(),
+      () => getChorePauseMs(this.#chores, dependencies),
       () => this.#pass(),
     );
     dependencies.log.onImage(() => this.#plan());
@@ -95,12 +95,6 @@ export class WalSweep {
     return isSweptTwice(note) && !isStillNeeded(log.image, log.image.custodies(), custody.walId) ? after("remove", 0) : undefined;
   }
 
-  #getPauseMs(): number | undefined {
-    if (this.#chores.size === 0 || !this.#deps.isInCharge()) return undefined;
-    const dueMs = this.#chores.values().reduce((first, chore) => Math.min(first, chore.dueMs), Number.POSITIVE_INFINITY);
-    return Math.max(0, dueMs - this.#deps.clock.monotonicMs());
-  }
-
   /** A pass that has begun is finished also if another broker becomes the controller, because that may happen every second. */
   async #pass(): Promise<void> {
     const { log, clock, graceMs, sweepIntervalMs } = this.#deps;
@@ -122,17 +116,15 @@ export class WalSweep {
   /** False when objects may be left. */
   async #sweepPlace(place: string, chores: readonly Chore[]): Promise<boolean> {
     const { log, logger, openSideStore } = this.#deps;
-    let opened: ObjectStore | undefined;
+    const sweep = (store: ObjectStore): Promise<DeletionResult> => this.#delete(store, listDeadKeys(store, chores, this.#deps));
     let result: DeletionResult;
     try {
-      opened = place === CLUSTER_STORE ? undefined : await openSideStore(place);
-      const store = opened === undefined ? this.#deps.store : new ScopedStore(opened, log.image.clusterId);
-      result = await this.#delete(store, listDeadKeys(store, chores, this.#deps));
+      result = await (place === CLUSTER_STORE
+        ? sweep(this.#deps.store)
+        : withFolder(await openSideStore(place), log.image.clusterId, sweep));
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
       result = { deletedCount: 0, keptCount: 0, trouble: error };
-    } finally {
-      await opened?.close();
     }
     if (this.#tasks.isClosed) return false;
     // An operator may delete a bucket that no broker uses any more.
