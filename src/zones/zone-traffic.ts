@@ -7,7 +7,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 import type { Config } from "../config/config.ts";
-import { FAST_BUCKET_PACE } from "../config/zones/zone-buckets.ts";
+import { findOwnBucket, getExpressIntervalMs } from "../config/zones/zone-buckets.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import type { ZonePairFields } from "../protocol/cost-report.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
@@ -44,14 +44,13 @@ export class ZoneTraffic {
   constructor(config: Config, { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics }) {
     this.clientZones = new ClientZones(config);
     this.#zones = new KnownZones(config.rack);
-    const hasZoneBucket = config.zoneBuckets.some(({ zone }) => zone === config.rack);
-    const hasOwnPace = config.walRemote?.kind === "express" && config.isSet("wal.s3.interval.ms");
+    const hasZoneBucket = findOwnBucket(config) !== undefined;
     this.topics = new TopicTraffic({
       clock,
       zones: this.#zones,
       clientZones: this.clientZones,
       parcelPace: choosePaces(config, hasZoneBucket)[hasZoneBucket ? "zone" : "cluster"],
-      expressMs: hasOwnPace ? config.getNumber("wal.s3.interval.ms") : FAST_BUCKET_PACE.intervalMs,
+      expressMs: getExpressIntervalMs(config),
       exists: (topicId) => this.#metadata?.image.getTopicById(topicId) !== undefined,
     });
     metrics.observedSeries(

@@ -1,5 +1,6 @@
 /** What this broker has spent in the object store and between zones, for `weir cluster cost`. */
 import { parseZoneBucketPrices } from "../../config/zones/zone-bucket-prices.ts";
+import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import {
   addPaths,
   COSTS_CALL,
@@ -53,7 +54,7 @@ function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketField
     sum.receivedBytes += receivedBytes;
     if (zone !== config.rack) sum.crossedBytes += sentBytes + receivedBytes;
   }
-  const hasParcels = config.zoneBuckets.some(({ zone }) => zone === config.rack);
+  const hasParcels = findOwnBucket(config) !== undefined;
   return { ...sum, hasParcels, prices: parseZoneBucketPrices(config.get("cost.zone.buckets")) };
 }
 

@@ -1,7 +1,7 @@
 /** What `wal` and `zone.buckets` say about the buckets of this broker's WAL: which ones, and at which pace. */
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
 import type { Config } from "../../config/config.ts";
-import { FAST_BUCKET_PACE, listSideBuckets } from "../../config/zones/zone-buckets.ts";
+import { FAST_BUCKET_PACE, getExpressIntervalMs, listSideBuckets } from "../../config/zones/zone-buckets.ts";
 import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
@@ -33,5 +33,5 @@ export function choosePace(config: Config, store: string): SidePace {
   const intervalMs = config.getNumber("wal.s3.interval.ms");
   if (config.walRemote?.kind !== "express") return { intervalMs };
   if (store === CLUSTER_STORE) return { intervalMs: Math.max(intervalMs, STAND_IN_INTERVAL_MS) };
-  return { ...FAST_BUCKET_PACE, ...(config.isSet("wal.s3.interval.ms") ? { intervalMs } : {}), keepsRate: true };
+  return { ...FAST_BUCKET_PACE, intervalMs: getExpressIntervalMs(config), keepsRate: true };
 }

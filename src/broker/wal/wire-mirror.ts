@@ -7,6 +7,7 @@ import { PeerPreference } from "../../cluster/sides/peer-preference.ts";
 import { SideKeeper } from "../../cluster/sides/side-keeper.ts";
 import type { SidePreference } from "../../cluster/sides/side-preference.ts";
 import { changesSides, isMirror } from "../../config/wal-kinds.ts";
+import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import { isInUse } from "../../metadata/takeovers/custody.ts";
 import { declareExpressMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
@@ -52,8 +53,8 @@ export function wireMirror(inputs: MirrorInputs): Service | undefined {
 }
 
 function makePreference({ config, world, metadata, peers, buckets }: MirrorInputs): SidePreference {
-  const { walRemote, nodeId, rack, zoneBuckets } = config;
-  if (walRemote?.kind === "express" && rack !== undefined && !zoneBuckets.some(({ zone }) => zone === rack)) {
+  const { walRemote, nodeId, rack } = config;
+  if (walRemote?.kind === "express" && rack !== undefined && findOwnBucket(config) === undefined) {
     const message = `zone.buckets has no bucket for broker.rack=${rack}; if that zone has another name there, the WAL may not survive the zone's loss`;
     world.logger.warn("config.warning", message, { key: "zone.buckets" });
   }

@@ -1,5 +1,5 @@
 /** The setting `zone.buckets`: a fast bucket in each zone, for the sides of WALs and for parcels. */
-import type { ZoneBucket } from "../config.ts";
+import type { Config, ZoneBucket } from "../config.ts";
 import { parseBucket } from "../places.ts";
 import { badValue, splitList } from "../values.ts";
 
@@ -26,6 +26,17 @@ export function parseZoneBuckets(text: string, source: string, clusterBucket: st
     buckets.push({ zone, store });
   }
   return buckets.sort((a, b) => (a.zone < b.zone ? -1 : 1));
+}
+
+/** The bucket of this broker's zone. */
+export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" | "rack">): ZoneBucket | undefined {
+  return zoneBuckets.find(({ zone }) => zone === rack);
+}
+
+/** Between two objects of a WAL in a fast bucket. Without `express:`, `wal.s3.interval.ms` is meant for another bucket. */
+export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "isSet" | "getNumber">): number {
+  const isSet = config.walRemote?.kind === "express" && config.isSet("wal.s3.interval.ms");
+  return isSet ? config.getNumber("wal.s3.interval.ms") : FAST_BUCKET_PACE.intervalMs;
 }
 
 /**

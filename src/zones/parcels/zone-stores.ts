@@ -5,6 +5,7 @@
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Config } from "../../config/config.ts";
+import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { PARCEL_BUCKETS } from "../../metadata/tables/parcel-buckets.ts";
@@ -35,9 +36,8 @@ export class ZoneStores {
   #isClosed = false;
 
   constructor(options: ZoneStoresOptions) {
-    const { rack, zoneBuckets } = options.config;
     this.#options = options;
-    this.#own = zoneBuckets.find(({ zone }) => zone === rack)?.store;
+    this.#own = findOwnBucket(options.config)?.store;
   }
 
   get hasOwn(): boolean {
