@@ -42,7 +42,7 @@ interface BucketRole {
 const WAL_BUCKET: BucketRole = {
   name: "WAL bucket",
   setting: "wal",
-  /** A side sends a PUT a second time after so long. */
+  /** A side sends a PUT a second time after so long at the latest. */
   slowPutMs: 250,
   slowRemedy: "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region",
 };
