@@ -57,11 +57,15 @@ export class LossStage {
     const connection = await this.connect(weir);
     await createTopicRaw(connection, filler);
     const { errorCode } = await produceValues(connection, filler, 0, ["x".repeat(UPLOAD_BYTES)]);
-    const waitingBytes = await askUntil(
-      () => weir.readMetric("weir_upload_waiting_bytes"),
-      (bytes) => bytes === 0,
-    );
-    if (errorCode !== 0 || waitingBytes !== 0) throw new Error(`no upload: error ${errorCode}, ${waitingBytes} bytes wait`);
+    if (errorCode !== 0) throw new Error(`no upload: error ${errorCode}`);
+    // Bytes stop waiting when their upload starts. They are in the bucket only when its object is committed.
+    for (const metric of ["weir_upload_waiting_bytes", "weir_upload_parts"]) {
+      const left = await askUntil(
+        () => weir.readMetric(metric),
+        (value) => value === 0,
+      );
+      if (left !== 0) throw new Error(`no upload: ${metric} is ${left}`);
+    }
   }
 
   /** The file goes first, so that no other broker takes it over. */
