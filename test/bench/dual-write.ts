@@ -1,7 +1,7 @@
 /**
  * The dual write: one broker with a WAL on a device and in a fast bucket of another zone. Needs Go and `dist/weir`.
  *
- *   bun test/bench/dual-write.ts [--rows defaults,interval-1,cpu] [--runs 3] [--seconds 6] [--rate 2000] [--folder DIR]
+ *   bun test/bench/dual-write.ts [--rows defaults,interval-1,cpu] [--runs 3] [--seconds 6] [--warm-up 25] [--rate 2000] [--folder DIR]
  *
  * The load is open: `--rate` requests a second of one record of 1,000 bytes, timed from when each was due. The buckets are stand-ins
  * without TLS, with the latencies of `../support/s3-latency.ts`. The device is a file in `--folder`. All share the machine's cores.
@@ -19,7 +19,6 @@ import { readCpuSeconds, readMachineBusySeconds } from "./process-usage.ts";
 import { buildRawLoad, type RawFlags, rawArguments } from "./raw-load.ts";
 import { formatSpread, summarize } from "./statistics.ts";
 
-const WARM_UP_SECONDS = 6;
 const CPU_SECONDS = 1.5;
 const BROKER_ROWS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   defaults: {},
@@ -28,7 +27,14 @@ const BROKER_ROWS: Readonly<Record<string, Readonly<Record<string, string>>>> = 
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
 const { values } = parseArgs({
-  options: { rows: text("defaults,interval-1,cpu"), runs: text("3"), seconds: text("6"), rate: text("2000"), folder: text(tmpdir()) },
+  options: {
+    rows: text("defaults,interval-1,cpu"),
+    runs: text("3"),
+    seconds: text("6"),
+    "warm-up": text("25"),
+    rate: text("2000"),
+    folder: text(tmpdir()),
+  },
 });
 const [runs, seconds, rows] = [Number(values.runs), Number(values.seconds), values.rows.split(",")];
 const unknown = rows.find((row) => row !== "cpu" && !(row in BROKER_ROWS));
@@ -63,7 +69,7 @@ async function measureBroker(settings: Readonly<Record<string, string>>): Promis
   const load = (flags: RawFlags) => mustRunTool([rawLoad, ...rawArguments({ addr: weir.bootstrap, partitions: 60, ...flags })]);
   const countPuts = async () => (await fast.readCounts()).PUT ?? 0;
   await load({ mode: "create" });
-  await load({ conns: 10, rate: values.rate, seconds: WARM_UP_SECONDS });
+  await load({ conns: 10, rate: values.rate, seconds: values["warm-up"] });
   return await repeat(async () => {
     const [putsBefore, cpuBefore, busyBefore] = [await countPuts(), readCpuSeconds(weir.pid), readMachineBusySeconds()];
     const began = performance.now();

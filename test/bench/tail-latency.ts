@@ -1,11 +1,12 @@
 /**
  * The latency that the broker itself causes, alone and beside its background work. Needs root and Go.
  *
- *   bun test/bench/tail-latency.ts [--rows alone,merging,compaction,reader] [--runs 3] [--seconds 7] [--warm-up 8] [--against EXECUTABLE] [--override NAME=VALUE]...
+ *   bun test/bench/tail-latency.ts [--rows alone,merging,compaction,reader] [--runs 3] [--seconds 7] [--warm-up 32] [--against EXECUTABLE] [--override NAME=VALUE]...
  *
  * A producer sends 10,000 requests of 1 kB a second to a volume with the limits of gp3. Every run has a new broker, which serves the rows
  * one after the other. It is restarted for merging. Seven seconds contain one upload, so uploads are part of every row. The work of a row starts with its window. The table
  * shows how much it read from the bucket within the window, and a window with too little is an error. With --against, the two executables alternate.
+ * The warm-up has three uploads, because the runtime compiles their code on the same cores during the first ones.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -40,7 +41,7 @@ const { values } = parseArgs({
     rows: { type: "string", default: "alone,merging,compaction,reader" },
     runs: { type: "string", default: "3" },
     seconds: { type: "string", default: "7" },
-    "warm-up": { type: "string", default: "8" },
+    "warm-up": { type: "string", default: "32" },
     against: { type: "string" },
     override: { type: "string", multiple: true, default: [] },
   },
