@@ -20,11 +20,11 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
   const coordinator = ["partition", ...partition];
   const cluster = ["machine", ...coordinator];
   const group = ["coordinator", ...coordinator];
-  const api = ["group", "transaction", "share", "registry", "schema", "zones", "cluster", ...group];
+  const api = ["link", "group", "transaction", "share", "registry", "schema", "zones", "cluster", ...group];
   const server = ["api", ...api];
-  const broker = ["server", "console", "maintenance", "machine", "cloud", ...server];
+  const broker = ["client", "server", "console", "maintenance", "machine", "cloud", ...server];
   const recovery = ["broker", ...broker];
-  const cli = ["client", "audit", "recovery", ...recovery];
+  const cli = ["audit", "recovery", ...recovery];
   return {
     main: ["cli", ...cli],
     cli,
@@ -34,6 +34,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
     server: ["console", ...server],
     console: ["client", ...server],
     api,
+    link: ["client", "group", "share", "registry", "schema", "cluster", ...group],
     group,
     transaction: group,
     share: group,

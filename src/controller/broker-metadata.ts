@@ -28,6 +28,8 @@ import type {
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { BrokerState, WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import type { LinkEdit, LinkEditor, LinkRefusal } from "../metadata/links/link-edits.ts";
+import { PRODUCER_ID_FLOOR } from "../metadata/links/link-tables.ts";
 import type { MetadataLog, SlotCopy } from "../metadata/log/metadata-log.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { PageReader } from "../metadata/pages/page-reader.ts";
@@ -88,7 +90,7 @@ type Registered = Pick<BrokerState, "nodeId" | "brokerEpoch">;
 const PRODUCER_IDS_PER_BLOCK = 1_000;
 const SIGN_OFF_WITHIN_MS = 2_000;
 
-export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, ObjectReplacementPort {
+export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommitPort, ObjectReplacementPort {
   readonly committedRanges: CommittedRangesPort;
   readonly pages: PageReader;
   /** Passes a request of this broker's evacuator to the controller. */
@@ -267,8 +269,17 @@ export class BrokerMetadata implements ClusterMetadata, ObjectCommitPort, Object
     return outcome.accepted;
   }
 
+  async editLinks(edit: LinkEdit, deadlineMs: number): Promise<LinkRefusal | undefined> {
+    const ticket = Symbol();
+    const retention = edit.op === "add-topic" ? this.#undelete?.getRetention(edit.topic.configs) : undefined;
+    const submitted = this.#deps.channel.submit({ kind: "edit-links", edit, ...(retention && { retention }) }, ticket);
+    const outcome = await this.#withDeadline(submitted, deadlineMs, ticket);
+    return outcome.kind === "refused" ? { code: outcome.code, message: outcome.message } : undefined;
+  }
+
+  /** A block from before the cluster's first link is given up, because linked topics refuse its ids. */
   async allocateProducerId(deadlineMs: number): Promise<number> {
-    while (this.#producerIdsLeft === 0) {
+    while (this.#producerIdsLeft === 0 || this.#nextProducerId < (PRODUCER_ID_FLOOR.get(this.image, null) ?? 0)) {
       this.#producerIdRefill ??= this.#refillProducerIds();
       await this.#withDeadline(this.#producerIdRefill, deadlineMs);
     }

@@ -27,6 +27,7 @@ import type {
   TopicRetention,
 } from "../metadata/cluster-metadata.ts";
 import type { BrokerState } from "../metadata/entities.ts";
+import type { LinkEdit } from "../metadata/links/link-edits.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
 import { type RecordBodies, UnknownRecord } from "../metadata/records.ts";
@@ -188,6 +189,8 @@ export type Change =
   /** Of the cluster's stored formats. Outcome: config; "old-release" when a registered broker does not read it. */
   | { readonly kind: "raise-format"; readonly level: number }
   | { readonly kind: "take-producer-ids"; readonly count: number }
+  /** Outcome: done. `retention` is that of a topic that the edit creates. */
+  | { readonly kind: "edit-links"; readonly edit: LinkEdit; readonly retention?: TopicRetention | undefined }
   | { readonly kind: "open-wal"; readonly walId: string; readonly walEpoch: number; readonly sealedLsn: number }
   /**
    * The asker's word, under its present epoch, that it has frozen these partitions and that everything of them is committed. Outcome: ranges. Accepted are those
@@ -346,6 +349,8 @@ export function estimateBytes(change: Change): number {
       return change.updates.reduce((sum, { name }) => sum + 16 + 3 * name.length, 64);
     case "hand-over":
       return 64 + (change.cause?.kind === "operator" ? 160 : 100) * change.partitions.length;
+    case "edit-links":
+      return estimateLinkBytes(change.edit);
     case "pin":
       return 64 + 64 * change.partitions.length;
     case "write-off-object":
@@ -353,6 +358,13 @@ export function estimateBytes(change: Change): number {
     default:
       return 192;
   }
+}
+
+function estimateLinkBytes(edit: LinkEdit): number {
+  if (edit.op === "change-topics") return edit.edits.reduce((sum, { set }) => sum + 1_024 + 17 * (set.endOffsets?.length ?? 0), 1_024);
+  if (edit.op !== "add-topic") return 4_096;
+  const { topicId, topic } = edit;
+  return 512 + estimateBytes({ kind: "create-topic", topicId, topic }) + 2 * PLACEMENT_BYTES * topic.partitionCount;
 }
 
 function estimateAssignmentBytes(lists: readonly (readonly number[])[] = []): number {

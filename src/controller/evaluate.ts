@@ -11,6 +11,7 @@ import { allows, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
+import { LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
@@ -34,6 +35,7 @@ import {
   type UncleanedRelease,
 } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
+import { editLinks, raiseFirstTerms } from "./links/link-rules.ts";
 import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
@@ -119,6 +121,8 @@ export class Evaluation implements DraftEditor {
         this.add({ type: "producer-id-block", firstId, count: change.count, nodeId: asker.nodeId });
         return { kind: "producer-ids", firstId, count: change.count };
       }
+      case "edit-links":
+        return this.#editLinks(change, asker);
       case "open-wal":
         return this.#openWal(change, asker);
       case "hand-over":
@@ -172,6 +176,13 @@ export class Evaluation implements DraftEditor {
     return topicOutcome("done");
   }
 
+  #editLinks({ edit, retention }: Extract<Change, { kind: "edit-links" }>, asker: BrokerState): ChangeOutcome {
+    return editLinks(this, edit, {
+      nodeId: asker.nodeId,
+      create: (topicId, topic) => this.#createTopic({ kind: "create-topic", topicId, topic, retention }, asker),
+    });
+  }
+
   #deleteTopic(topicId: string, hiddenAtMs: number | undefined): ChangeOutcome {
     const topic = this.draft.getTopic(topicId);
     if (topic === undefined) return topicOutcome("unknown-topic");
@@ -181,6 +192,7 @@ export class Evaluation implements DraftEditor {
     // A release without replica lists leaves those of the topics that it deletes.
     const lists = ASSIGNMENTS.listRemovals(this.draft, (resource) => this.draft.getTopic(topicIdOf(resource)) === undefined);
     for (const record of [...pins, ...lists]) this.add(record);
+    LINKED_TOPICS.remove(this, topicId);
     return topicOutcome("done");
   }
 
@@ -196,6 +208,7 @@ export class Evaluation implements DraftEditor {
     }
     if (totalCount > MAX_PARTITIONS_PER_TOPIC) return tooManyPartitions(totalCount);
     this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
+    raiseFirstTerms(this, topicId, totalCount - added);
     // The asker may have planned for another number of new partitions.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);

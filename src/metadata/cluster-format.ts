@@ -34,6 +34,8 @@ export const FORMAT_LEVELS = {
   pages: 11,
   /** Parcels in the buckets of `zone.buckets`. An older release could not read their references, and would not sweep those buckets. */
   zoneParcels: 12,
+  /** Links. An older release would append to their topics, and would not expect storage entries that cover the gap before their batch. */
+  links: 13,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

@@ -35,4 +35,10 @@ export const OwnResourceType = {
   SETTLED_COUNT: 216,
   /** By broker epoch: the zone's bucket that its parcels lie in (`tables/parcel-buckets.ts`). */
   PARCEL_BUCKET: 217,
+  /** By name: links to other clusters (`links/link-tables.ts`). */
+  LINK: 218,
+  /** By topic id: the topics that are or were copies (`links/link-tables.ts`). */
+  LINKED_TOPIC: 219,
+  /** By group id: the groups whose offsets a link copies (`links/link-tables.ts`). */
+  LINKED_GROUP: 220,
 } as const;

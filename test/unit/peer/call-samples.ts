@@ -108,6 +108,21 @@ const CHANGES: EachKind<Change> = {
   "update-features": { kind: "update-features", updates: [{ name: "transaction.version", expected: 1, level: 2 }] },
   "raise-format": { kind: "raise-format", level: 5 },
   "take-producer-ids": { kind: "take-producer-ids", count: 1000 },
+  "edit-links": {
+    kind: "edit-links",
+    retention,
+    edit: {
+      op: "change-topics",
+      edits: [
+        {
+          topicId,
+          revision: 1,
+          set: { state: "promoted", endOffsets: [20], followingAtMs: 4, stop: { code: "c", message: "m", remedy: "r" } },
+        },
+      ],
+      nowMs: 5,
+    },
+  },
   "open-wal": { kind: "open-wal", walId: "wal-1", walEpoch: 2, sealedLsn: 8192 },
   "hand-over": {
     kind: "hand-over",

@@ -1,0 +1,30 @@
+/** Asks any broker one of the questions of `weir link`. */
+import { Trouble } from "../../base/trouble.ts";
+import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+
+type AnswerKinds = {
+  create: "plan";
+  update: "plan";
+  status: "status";
+  promote: "topics";
+  failover: "topics";
+  resync: "topics";
+  delete: "topics";
+};
+export type AnswerTo<Verb extends LinkQuestion["verb"]> = Extract<LinkAnswer, { readonly kind: AnswerKinds[Verb] }>;
+
+/** It asks once. A refusal rejects with a Trouble that has the problem's code. */
+export async function askLinks<Question extends LinkQuestion>(
+  client: KafkaClient,
+  question: Question,
+): Promise<AnswerTo<Question["verb"]>> {
+  const answer = await askBroker(await client.any(), LINK_CALL, question, `link ${question.verb}`);
+  if (answer === undefined) {
+    const remedy = "use the address of a Weir cluster, and upgrade its brokers if they are older";
+    throw new Trouble({ code: "links-unsupported", message: "the server has no links", remedy, retryable: false });
+  }
+  if (answer.kind === "refused") throw new Trouble({ ...answer.problem, retryable: false });
+  return answer as AnswerTo<Question["verb"]>;
+}

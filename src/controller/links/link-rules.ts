@@ -1,0 +1,121 @@
+/** Decides the changes of links (`metadata/links/link-edits.ts`) against a draft of the next image. */
+import { allows } from "../../metadata/cluster-format.ts";
+import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
+import {
+  findCopy,
+  isCopy,
+  LINKED_GROUPS,
+  LINKED_TOPICS,
+  LINKS,
+  type LinkedTopic,
+  listLinkedGroups,
+  listLinkedTopics,
+  PRODUCER_ID_FLOOR,
+} from "../../metadata/links/link-tables.ts";
+import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
+import type { DraftEditor } from "../registration.ts";
+
+type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
+
+/** What the controller does for other changes too, in the name of the broker that asks. */
+export interface TopicMaker {
+  readonly nodeId: number;
+  create(topicId: string, topic: NewTopic): ChangeOutcome;
+}
+
+const DONE: ChangeOutcome = { kind: "done" };
+
+export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker): ChangeOutcome {
+  if (!allows(editor.draft, "links")) return refusedByFormat(editor.draft, "links", "A link");
+  switch (edit.op) {
+    case "create":
+      return createLink(editor, edit, maker.nodeId);
+    case "update":
+      return updateLink(editor, edit);
+    case "delete":
+      return deleteLink(editor, edit.name);
+    case "add-topic":
+      return addTopic(editor, edit, maker);
+    case "change-topics":
+      return changeTopics(editor, edit);
+  }
+}
+
+/** Gives the partitions of a copy from `first` on, which this slot has created, the copy's first term. */
+export function raiseFirstTerms(editor: DraftEditor, topicId: string, first: number): void {
+  const term = findCopy(editor.draft, topicId)?.firstTerm;
+  if (term === undefined) return;
+  for (const [partition, { ownerNodeId: nodeId, ownerWalId: walId }] of [...editor.draft.getTopic(topicId)!.partitions.entries()]) {
+    if (partition >= first) editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, term });
+  }
+}
+
+function unknownLink(name: string): ChangeOutcome {
+  return refused("link-unknown", `There is no link ${name}.`);
+}
+
+function createLink(editor: DraftEditor, { link, producerIdFloor }: Edit<"create">, nodeId: number): ChangeOutcome {
+  const { draft } = editor;
+  if (LINKS.get(draft, link.name) !== undefined) return refused("link-exists", `The link ${link.name} exists already.`);
+  if (PRODUCER_ID_FLOOR.get(draft, null) === undefined) {
+    const firstId = draft.counters.nextProducerId;
+    if (producerIdFloor > firstId) editor.add({ type: "producer-id-block", firstId, count: producerIdFloor - firstId, nodeId });
+    editor.add(PRODUCER_ID_FLOOR.record(null, draft.counters.nextProducerId));
+  }
+  editor.add(LINKS.record(link.name, link));
+  return DONE;
+}
+
+function updateLink(editor: DraftEditor, { name, set }: Omit<Edit<"update">, "op">): ChangeOutcome {
+  const link = LINKS.get(editor.draft, name);
+  if (link === undefined) return unknownLink(name);
+  editor.add(LINKS.record(name, { ...link, ...set }));
+  return DONE;
+}
+
+function deleteLink(editor: DraftEditor, name: string): ChangeOutcome {
+  const { draft } = editor;
+  if (LINKS.get(draft, name) === undefined) return unknownLink(name);
+  const topics = listLinkedTopics(draft, name);
+  const copies = [...topics.values()].filter(isCopy).length;
+  if (copies > 0) return refused("link-has-topics", `The link ${name} still copies ${copies} ${copies === 1 ? "topic" : "topics"}.`);
+  for (const topicId of topics.keys()) LINKED_TOPICS.remove(editor, topicId);
+  for (const groupId of listLinkedGroups(draft, name).keys()) LINKED_GROUPS.remove(editor, groupId);
+  LINKS.remove(editor, name);
+  return DONE;
+}
+
+function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMaker): ChangeOutcome {
+  const { topicId, topic, link, sourceTopicId, firstTerm, nowMs } = edit;
+  if (LINKS.get(editor.draft, link) === undefined) return unknownLink(link);
+  const created = maker.create(topicId, topic);
+  if (created.kind !== "topic") return created;
+  if (created.outcome === "exists") return refused("link-topic-exists", `The topic ${topic.name} exists already.`);
+  if (created.outcome !== "done") return refused("link-topic-invalid", created.message);
+  editor.add(LINKED_TOPICS.record(topicId, { link, state: "copying", revision: 0, changedAtMs: nowMs, sourceTopicId, firstTerm }));
+  raiseFirstTerms(editor, topicId, 0);
+  return DONE;
+}
+
+function changeTopics(editor: DraftEditor, { edits, nowMs }: Edit<"change-topics">): ChangeOutcome {
+  const { draft } = editor;
+  const late = edits.find(({ topicId, revision }) => findCopy(draft, topicId)?.revision !== revision);
+  if (late !== undefined) {
+    const name = draft.getTopic(late.topicId)?.name ?? late.topicId;
+    return refused("link-conflict", `The state of the linked topic ${name} has changed meanwhile.`);
+  }
+  for (const { topicId, set } of edits) {
+    const entry = applyEdit(LINKED_TOPICS.get(draft, topicId)!, set, nowMs);
+    editor.add(LINKED_TOPICS.record(topicId, entry));
+    const { link: name } = entry;
+    if (!isCopy(entry) && LINKS.get(draft, name)?.hasSwitched === false) updateLink(editor, { name, set: { hasSwitched: true } });
+  }
+  return DONE;
+}
+
+function applyEdit(before: LinkedTopic, set: LinkedTopicEdit["set"], nowMs: number): LinkedTopic {
+  if (set.state === undefined) return { ...before, ...set };
+  const { stop: _, ...kept } = before;
+  return { ...kept, ...set, revision: before.revision + 1, changedAtMs: nowMs };
+}

@@ -1,0 +1,80 @@
+/** What the parts of this room ask of each other. `broker/links/` connects them. */
+import type { KafkaClient } from "../client/kafka-client.ts";
+import type { Link } from "../metadata/links/link-tables.ts";
+import type { LinkedGroupStatus, LinkProblem } from "../protocol/links/link-reports.ts";
+import type { StreamId } from "../storage/types.ts";
+
+/** A link that does not exist yet has no cluster id. */
+export type SourceAddress = Pick<Link, "name" | "from"> & { readonly sourceClusterId?: string };
+
+export interface Sources {
+  /**
+   * A client with connections of its own, which the caller closes. It does not retry. Each of its connections is checked for the source's
+   * cluster id. Throws a Trouble if the link's file cannot be used.
+   */
+  open(source: SourceAddress): KafkaClient;
+}
+
+/** What the owner of a partition knows of its copy. null: the source has not answered since the partition was opened. */
+export interface PartitionCopy extends StreamId {
+  readonly logStartOffset: number;
+  /** Durable here. */
+  readonly endOffset: number;
+  readonly sourceEndOffset: number | null;
+  /** The age of the newest fetch whose reported end is durable here. */
+  readonly lagMs: number | null;
+  readonly bytesLeft: number | null;
+  readonly bytesPerSecond: number;
+  readonly skippedOffsets: number;
+  /** Since a batch was copied that this broker had not forwarded. null: none was, in `watchedMs`. */
+  readonly directWriteAgeMs: number | null;
+  /** For how long this owner has been following. */
+  readonly watchedMs: number;
+  readonly hasOpenTransaction: boolean;
+  /** Why it does not advance at present. */
+  readonly problem: LinkProblem | null;
+}
+
+/** A partition follows while its lag is below this. */
+export const FOLLOWING_LAG_MS = 5_000;
+
+/** The copies of this broker's partitions. */
+export interface LocalCopies {
+  isFollowing(id: StreamId): boolean;
+  /** The source has acknowledged a batch that this broker forwarded. It is no direct write, even if it was copied before this call. */
+  noteForwarded(id: StreamId, baseOffset: number, endOffset: number): void;
+  /** Resolves with true when the copy is durable up to the offset, and with false at the deadline or when the partition is lost. */
+  awaitCopied(id: StreamId, endOffset: number, deadlineMs: number): Promise<boolean>;
+  /** `catchUp` awaits `settle` for a topic in the state "promoting". It resolves with true when no forwarded batch of it is unanswered. */
+  beforePromotion(settle: (topicId: string) => Promise<boolean>): void;
+}
+
+/** The copies of all brokers. A partition whose owner does not answer, or that has none, is missing in an answer. */
+export interface ClusterCopies {
+  report(link: string, deadlineMs: number): Promise<readonly PartitionCopy[]>;
+  /**
+   * Each owner first reads the metadata log up to the caller's slot. It then answers for a partition when it durably has the end that a
+   * fetch begun after this call has reported. A partition that is not there at the deadline is missing.
+   */
+  catchUp(topicIds: readonly string[], deadlineMs: number): Promise<readonly PartitionCopy[]>;
+}
+
+export interface DutyReport {
+  readonly problems?: readonly LinkProblem[];
+  readonly warnings?: readonly LinkProblem[];
+  readonly groups?: readonly LinkedGroupStatus[];
+}
+
+/** One part of the keeper's work. The keeper runs at the controller. Two brokers can run it at once for a while. */
+export interface KeeperDuty {
+  /** Called for each link every 5 s, never twice at once. A Trouble becomes a problem in the link's status. */
+  poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport>;
+}
+
+/** What a switch asks of the groups. */
+export interface SwitchedGroups {
+  /** The groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */
+  findReaders(source: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
+  /** Called after the slot of a switch. Without `source` it is a failover. Rejects with a Trouble. */
+  afterSwitch(link: Link, source: KafkaClient | undefined): Promise<void>;
+}

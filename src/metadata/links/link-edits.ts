@@ -1,0 +1,38 @@
+/** The changes of links that a broker can ask the controller for. Each is decided whole, in one slot. */
+import type { NewTopic } from "../cluster-metadata.ts";
+import type { Link, LinkedState, LinkedTopic } from "./link-tables.ts";
+
+export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards" | "acls" | "hasCopiedRights" | "hasSwitched">;
+
+export interface LinkedTopicEdit {
+  readonly topicId: string;
+  /** As it was seen. */
+  readonly revision: number;
+  /** With `state`, the revision rises and `stop` is replaced. */
+  readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "stop" | "endOffsets">> & { readonly state?: LinkedState };
+}
+
+export type LinkEdit =
+  /** The cluster's first link moves the counter of producer ids to `producerIdFloor`, unless it is above that. */
+  | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
+  | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings> }
+  /** It also removes the entries of the link's topics and groups. It is refused while a topic is a copy. */
+  | { readonly op: "delete"; readonly name: string }
+  /** Creates the topic with its entry, in the state "copying", and its partitions with the term `firstTerm`. */
+  | ({ readonly op: "add-topic"; readonly topicId: string; readonly topic: NewTopic; readonly nowMs: number } & Pick<
+      LinkedTopic,
+      "link" | "sourceTopicId" | "firstTerm"
+    >)
+  /** All or none. A change to "promoted" or "failed-over" sets the link's `hasSwitched`. */
+  | { readonly op: "change-topics"; readonly edits: readonly LinkedTopicEdit[]; readonly nowMs: number };
+
+/** Nothing was changed. The codes are "link-exists", "link-unknown", "link-has-topics", "link-topic-exists", "link-topic-invalid", "link-conflict" and "cluster-format-old". */
+export interface LinkRefusal {
+  readonly code: string;
+  readonly message: string;
+}
+
+export interface LinkEditor {
+  /** Undefined: done, and the image shows it. Rejects with a Trouble, and then the outcome is unknown. */
+  editLinks(edit: LinkEdit, deadlineMs: number): Promise<LinkRefusal | undefined>;
+}

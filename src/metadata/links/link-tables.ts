@@ -1,0 +1,124 @@
+/**
+ * What the metadata log knows of links: the links, their topics and their groups. These are no topic settings, so forks and clients cannot
+ * touch them. Each value is stored as JSON, so a field keeps its name and its meaning. `controller/links/link-rules.ts` writes them.
+ */
+import { OwnResourceType } from "../own-resources.ts";
+import { type Codec, type ConfigSource, MetadataTable, NUMBER, type ResourceSource } from "../tables/metadata-table.ts";
+
+export type AclMode = "once" | "follow" | "none";
+
+export interface Link {
+  readonly name: string;
+  /** Bootstrap servers without a login. null: the file `NAME.properties` in each broker's `link.dir` has the address and the login. */
+  readonly from: string | null;
+  /** Every connection to the source must find this id. */
+  readonly sourceClusterId: string;
+  /** Patterns of topic names. Empty: all topics that are not internal. */
+  readonly topics: readonly string[];
+  readonly excludes: readonly string[];
+  /** Produce requests for its topics go to the source. Otherwise they are refused. */
+  readonly forwards: boolean;
+  readonly acls: AclMode;
+  readonly createdAtMs: number;
+  /** ACLs and quotas were copied once. No topic is linked before. */
+  readonly hasCopiedRights: boolean;
+  /** A topic was promoted or failed over, which ends `acls: "follow"`. */
+  readonly hasSwitched: boolean;
+}
+
+/** A topic is an ordinary one in the states "promoted" and "failed-over". Its entry stays until the link is deleted. */
+export type LinkedState = "copying" | "promoting" | "stopped" | "promoted" | "failed-over";
+
+export interface LinkStop {
+  /** Stable, kebab-case. */
+  readonly code: string;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+export interface LinkedTopic {
+  readonly link: string;
+  readonly state: LinkedState;
+  /** Rises with each change of `state`, so that a late change cannot end a later promotion. */
+  readonly revision: number;
+  /** The wall time of the last change of `state`. */
+  readonly changedAtMs: number;
+  /** null: the source has no topic ids. */
+  readonly sourceTopicId: string | null;
+  /** The term with which each partition began. It is `TERM_DISTANCE` above the source's highest leader epoch at that time. */
+  readonly firstTerm: number;
+  /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. */
+  readonly followingAtMs?: number;
+  /** In the state "stopped". */
+  readonly stop?: LinkStop;
+  /** In the state "promoted": the source's end of each partition at the switch. */
+  readonly endOffsets?: readonly number[];
+}
+
+export interface LinkedGroup {
+  readonly link: string;
+  readonly state: "copying" | "moved";
+}
+
+/** Copied batches keep the source's leader epochs, which must stay below the terms of this cluster. */
+export const TERM_DISTANCE = 2 ** 20;
+
+function jsonCodec<Value>(): Codec<Value> {
+  return { format: (value) => JSON.stringify(value), parse: (text) => JSON.parse(text) as Value };
+}
+
+function jsonTable<Value>(type: number): MetadataTable<string, Value> {
+  return new MetadataTable({ type, resource: String, name: () => "entry", codec: jsonCodec<Value>(), keepsParsed: true });
+}
+
+/** By name. */
+export const LINKS = jsonTable<Link>(OwnResourceType.LINK);
+/** By topic id. */
+export const LINKED_TOPICS = jsonTable<LinkedTopic>(OwnResourceType.LINKED_TOPIC);
+/** By group id. */
+export const LINKED_GROUPS = jsonTable<LinkedGroup>(OwnResourceType.LINKED_GROUP);
+
+/**
+ * Where the counter of producer ids has jumped to when the cluster's first link was created. A lower id may also have been assigned by a
+ * source. No link has the empty name.
+ */
+export const PRODUCER_ID_FLOOR = new MetadataTable<null, number>({
+  type: OwnResourceType.LINK,
+  resource: () => "",
+  name: () => "producer-id-floor",
+  codec: NUMBER,
+});
+
+/** Only the link writes to such a topic. */
+export function isCopy(entry: LinkedTopic | undefined): entry is LinkedTopic {
+  return entry !== undefined && entry.state !== "promoted" && entry.state !== "failed-over";
+}
+
+/** Undefined: the topic is an ordinary one. */
+export function findCopy(source: ConfigSource, topicId: string): LinkedTopic | undefined {
+  const entry = LINKED_TOPICS.get(source, topicId);
+  return isCopy(entry) ? entry : undefined;
+}
+
+export function listLinks(source: ResourceSource): Link[] {
+  return [...LINKS.resources(source)].flatMap((name) => LINKS.get(source, name) ?? []);
+}
+
+/** By topic id, in all states. */
+export function listLinkedTopics(source: ResourceSource, link: string): Map<string, LinkedTopic> {
+  return listOfLink(LINKED_TOPICS, source, link);
+}
+
+/** By group id, in all states. */
+export function listLinkedGroups(source: ResourceSource, link: string): Map<string, LinkedGroup> {
+  return listOfLink(LINKED_GROUPS, source, link);
+}
+
+function listOfLink<Entry extends { readonly link: string }>(table: MetadataTable<string, Entry>, source: ResourceSource, link: string) {
+  const entries = new Map<string, Entry>();
+  for (const key of table.resources(source)) {
+    const entry = table.get(source, key);
+    if (entry?.link === link) entries.set(key, entry);
+  }
+  return entries;
+}

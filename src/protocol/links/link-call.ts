@@ -1,0 +1,67 @@
+/** What Weir adds to Kafka's protocol for `weir link` and the console. `api/own/link-request.ts` serves it at every broker. */
+import { json, ownCall, type TagCodec } from "../own-tags.ts";
+import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
+
+/** In an update, an absent field stays as it is. A pattern is a topic's name, in which `*` stands for any characters and `?` for one. */
+export interface LinkWish {
+  readonly from?: string;
+  readonly topics?: readonly string[];
+  readonly excludes?: readonly string[];
+  readonly forwards?: boolean;
+  readonly acls?: "once" | "follow" | "none";
+}
+
+/** `topics` are patterns. `--all` is `["*"]`. */
+export type LinkQuestion =
+  | { readonly verb: "create" | "update"; readonly name: string; readonly wish: LinkWish; readonly isDryRun: boolean }
+  | { readonly verb: "status"; readonly name: string | null }
+  | {
+      readonly verb: "promote";
+      readonly name: string;
+      readonly topics: readonly string[];
+      readonly isDryRun: boolean;
+      readonly isForced: boolean;
+    }
+  | { readonly verb: "failover"; readonly name: string; readonly topics: readonly string[]; readonly acceptsLoss: boolean }
+  | { readonly verb: "resync"; readonly name: string; readonly topics: readonly string[] }
+  | { readonly verb: "delete"; readonly name: string; readonly deletesTopics: boolean };
+
+/** What a promotion, a failover, a resync or a deletion did with one topic, or would do. */
+export interface TopicResult {
+  readonly topic: string;
+  /** "unchanged": it was in the wanted state before. "planned": of a dry run, or of a failover whose loss is not accepted. */
+  readonly outcome: "done" | "unchanged" | "planned" | "refused";
+  readonly problem?: LinkProblem;
+  /** Of a promotion: how long producers were held. */
+  readonly pauseMs?: number;
+  /** Of a failover: what the source acknowledged in so many last seconds may be lost. null: not known. */
+  readonly lossSeconds?: number | null;
+  /** Of a failover: the records that the source is known to have beyond the copy. */
+  readonly lostRecords?: number | null;
+  /** Of a resync: the fork that keeps the former records, and the offset from which each partition is copied again. */
+  readonly keptAs?: string;
+  readonly commonEnds?: readonly number[];
+}
+
+export type LinkAnswer =
+  /** Nothing was changed. */
+  | { readonly kind: "refused"; readonly problem: LinkProblem }
+  /** To "create" and "update". */
+  | { readonly kind: "plan"; readonly plan: LinkPlan; readonly isApplied: boolean }
+  | { readonly kind: "status"; readonly links: readonly LinkStatus[] }
+  | { readonly kind: "topics"; readonly topics: readonly TopicResult[] };
+
+/** Any client can send any bytes. The broker checks the question, so that it can say what is wrong. */
+const UNCHECKED: TagCodec<unknown> = {
+  encode: json<unknown>().encode,
+  decode(data) {
+    try {
+      return json<unknown>().decode(data) ?? null;
+    } catch {
+      return null;
+    }
+  },
+};
+
+/** The question is a `LinkQuestion`. */
+export const LINK_CALL = ownCall(10_130, UNCHECKED, json<LinkAnswer>());

@@ -1,0 +1,83 @@
+/** What a broker reports of links: their status, and the plan of a dry run. `--output json` prints these shapes, so they only gain fields. */
+
+export interface LinkProblem {
+  /** Stable, kebab-case. */
+  readonly code: string;
+  readonly message: string;
+  readonly remedy?: string;
+}
+
+/** How far a copy is. null: not known yet. */
+export interface CopyProgress {
+  /** Offsets between the copy's durable end and the end that the source reported last. */
+  readonly lagRecords: number | null;
+  /** The age of the newest fetch whose reported end is durable here, for the worst partition. Nothing acknowledged earlier can be lost. */
+  readonly lagSeconds: number | null;
+  /** Of the offsets that the source has, from 0 to 1. */
+  readonly copiedShare: number | null;
+  /** An estimate. */
+  readonly bytesLeft: number | null;
+  readonly bytesPerSecond: number;
+  readonly secondsLeft: number | null;
+}
+
+export interface LinkedTopicStatus extends CopyProgress {
+  readonly topic: string;
+  readonly partitions: number;
+  /** "following" is "copying" with a lag below 5 s. "conflict": an ordinary topic of this cluster has the name. "waiting": it is not linked yet. */
+  readonly state: "waiting" | "copying" | "following" | "promoting" | "stopped" | "conflict" | "promoted" | "failed-over";
+  readonly problem: LinkProblem | null;
+  /** Offsets that the source's retention deleted before they were copied. */
+  readonly skippedOffsets: number;
+  /** Since a producer last wrote to the source itself. null: none was seen. */
+  readonly directWriteAgeSeconds: number | null;
+  /** Of a promoted topic: the source's end of each partition at the switch. */
+  readonly endOffsets?: readonly number[];
+}
+
+export interface LinkedGroupStatus {
+  readonly group: string;
+  readonly state: "copying" | "moved";
+  /** null: the source does not answer. */
+  readonly membersAtSource: number | null;
+  readonly topics: readonly string[];
+}
+
+export interface LinkStatus extends CopyProgress {
+  readonly name: string;
+  /** null: from the brokers' files. */
+  readonly from: string | null;
+  readonly sourceClusterId: string;
+  readonly topicPatterns: readonly string[];
+  readonly excludePatterns: readonly string[];
+  readonly forwards: boolean;
+  readonly acls: "once" | "follow" | "none";
+  /** Why the link as a whole does not advance. */
+  readonly problems: readonly LinkProblem[];
+  /** What needs attention without stopping the link: settings that differ, clients that use the source after the switch. */
+  readonly warnings: readonly LinkProblem[];
+  readonly topics: readonly LinkedTopicStatus[];
+  readonly groups: readonly LinkedGroupStatus[];
+}
+
+export interface PlannedTopic {
+  readonly topic: string;
+  readonly partitions: number;
+  readonly records: number;
+  /** Of one replica. null: the source does not tell. */
+  readonly sizeBytes: number | null;
+}
+
+export interface LinkPlan {
+  readonly sourceClusterId: string;
+  readonly topics: readonly PlannedTopic[];
+  readonly groups: readonly string[];
+  readonly aclCount: number;
+  readonly quotaCount: number;
+  /** Of the copy. Only a dry run measures the speed. null: not known. */
+  readonly estimatedSeconds: number | null;
+  /** What will not move: name conflicts, dropped settings, principals without a user, transactional producers. */
+  readonly warnings: readonly LinkProblem[];
+  /** The link is not created while there is one. */
+  readonly obstacles: readonly LinkProblem[];
+}

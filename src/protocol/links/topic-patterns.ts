@@ -1,0 +1,27 @@
+/** The patterns that choose the topics of a link. `*` stands for any characters, and `?` for one. */
+
+/** It takes at most the product of the two lengths in steps. */
+export function matchesPattern(pattern: string, name: string): boolean {
+  let [patternAt, nameAt, starAt, starNameAt] = [0, 0, -1, 0];
+  while (nameAt < name.length) {
+    const wanted = pattern[patternAt];
+    if (wanted === "*") [starAt, starNameAt] = [patternAt++, nameAt];
+    else if (wanted === "?" || wanted === name[nameAt]) [patternAt, nameAt] = [patternAt + 1, nameAt + 1];
+    else if (starAt < 0) return false;
+    else [patternAt, nameAt] = [starAt + 1, ++starNameAt];
+  }
+  return /^\**$/.test(pattern.slice(patternAt));
+}
+
+export function matchesAny(patterns: readonly string[], name: string): boolean {
+  return patterns.some((pattern) => matchesPattern(pattern, name));
+}
+
+const COORDINATOR_TOPICS = ["__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"];
+
+/** A topic whose name begins with two underscores is chosen only by a pattern that begins so. The coordinators' topics never are. */
+export function isChosen(choice: { readonly topics: readonly string[]; readonly excludes: readonly string[] }, name: string): boolean {
+  if (COORDINATOR_TOPICS.includes(name) || matchesAny(choice.excludes, name)) return false;
+  const patterns = choice.topics.length === 0 ? ["*"] : choice.topics;
+  return matchesAny(name.startsWith("__") ? patterns.filter((pattern) => pattern.startsWith("__")) : patterns, name);
+}
