@@ -10,9 +10,10 @@ export async function askBroker<Question, Answer>(
   call: OwnCall<Question, Answer>,
   question: Question,
   failure?: string,
+  extraWaitMs = 0,
 ): Promise<Answer | undefined> {
   const request = newDescribeClusterRequest({ unknownTaggedFields: call.question.write(question) });
-  const response = await connection.request(describeClusterApi, request);
+  const response = await connection.request(describeClusterApi, request, {}, extraWaitMs);
   if (failure !== undefined) expectNone(response.errorCode, failure, response.errorMessage);
   return call.answer.read(response);
 }

@@ -8,6 +8,7 @@ import { warn } from "../terminal.ts";
 import type { AclWords } from "./acl-command.ts";
 import type { BrokerFlags } from "./broker-session.ts";
 import { addGroupVerbs } from "./groups/group-verbs.ts";
+import { addLinkVerbs } from "./links/link-verbs.ts";
 import type { RoleWords } from "./role-command.ts";
 import { type RecordSchemaFlags, readRecordSchemas, withRecordSchemaOptions, withRegistryOption } from "./schemas/schema-options.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
@@ -581,6 +582,7 @@ export function addBrokerVerbs(program: Command, finish: Finish): void {
   addConfigVerbs(program, finish);
   addFeatureVerbs(program, finish);
   addClusterVerbs(program, finish);
+  addLinkVerbs(program, finish);
   addAclVerbs(program, finish);
   addTokenVerbs(program, finish);
 }

@@ -1,5 +1,5 @@
 /** Asks any broker one of the questions of `weir link`. */
-import { Trouble } from "../../base/trouble.ts";
+import { escapeControls, Trouble } from "../../base/trouble.ts";
 import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -15,16 +15,24 @@ type AnswerKinds = {
 };
 export type AnswerTo<Verb extends LinkQuestion["verb"]> = Extract<LinkAnswer, { readonly kind: AnswerKinds[Verb] }>;
 
+/** Beyond `request.timeout.ms`. A change waits for the source, and for the owners of all its topics. */
+const CHANGE_WAIT_MS = 120_000;
+
 /** It asks once. A refusal rejects with a Trouble that has the problem's code. */
 export async function askLinks<Question extends LinkQuestion>(
   client: KafkaClient,
   question: Question,
 ): Promise<AnswerTo<Question["verb"]>> {
-  const answer = await askBroker(await client.any(), LINK_CALL, question, `link ${question.verb}`);
+  const extraWaitMs = question.verb === "status" ? 0 : CHANGE_WAIT_MS;
+  const answer = await askBroker(await client.any(), LINK_CALL, question, `link ${question.verb}`, extraWaitMs);
   if (answer === undefined) {
     const remedy = "use the address of a Weir cluster, and upgrade its brokers if they are older";
     throw new Trouble({ code: "links-unsupported", message: "the server has no links", remedy, retryable: false });
   }
-  if (answer.kind === "refused") throw new Trouble({ ...answer.problem, retryable: false });
+  if (answer.kind === "refused") {
+    const { code, message, remedy } = answer.problem;
+    // A source can choose parts of these texts.
+    throw new Trouble({ code, message: escapeControls(message), ...(remedy && { remedy: escapeControls(remedy) }), retryable: false });
+  }
   return answer as AnswerTo<Question["verb"]>;
 }

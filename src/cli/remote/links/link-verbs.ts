@@ -1,0 +1,172 @@
+/** `weir link`: its options and help. What the verbs do is loaded when one is run. */
+import { type Command, Option } from "commander";
+import { usage } from "../../../base/trouble.ts";
+import type { LinkWish } from "../../../protocol/links/link-call.ts";
+import type { BrokerFlags } from "../broker-session.ts";
+import { collect, type Finish, makeRunner, parseDuration, withBrokerOptions } from "../verb-options.ts";
+
+const LINK_EXAMPLES = `
+Examples:
+  weir link create old --from kafka-1:9092 --forward --dry-run
+  weir link create old --from kafka-1:9092 --forward
+  weir link status old --wait
+  weir link promote old --all
+  weir link delete old
+
+A link makes topics exact copies of the topics of another cluster, the source. In a pattern, * stands for any characters and ? for one.`;
+
+const CREATE_EXAMPLES = `
+Examples:
+  weir link create old --from kafka-1:9092 --forward
+  weir link create old --from kafka-1:9092 --topic 'orders.*' --exclude '*.tmp'
+  weir link create east --acls follow      address and login from east.properties in each broker's link.dir
+
+The exit code is 1 if there is an obstacle. Warnings do not change it.`;
+
+const UPDATE_EXAMPLES = `
+Examples:
+  weir link update old --no-forward
+  weir link update old --topic 'orders.*' --topic payments
+
+What is not named stays as it is. --topic and --exclude each replace their whole list. --exclude '' empties it.`;
+
+const STATUS_EXAMPLES = `
+Examples:
+  weir link status
+  weir link status old --wait --timeout 2h
+  weir link status old --output json | jq '.links[0].lagSeconds'
+
+With --wait, the exit code is 1 if a topic is stopped or in conflict, or if the time is over.`;
+
+const PROMOTE_EXAMPLES = `
+Examples:
+  weir link promote old --all --dry-run
+  weir link promote old --topic 'orders.*'
+
+The exit code is 1 if a topic is refused.`;
+
+const FAILOVER_EXAMPLES = `
+Examples:
+  weir link failover east --all                       show what is lost; nothing is changed
+  weir link failover east --all --accept-data-loss`;
+
+interface WishFlags extends BrokerFlags {
+  readonly from?: string;
+  readonly topic: readonly string[];
+  readonly exclude: readonly string[];
+  readonly forward?: boolean;
+  readonly acls?: NonNullable<LinkWish["acls"]>;
+  readonly dryRun: boolean;
+}
+
+interface ChoiceFlags extends BrokerFlags {
+  readonly topic: readonly string[];
+  readonly all: boolean;
+}
+
+type Runner = ReturnType<typeof makeRunner>;
+
+function readWish({ from, topic, exclude, forward, acls }: WishFlags): LinkWish {
+  return {
+    ...(from !== undefined && { from }),
+    ...(topic.length > 0 && { topics: topic }),
+    ...(exclude.length > 0 && { excludes: exclude.filter((pattern) => pattern !== "") }),
+    ...(forward !== undefined && { forwards: forward }),
+    ...(acls !== undefined && { acls }),
+  };
+}
+
+function withChoiceOptions(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--topic <pattern>", "these topics of the link; can be repeated", collect, [])
+    .addOption(new Option("--all", "all topics of the link").default(false));
+}
+
+/** Throws Trouble "usage". */
+function readChoice({ topic, all }: ChoiceFlags): readonly string[] {
+  if (all && topic.length > 0) throw usage("--all and --topic exclude each other", "use one of them");
+  if (!all && topic.length === 0) throw usage("no topic is chosen", "use --topic PATTERN or --all");
+  return all ? ["*"] : topic;
+}
+
+function addWishVerb(command: Command, verb: "create" | "update", run: Runner): void {
+  const orDefault = (text: string): string => (verb === "create" ? ` (default: ${text})` : "");
+  withBrokerOptions(command)
+    .option("--from <host:port,...>", `brokers of a source that needs no login${orDefault("NAME.properties in link.dir")}`)
+    .option("--topic <pattern>", `copy these topics, also future ones; can be repeated${orDefault("all but internal ones")}`, collect, [])
+    .option("--exclude <pattern>", "do not copy these topics; can be repeated", collect, [])
+    .option("--forward", "pass writes to linked topics on to the source, so that producers can move before the promotion")
+    .option("--no-forward", `refuse writes to linked topics${verb === "create" ? " (default)" : ""}`)
+    .addOption(new Option("--acls <mode>", `how ACLs and quotas are copied${orDefault("once")}`).choices(["once", "follow", "none"]))
+    .option("--dry-run", "show what would move and what would not, without a change", false)
+    .action((name: string, flags: WishFlags) => {
+      const wish = readWish(flags);
+      if (verb === "update" && Object.keys(wish).length === 0 && !flags.dryRun)
+        throw usage("nothing to change", "use --from, --topic, --exclude, --forward, --no-forward or --acls");
+      return run(flags, async (session) =>
+        (await import("./plan-command.ts")).planLink(session, { verb, name, wish, isDryRun: flags.dryRun }),
+      );
+    });
+}
+
+function addStatusVerb(link: Command, run: Runner): void {
+  withBrokerOptions(link.command("status [name]").description("show states, lag and problems (default: of all links)"))
+    .option("--wait", "show the progress until every topic is following", false)
+    .option("--timeout <duration>", "end the wait after this time", parseDuration("--timeout", 1))
+    .addHelpText("after", STATUS_EXAMPLES)
+    .action((name: string | undefined, flags: BrokerFlags & { readonly wait: boolean; readonly timeout?: number }) => {
+      if (flags.timeout !== undefined && !flags.wait) throw usage("--timeout has no effect without --wait", "add --wait");
+      return run(flags, async (session) => {
+        const { showStatus, awaitFollowing } = await import("./status-command.ts");
+        return flags.wait ? awaitFollowing(session, name ?? null, flags.timeout) : showStatus(session, name ?? null);
+      });
+    });
+}
+
+function addSwitchVerbs(link: Command, run: Runner): void {
+  const load = () => import("./switch-command.ts");
+  withChoiceOptions(link.command("promote <name>").description("make linked topics ordinary ones, without loss"))
+    .option("--dry-run", "show which topics can be promoted, without a change", false)
+    .option("--force", "continue although clients still use the topics at the source", false)
+    .addHelpText("after", PROMOTE_EXAMPLES)
+    .action((name: string, flags: ChoiceFlags & { readonly dryRun: boolean; readonly force: boolean }) => {
+      const question = { verb: "promote", name, topics: readChoice(flags), isDryRun: flags.dryRun, isForced: flags.force } as const;
+      return run(flags, async (session) => (await load()).switchTopics(session, question));
+    });
+  withChoiceOptions(link.command("failover <name>").description("make linked topics ordinary ones, without the source"))
+    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
+    .addHelpText("after", FAILOVER_EXAMPLES)
+    .action((name: string, flags: ChoiceFlags & { readonly acceptDataLoss: boolean }) => {
+      const question = { verb: "failover", name, topics: readChoice(flags), acceptsLoss: flags.acceptDataLoss } as const;
+      return run(flags, async (session) => (await load()).switchTopics(session, question));
+    });
+  withChoiceOptions(
+    link.command("resync <name>").description("make stopped or conflicting topics copies again; a fork keeps their records"),
+  ).action((name: string, flags: ChoiceFlags) => {
+    const question = { verb: "resync", name, topics: readChoice(flags) } as const;
+    return run(flags, async (session) => (await load()).switchTopics(session, question));
+  });
+}
+
+export function addLinkVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const link = program
+    .command("link")
+    .description("copy topics from another cluster with their offsets, and switch to the copies")
+    .addHelpText("after", LINK_EXAMPLES);
+  addWishVerb(
+    link.command("create <name>").description("begin to copy from a source").addHelpText("after", CREATE_EXAMPLES),
+    "create",
+    run,
+  );
+  addWishVerb(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
+  addStatusVerb(link, run);
+  addSwitchVerbs(link, run);
+  withBrokerOptions(link.command("delete <name>").description("delete a link; promoted topics stay"))
+    .option("--delete-topics", "also delete the topics that are still copies", false)
+    .action((name: string, flags: BrokerFlags & { readonly deleteTopics: boolean }) =>
+      run(flags, async (session) =>
+        (await import("./switch-command.ts")).switchTopics(session, { verb: "delete", name, deletesTopics: flags.deleteTopics }),
+      ),
+    );
+}

@@ -1,0 +1,43 @@
+/** What the verbs of `weir link` print alike. A source chooses parts of these texts, so they are escaped. */
+import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import type { LinkProblem } from "../../../protocol/links/link-reports.ts";
+import { escapeHighControls, renderJson } from "../../output.ts";
+import { renderTrouble, writeLine } from "../../terminal.ts";
+
+export function counted(count: number | bigint, noun: string): string {
+  return `${count} ${noun}${Number(count) === 1 ? "" : "s"}`;
+}
+
+/** "0.4 s", "42 s", "5 min", "2 h 10 min". */
+export function renderSeconds(seconds: number): string {
+  if (seconds < 10) return `${Math.ceil(seconds * 10) / 10} s`;
+  if (seconds < 120) return `${Math.ceil(seconds)} s`;
+  const minutes = Math.ceil(seconds / 60);
+  return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}
+
+/** Rounded down, so that only a whole is 100 %. */
+export function renderShare(share: number): string {
+  return `${Math.floor(share * 100)} %`;
+}
+
+/** "LABEL: MESSAGE; REMEDY (CODE)", one line. */
+export function renderProblem(label: string, { code, message, remedy }: LinkProblem): string {
+  const advice = remedy === undefined ? "" : `; ${remedy.replace(/\.$/, "")}`;
+  return `${escapeControls(`${label}: ${message.replace(/\.$/, "")}${advice} (${code})`)}\n`;
+}
+
+/** The line of a failure on stderr, for a command that goes on. */
+export function reportFailure(problem: LinkProblem, topic?: string): void {
+  const message =
+    topic === undefined || problem.message.includes(`topic ${topic}`) ? problem.message : `topic ${topic}: ${problem.message}`;
+  writeLine(2, escapeControls(renderTrouble(new Trouble({ ...problem, message, retryable: false }))));
+}
+
+export function renderNext(step: string): string {
+  return `next: ${escapeControls(step)}\n`;
+}
+
+export function renderLinkJson(value: unknown): string {
+  return escapeHighControls(renderJson(value));
+}

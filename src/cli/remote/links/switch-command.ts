@@ -1,0 +1,76 @@
+/** `weir link promote`, `failover`, `resync` and `delete`: the verbs whose answer has a result for each topic. */
+import { Trouble } from "../../../base/trouble.ts";
+import type { TopicResult } from "../../../protocol/links/link-call.ts";
+import { type Cell, lossNotAccepted, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { askChange, type LinkChange } from "./ask-change.ts";
+import { renderLinkJson, renderNext, renderSeconds, reportFailure } from "./link-words.ts";
+
+type Switch = Exclude<LinkChange, { readonly verb: "create" | "update" }>;
+
+interface Layout {
+  readonly done: string;
+  readonly titles: readonly string[];
+  cells(result: TopicResult): readonly Cell[];
+}
+
+const orUnknown = (value: number | null | undefined, render: (value: number) => Cell): Cell =>
+  value === undefined ? undefined : value === null ? "not known" : render(value);
+
+const LAYOUTS: Readonly<Record<Switch["verb"], Layout>> = {
+  promote: {
+    done: "promoted",
+    titles: ["pause"],
+    cells: ({ pauseMs }) => [pauseMs === undefined ? undefined : `${Math.round(pauseMs)} ms`],
+  },
+  failover: {
+    done: "failed over",
+    titles: ["loss window", "records known to be lost"],
+    cells: ({ lossSeconds, lostRecords }) => [orUnknown(lossSeconds, renderSeconds), orUnknown(lostRecords, Number)],
+  },
+  resync: {
+    done: "copying",
+    titles: ["former records in", "copied again from"],
+    cells: ({ keptAs, commonEnds }) => [keptAs, commonEnds?.join(",")],
+  },
+  delete: { done: "deleted", titles: [], cells: () => [] },
+};
+
+export async function switchTopics({ client, output, print }: BrokerSession, question: Switch): Promise<number> {
+  const { topics } = await askChange(client, question);
+  if (output === "json") await print(renderLinkJson({ link: question.name, topics }));
+  else if (topics.length > 0) await print(renderResults(LAYOUTS[question.verb], topics));
+  const refused = topics.filter(({ outcome }) => outcome === "refused");
+  for (const { topic, problem } of refused) reportFailure(problem ?? { code: "refused", message: `${question.verb} was refused` }, topic);
+  if (question.verb !== "delete" && topics.length === 0) {
+    const message = `link ${question.name} has no topic to ${question.verb} that matches ${question.topics.join(" or ")}`;
+    throw new Trouble({ code: "no-topic-matches", message, remedy: "`weir link status` shows its topics", retryable: false });
+  }
+  if (question.verb === "failover" && !question.acceptsLoss) throw lossNotAccepted("the source is lost");
+  if (refused.length > 0) return 1;
+  if (output === "table") await print(renderEnding(question));
+  return 0;
+}
+
+function renderResults({ done, titles, cells }: Layout, results: readonly TopicResult[]): string {
+  const outcomes = { done, unchanged: "unchanged", planned: "possible", refused: "refused" };
+  return renderTable(
+    ["topic", "result", ...titles],
+    results.map((result) => [result.topic, outcomes[result.outcome], ...cells(result)]),
+  );
+}
+
+function renderEnding(question: Switch): string {
+  const { name } = question;
+  switch (question.verb) {
+    case "promote":
+      if (question.isDryRun) return `nothing was changed\n${renderNext("repeat the command without --dry-run")}`;
+      return renderNext(`when all topics are promoted and no client uses the source any more, weir link delete ${name}`);
+    case "failover":
+      return renderNext("restart the clients with the address of this cluster");
+    case "resync":
+      return renderNext(`weir link status ${name} --wait`);
+    case "delete":
+      return `deleted link ${name}\n`;
+  }
+}
