@@ -78,8 +78,17 @@ export async function withBroker(
   use?: RegistryUse,
 ): Promise<number> {
   const output = parseOutput(flags.output);
-  const { registry, ...settings } = readVerbSettings(flags, use);
-  const client = new KafkaClient({
+  const settings = readVerbSettings(flags, use);
+  const client = makeClient(settings);
+  try {
+    return await body({ client, registry: settings.registry, output, print: printAll, warn });
+  } finally {
+    client.close();
+  }
+}
+
+export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaClient {
+  return new KafkaClient({
     ...settings,
     transport: new BunTransport(endWithBug),
     // A pause between two tries must not be taken for the end of the program.
@@ -87,11 +96,6 @@ export async function withBroker(
     random: new SystemRandom(),
     softwareVersion: VERSION,
   });
-  try {
-    return await body({ client, registry, output, print: printAll, warn });
-  } finally {
-    client.close();
-  }
 }
 
 function endWithBug(error: unknown): never {

@@ -10,6 +10,7 @@ Examples:
   weir link create old --from kafka-1:9092 --forward --dry-run
   weir link create old --from kafka-1:9092 --forward
   weir link status old --wait
+  weir link verify old
   weir link promote old --all
   weir link delete old
 
@@ -38,6 +39,14 @@ Examples:
 
 With --wait, the exit code is 1 if a topic is stopped or in conflict, or if the time is over.`;
 
+const VERIFY_EXAMPLES = `
+Examples:
+  weir link verify old
+  weir link verify old --topic 'orders.*' --since 2026-05-01T12:00:00Z
+  weir link verify old --from-config old.properties
+
+This machine reads both clusters. The exit code is 1 if something differs or could not be read.`;
+
 const PROMOTE_EXAMPLES = `
 Examples:
   weir link promote old --all --dry-run
@@ -62,6 +71,10 @@ interface WishFlags extends BrokerFlags {
 interface ChoiceFlags extends BrokerFlags {
   readonly topic: readonly string[];
   readonly all: boolean;
+}
+
+interface SourceFlags {
+  readonly fromConfig?: string;
 }
 
 type Runner = ReturnType<typeof makeRunner>;
@@ -123,6 +136,25 @@ function addStatusVerb(link: Command, run: Runner): void {
     });
 }
 
+function withSourceOption(command: Command): Command {
+  return command.option(
+    "--from-config <file>",
+    "a properties file for the client of the source: bootstrap.servers, security.protocol, ...",
+  );
+}
+
+function addVerifyVerb(link: Command, run: Runner): void {
+  const command = link.command("verify <name>").description("compare records, settings, ACLs and group offsets with those of the source");
+  withSourceOption(withBrokerOptions(command))
+    .option("--topic <pattern>", "only these topics; can be repeated", collect, [])
+    .option("--since <time>", "only records from a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
+    .addHelpText("after", VERIFY_EXAMPLES)
+    .action((name: string, flags: BrokerFlags & SourceFlags & { readonly topic: readonly string[]; readonly since?: string }) => {
+      const args = { name, fromConfig: flags.fromConfig, since: flags.since, topics: flags.topic.length === 0 ? ["*"] : flags.topic };
+      return run(flags, async (session) => (await import("./verify-command.ts")).verify(session, args));
+    });
+}
+
 function addSwitchVerbs(link: Command, run: Runner): void {
   const load = () => import("./switch-command.ts");
   withChoiceOptions(link.command("promote <name>").description("make linked topics ordinary ones, without loss"))
@@ -161,6 +193,7 @@ export function addLinkVerbs(program: Command, finish: Finish): void {
   );
   addWishVerb(link.command("update <name>").description("change a link").addHelpText("after", UPDATE_EXAMPLES), "update", run);
   addStatusVerb(link, run);
+  addVerifyVerb(link, run);
   addSwitchVerbs(link, run);
   withBrokerOptions(link.command("delete <name>").description("delete a link; promoted topics stay"))
     .option("--delete-topics", "also delete the topics that are still copies", false)

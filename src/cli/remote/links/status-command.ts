@@ -2,6 +2,7 @@
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
+import { isSwitched } from "../../../client/links/link-sides.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { type Cell, renderBytes, renderFields, renderTable } from "../../output.ts";
 import { writeLine } from "../../terminal.ts";
@@ -12,7 +13,6 @@ const POLL_MS = 500;
 /** The least time between two lines of progress. */
 const PROGRESS_MS = 5000;
 
-const isSwitched = ({ state }: LinkedTopicStatus): boolean => state === "promoted" || state === "failed-over";
 const isStuck = ({ state }: LinkedTopicStatus): boolean => state === "stopped" || state === "conflict";
 const hasArrived = (topic: LinkedTopicStatus): boolean => topic.state === "following" || isSwitched(topic);
 

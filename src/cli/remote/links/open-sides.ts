@@ -1,0 +1,60 @@
+/** Connects to both clusters of a link, for the verbs that read the source themselves. */
+import { usage } from "../../../base/trouble.ts";
+import { askLinks } from "../../../client/links/ask-links.ts";
+import { ClientView } from "../../../client/links/cluster-view.ts";
+import { type LinkSides, refusal } from "../../../client/links/link-sides.ts";
+import { loadAddon } from "../../../native/load-addon.ts";
+import type { LinkStatus } from "../../../protocol/links/link-reports.ts";
+import { readPropertiesFile } from "../../properties-file.ts";
+import { writeLine } from "../../terminal.ts";
+import { type BrokerSession, makeClient, readSettingsOf } from "../broker-session.ts";
+
+export interface SourceWish {
+  readonly name: string;
+  /** A client's properties for the source. */
+  readonly fromConfig: string | undefined;
+}
+
+const OPTION = "--from-config";
+/** The least time before a line of progress. */
+const PROGRESS_MS = 5000;
+
+export async function withSides<Value>(
+  { client }: BrokerSession,
+  wish: SourceWish,
+  body: (sides: LinkSides) => Promise<Value>,
+): Promise<Value> {
+  const { name, fromConfig } = wish;
+  const readStatus = async (): Promise<LinkStatus> => {
+    const [status] = (await client.retrying(() => askLinks(client, { verb: "status", name }))).links;
+    if (status === undefined) throw refusal("unknown-link", `there is no link ${name}`, "`weir link status` shows the links");
+    return status;
+  };
+  const { from } = await readStatus();
+  const hasAddress = fromConfig !== undefined && /^\s*bootstrap\.servers\b/m.test(readPropertiesFile(OPTION, fromConfig).text);
+  if (!hasAddress && from === null)
+    throw usage(`only the brokers know the source of link ${name}`, `use ${OPTION} FILE, with its bootstrap.servers and a login`);
+  const flags = { ...(!hasAddress && { bootstrapServer: from! }), commandConfig: fromConfig, commandProperty: [] };
+  const source = makeClient(readSettingsOf(flags, OPTION));
+  const addon = loadAddon();
+  try {
+    return await body({
+      views: { source: new ClientView("the source", source), copy: new ClientView("this cluster", client) },
+      codecs: { blocks: addon, crc32c: (bytes, start, end) => addon.crc32c(bytes, start, end) },
+      clock: client.options.clock,
+      readStatus,
+    });
+  } finally {
+    source.close();
+  }
+}
+
+/** The result writes a line to stderr every few seconds, however often it is called. */
+export function showProgress<Progress>({ clock }: LinkSides, render: (progress: Progress) => string): (progress: Progress) => void {
+  let shownAtMs = clock.monotonicMs();
+  return (progress) => {
+    if (clock.monotonicMs() - shownAtMs < PROGRESS_MS) return;
+    shownAtMs = clock.monotonicMs();
+    writeLine(2, render(progress));
+  };
+}

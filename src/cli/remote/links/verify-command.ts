@@ -1,0 +1,73 @@
+/** `weir link verify`. The comparison is in `client/links/verify-link.ts`. */
+import { Trouble } from "../../../base/trouble.ts";
+import type { Finding } from "../../../client/links/findings.ts";
+import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
+import { renderBytes, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { parseTime } from "../records/places.ts";
+import { counted, renderLinkJson, renderNext, renderProblem, renderShare } from "./link-words.ts";
+import { type SourceWish, showProgress, withSides } from "./open-sides.ts";
+
+export interface VerifyArguments extends SourceWish {
+  readonly topics: readonly string[];
+  readonly since: string | undefined;
+}
+
+/** Of each kind. JSON has all. */
+const MAX_LINES = 50;
+
+export async function verify(session: BrokerSession, args: VerifyArguments): Promise<number> {
+  const sinceMs = args.since === undefined ? undefined : parseTime("--since", args.since);
+  const result = await withSides(session, args, (sides) =>
+    verifyLink(sides, { topics: args.topics, sinceMs, onProgress: showProgress(sides, renderProgress) }),
+  );
+  await session.print(session.output === "json" ? renderLinkJson(result) : renderVerification(result));
+  if (result.passed) return 0;
+  const [first = result.unread[0]!] = result.differences;
+  const isDifferent = result.differences.length > 0;
+  const summary = isDifferent ? `${counted(result.differences.length, "difference")}, the first` : "not everything could be compared";
+  throw new Trouble({
+    code: isDifferent ? "link-differs" : "link-unverified",
+    message: renderProblem(`${summary} ${describeSubject(first)}`.trim(), first).replace(/ \([^(]*\)\n$/, ""),
+    remedy: isDifferent ? `\`weir link status ${args.name}\` shows whether the link is following` : "fix that, and repeat the command",
+    retryable: false,
+  });
+}
+
+function renderProgress({ partitions, donePartitions, offsets, doneOffsets, bytes }: VerifyProgress): string {
+  const share = renderShare(offsets === 0 ? 1 : doneOffsets / offsets);
+  return `${share} compared, ${donePartitions} of ${counted(partitions, "partition")}, ${renderBytes(bytes)}`;
+}
+
+function describeSubject({ group, topic, partition, offset }: Finding): string {
+  const parts = Object.entries({ group, topic, partition, offset }).filter(([, value]) => value !== undefined);
+  return parts.length === 0 ? "" : `at ${parts.map((part) => part.join(" ")).join(", ")}`;
+}
+
+function renderFindings(label: string, findings: readonly Finding[]): string {
+  const lines = findings.slice(0, MAX_LINES).map((each) => renderProblem(`${label} ${describeSubject(each)}`.trim(), each));
+  return lines.join("") + (findings.length > MAX_LINES ? `and ${findings.length - MAX_LINES} more; --output json has all\n` : "");
+}
+
+function renderVerification({ link, passed, partitions, groupCount, aclCount, differences, unread, notes }: Verification): string {
+  const [differing, unknown] = [differences, unread].map((list) => new Set(list.map(({ topic }) => topic)));
+  const rows = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, ofTopic]) => [
+    topic,
+    ofTopic.length,
+    ofTopic.reduce((sum, { start, end }) => sum + end - start, 0),
+    renderBytes(ofTopic.reduce((sum, { bytes }) => sum + bytes, 0)),
+    differing!.has(topic) ? "differs" : unknown!.has(topic) ? "not read" : "equal",
+  ]);
+  const counts = [
+    counted(partitions.length, "partition"),
+    counted(groupCount, "group"),
+    ...(aclCount === null ? [] : [counted(aclCount, "ACL")]),
+  ];
+  return [
+    renderTable(["topic", "partitions", "offsets", "size", "result"], rows),
+    renderFindings("note", notes),
+    renderFindings("not read", unread),
+    renderFindings("difference", differences),
+    passed ? `no difference in ${counts.join(", ")}\n${renderNext(`move the applications, then weir link promote ${link} --all`)}` : "",
+  ].join("");
+}

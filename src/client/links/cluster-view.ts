@@ -1,0 +1,210 @@
+/** One of a link's two clusters, as verification and the way back use it: only through the requests of an ordinary client. */
+import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { PartitionData } from "../../protocol/messages/fetch.ts";
+import { produceApi } from "../../protocol/messages/produce.ts";
+import { describe, everythingOf, findAcls } from "../admin/acl-requests.ts";
+import { type DescribedConfig, readConfigs, topicResource } from "../admin/configs.ts";
+import { commitOffsets, flattenCommitted, readCommitted } from "../admin/groups/committed-offsets.ts";
+import { readListings } from "../admin/groups/group-listing.ts";
+import { readGroup } from "../admin/groups/group-view.ts";
+import { alterShareStarts, readShareStarts } from "../admin/groups/share-offsets.ts";
+import { expectNone, kafkaTrouble } from "../client-troubles.ts";
+import { EARLIEST, fetchFrom, LATEST, readOffsets } from "../consumer.ts";
+import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
+import { makeProduceRequest, PRODUCE_MAX_VERSION } from "../producer.ts";
+
+export type Side = "source" | "copy";
+export type Both<Value> = Readonly<Record<Side, Value>>;
+
+export interface LogBounds {
+  readonly start: number;
+  /** Below it no transaction is open. */
+  readonly stable: number;
+  readonly end: number;
+}
+
+export interface GroupOffset {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface GroupOffsets {
+  readonly isShare: boolean;
+  readonly offsets: readonly GroupOffset[];
+}
+
+export type FetchedLog = Pick<PartitionData, "records" | "abortedTransactions">;
+
+/** Each method retries as its client does, and rejects with a Trouble that names the cluster. */
+export interface ClusterView {
+  /** "the source" or "this cluster". */
+  readonly title: string;
+  readClusterId(): Promise<string | null>;
+  listTopics(): Promise<readonly string[]>;
+  /** By partition. The stable offsets are read before the ends. */
+  readBounds(topic: string): Promise<readonly LogBounds[]>;
+  /** By partition: the first offset whose record is not older, or -1. */
+  findTime(topic: string, timeMs: bigint): Promise<readonly number[]>;
+  /** Undefined: the offset is outside the log. */
+  fetch(topic: string, partition: number, offset: number, isCommitted: boolean): Promise<FetchedLog | undefined>;
+  /** Gives the offset of the batch. */
+  append(topic: string, partition: number, batch: Uint8Array): Promise<number>;
+  readSettings(topic: string): Promise<readonly DescribedConfig[]>;
+  /** In words. Empty without an authorizer. */
+  readAcls(): Promise<readonly string[]>;
+  listGroups(): Promise<readonly string[]>;
+  countMembers(group: string): Promise<number>;
+  readGroupOffsets(group: string): Promise<GroupOffsets>;
+  writeGroupOffsets(group: string, offsets: GroupOffsets): Promise<void>;
+}
+
+const FETCH_BYTES = 2 * 1024 * 1024;
+const FETCH_WAIT_MS = 500;
+
+export class ClientView implements ClusterView {
+  readonly title: string;
+  readonly #client: KafkaClient;
+  /** Forgotten after a failure, because a leader may have moved. */
+  readonly #topics = new Map<string, TopicInfo>();
+
+  constructor(title: string, client: KafkaClient) {
+    this.title = title;
+    this.#client = client;
+  }
+
+  readClusterId(): Promise<string | null> {
+    return this.#ask(async () => (await this.#client.metadata([])).clusterId);
+  }
+
+  listTopics(): Promise<readonly string[]> {
+    return this.#ask(async () => (await this.#client.metadata(null)).topics.flatMap(({ name }) => name ?? []));
+  }
+
+  readBounds(name: string): Promise<readonly LogBounds[]> {
+    this.#topics.delete(name);
+    return this.#askTopic(name, async (topic) => {
+      const starts = await this.#readOffsets(topic, EARLIEST);
+      const stables = await this.#readOffsets(topic, LATEST, true);
+      const ends = await this.#readOffsets(topic, LATEST);
+      if (starts.includes(-1) || stables.includes(-1) || ends.includes(-1))
+        throw kafkaTrouble(ErrorCodes.OFFSET_NOT_AVAILABLE, `offsets of topic ${name}`);
+      return ends.map((end, partition) => ({ start: starts[partition]!, stable: stables[partition]!, end }));
+    });
+  }
+
+  findTime(name: string, timeMs: bigint): Promise<readonly number[]> {
+    return this.#askTopic(name, (topic) => this.#readOffsets(topic, timeMs));
+  }
+
+  fetch(topic: string, partition: number, offset: number, isCommitted: boolean): Promise<FetchedLog | undefined> {
+    const offsets = [[partition, BigInt(offset)] as const];
+    const ask = { topic, offsets, maxWaitMs: FETCH_WAIT_MS, maxBytes: FETCH_BYTES, partitionMaxBytes: FETCH_BYTES, isCommitted };
+    return this.#askTopic(topic, async (info) => {
+      for (;;) {
+        const { partitions, throttleTimeMs } = await fetchFrom(this.#client, findLeader(info, partition), ask);
+        const data = partitions.find(({ partitionIndex }) => partitionIndex === partition);
+        if (data?.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) return undefined;
+        expectNone(data?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `${topic}-${partition} at offset ${offset}`);
+        if (data!.logStartOffset > offset) return undefined;
+        // Kafka answers without records while a quota is used up.
+        if (throttleTimeMs <= 0 || (data!.records instanceof Uint8Array && data!.records.length > 0)) return data;
+        await this.#client.options.clock.sleep(throttleTimeMs);
+      }
+    });
+  }
+
+  append(topic: string, partition: number, batch: Uint8Array): Promise<number> {
+    return this.#askTopic(topic, async (info) => {
+      const leader = await this.#client.broker(findLeader(info, partition));
+      const answer = await leader.request(produceApi, makeProduceRequest(topic, partition, batch, -1), { max: PRODUCE_MAX_VERSION });
+      const result = answer.responses[0]?.partitionResponses[0];
+      const failure = `records were not written to ${topic}-${partition}`;
+      expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, failure, result?.errorMessage);
+      return Number(result!.baseOffset);
+    });
+  }
+
+  readSettings(topic: string): Promise<readonly DescribedConfig[]> {
+    return this.#ask(() => readConfigs(this.#client, topicResource(topic)));
+  }
+
+  async readAcls(): Promise<readonly string[]> {
+    const finding = unlessTrouble(findAcls(this.#client, [everythingOf(null)]), "security-disabled");
+    return ((await finding.catch((error) => this.#fail(error))) ?? []).map(describe);
+  }
+
+  listGroups(): Promise<readonly string[]> {
+    const onMissing = (trouble: Trouble): never => {
+      throw trouble;
+    };
+    return this.#ask(async () => [...new Set((await readListings(this.#client, onMissing)).map(({ groupId }) => groupId))]);
+  }
+
+  countMembers(group: string): Promise<number> {
+    return this.#ask(async () => (await unlessTrouble(readGroup(this.#client, group), "group-id-not-found"))?.members.length ?? 0);
+  }
+
+  readGroupOffsets(group: string): Promise<GroupOffsets> {
+    return this.#ask(async () => {
+      const committed = flattenCommitted((await unlessTrouble(readCommitted(this.#client, group), "group-id-not-found")) ?? []);
+      const starts = committed.length > 0 ? [] : await readShareStarts(this.#client, group);
+      const offsets = [...committed, ...starts.map((each) => ({ ...each, offset: each.start }))].flatMap(({ topic, partition, offset }) =>
+        offset === null ? [] : [{ topic, partition, offset: Number(offset) }],
+      );
+      return { isShare: starts.length > 0, offsets };
+    });
+  }
+
+  writeGroupOffsets(group: string, { isShare, offsets }: GroupOffsets): Promise<void> {
+    const positions = offsets.map((each) => ({ ...each, offset: BigInt(each.offset) }));
+    const write = isShare ? alterShareStarts : commitOffsets;
+    return this.#ask(() => write(this.#client, group, positions, `the offsets of group ${group} were not written`));
+  }
+
+  async #readOffsets(topic: TopicInfo, timestamp: bigint, isCommitted = false): Promise<readonly number[]> {
+    const offsets = await readOffsets(this.#client, topic, timestamp, isCommitted);
+    return topic.partitions.map((_, partition) => {
+      const offset = offsets.get(partition);
+      if (offset === undefined) throw kafkaTrouble(ErrorCodes.OFFSET_NOT_AVAILABLE, `offsets of ${topic.name}-${partition}`);
+      return Number(offset);
+    });
+  }
+
+  #askTopic<Value>(name: string, body: (topic: TopicInfo) => Promise<Value>): Promise<Value> {
+    return this.#ask(async () => {
+      const topic = this.#topics.get(name) ?? (await this.#client.topics([name]))[0];
+      if (topic === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`);
+      this.#topics.set(name, topic);
+      return body(topic).catch((error: unknown) => {
+        this.#topics.delete(name);
+        throw error;
+      });
+    });
+  }
+
+  #ask<Value>(body: () => Promise<Value>): Promise<Value> {
+    return this.#client.retrying(body).catch((error: unknown) => this.#fail(error));
+  }
+
+  #fail(error: unknown): never {
+    const cause = keepTrouble(error);
+    const message = escapeControls(`${this.title}: ${cause.message}`);
+    throw new Trouble({ code: cause.code, message, ...(cause.remedy && { remedy: cause.remedy }), retryable: false, cause });
+  }
+}
+
+function findLeader({ name, partitions }: TopicInfo, partition: number): number {
+  const leaderId = partitions[partition]?.leaderId ?? -1;
+  if (leaderId < 0) throw kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${name}-${partition}`);
+  return leaderId;
+}
+
+export function findSetting(settings: readonly DescribedConfig[], name: string): string | undefined {
+  return settings.find((each) => each.name === name)?.value ?? undefined;
+}
+
+export function isCompacted(settings: Both<readonly DescribedConfig[]>): boolean {
+  return [settings.source, settings.copy].some((each) => findSetting(each, "cleanup.policy")?.includes("compact"));
+}

@@ -1,0 +1,268 @@
+/**
+ * Walks one partition on both sides, and finds the first difference. Batches must be equal byte for byte. Two kinds are compared record by
+ * record instead, because a cluster may have rewritten them: those of a compacted topic, and the one that contains a log start.
+ */
+import { createHash } from "node:crypto";
+import { keepTrouble } from "../../base/trouble.ts";
+import type { DecodedRecord } from "../../protocol/records.ts";
+import type { Both, ClusterView, LogBounds, Side } from "./cluster-view.ts";
+import { type Codecs, decodeBatch, hasValidCrc, isSameBytes, type LogBatch, LogCursor, OUT_OF_LOG } from "./log-cursor.ts";
+import { ALL_KEYS, type KeySlice, MissingKeys } from "./missing-keys.ts";
+
+export interface LogComparison {
+  readonly views: Both<ClusterView>;
+  readonly codecs: Codecs;
+  readonly topic: string;
+  readonly partition: number;
+  readonly bounds: Both<LogBounds>;
+  /** The range to compare. Its start rises with the source's log start. */
+  readonly start: number;
+  readonly end: number;
+  /** After a switch the copy has its own retention. After a failover it has also aborted the transactions that were open. */
+  readonly state: "linked" | "promoted" | "failed-over";
+  /** Of a compacted topic. Tombstones with a timestamp below `expiredBeforeMs` may be gone. */
+  readonly compaction: { readonly expiredBeforeMs: number; readonly maxKeys: number } | undefined;
+  /** Receives the offset that the first pass has reached, and the bytes of its last step. */
+  readonly onProgress: (offset: number, bytes: number) => void;
+}
+
+export interface LogDifference {
+  readonly code: "record-differs" | "record-missing" | "batch-differs" | "batch-damaged" | "transaction-differs";
+  readonly offset: number;
+  readonly message: string;
+}
+
+export interface ComparedLog {
+  /** Offsets of the range that retention deleted before they were read. */
+  readonly overtakenOffsets: number;
+  /** Of the batches that both sides have. null: some were compared record by record, or there is a difference. */
+  readonly sha256: string | null;
+  readonly difference: LogDifference | undefined;
+}
+
+/** One side's place in the walk. */
+interface Head {
+  readonly side: Side;
+  readonly cursor: LogCursor;
+  batch: LogBatch | undefined;
+  /** What is left of `batch`, the next one last. Undefined: it is not decoded. */
+  records: DecodedRecord[] | undefined;
+}
+
+const SIDES = ["source", "copy"] as const;
+/** A gap of a failover has 2^32 offsets, and no other hole comes near. */
+const LEAST_GAP_OFFSETS = 2 ** 31;
+
+/** Rejects with a Trouble if a side cannot be read. */
+export async function compareLogs(comparison: LogComparison): Promise<ComparedLog> {
+  const first = new Pass(comparison, ALL_KEYS);
+  const result = await first.run();
+  const slices = first.laterSlices;
+  for (let slice = slices.pop(); slice !== undefined && result.difference === undefined; slice = slices.pop()) {
+    const pass = new Pass({ ...comparison, onProgress: () => {} }, slice);
+    const { difference } = await pass.run();
+    if (difference !== undefined) return { ...result, difference };
+    slices.push(...pass.laterSlices);
+  }
+  return result;
+}
+
+/** Where the copied records of a failed-over partition end at most. */
+export async function findGap(copy: ClusterView, topic: string, partition: number, bounds: Both<LogBounds>): Promise<number> {
+  const probe = Math.max(bounds.source.end, bounds.copy.start);
+  if (probe >= bounds.copy.end) return Math.min(bounds.source.end, bounds.copy.end);
+  const next = await new LogCursor(copy, { ...bounds.copy, topic, partition, start: probe }).next();
+  const behindGap = next?.baseOffset ?? bounds.copy.end;
+  return behindGap - probe < LEAST_GAP_OFFSETS ? bounds.source.end : Math.min(bounds.source.end, behindGap - 2 * LEAST_GAP_OFFSETS);
+}
+
+class Pass {
+  readonly #task: LogComparison;
+  readonly #missing: MissingKeys;
+  readonly #hash = createHash("sha256");
+  /** By producer: a transaction that only the copy has aborted. The failover explains it, unless its marker was copied. */
+  readonly #abortedHere = new Map<bigint, LogDifference>();
+  #isHashed = true;
+  /** Everything below is compared. */
+  #position: number;
+
+  constructor(task: LogComparison, slice: KeySlice) {
+    this.#task = task;
+    this.#missing = new MissingKeys(slice, task.compaction?.maxKeys ?? 0);
+    this.#position = task.start;
+  }
+
+  get laterSlices(): KeySlice[] {
+    return this.#missing.laterSlices;
+  }
+
+  async run(): Promise<ComparedLog> {
+    let [{ bounds }, overtakenOffsets] = [this.#task, 0];
+    for (;;) {
+      try {
+        const difference = (await this.#walk(bounds)) ?? (await this.#explainMissing());
+        const sha256 = this.#isHashed && difference === undefined ? this.#hash.digest("hex") : null;
+        return { overtakenOffsets, sha256, difference };
+      } catch (error) {
+        if (keepTrouble(error).code !== OUT_OF_LOG) throw error;
+        // The copy's start follows the source's, so it is read first.
+        const [copy, source] = [await this.#readBounds("copy"), await this.#readBounds("source")];
+        if (copy.start <= bounds.copy.start && source.start <= bounds.source.start) throw error;
+        bounds = { source: { ...bounds.source, start: source.start }, copy: { ...bounds.copy, start: copy.start } };
+        const start = Math.min(this.#task.end, Math.max(source.start, this.#task.state === "linked" ? 0 : copy.start));
+        overtakenOffsets += Math.max(0, start - this.#position);
+        this.#position = Math.max(this.#position, start);
+      }
+    }
+  }
+
+  async #readBounds(side: Side): Promise<LogBounds> {
+    const { views, topic, partition, bounds } = this.#task;
+    return (await views[side].readBounds(topic))[partition] ?? bounds[side];
+  }
+
+  async #walk(bounds: Both<LogBounds>): Promise<LogDifference | undefined> {
+    const { views, topic, partition, end, compaction, state } = this.#task;
+    const start = this.#position;
+    const [source, copy] = SIDES.map((side): Head => {
+      const range = { topic, partition, start: Math.max(start, bounds[side].start), stable: bounds[side].stable, end };
+      return { side, cursor: new LogCursor(views[side], range), batch: undefined, records: undefined };
+    }) as [Head, Head];
+    for (;;) {
+      [source.batch, copy.batch] = await Promise.all([source.batch ?? source.cursor.next(), copy.batch ?? copy.cursor.next()]);
+      // Compaction can hide where the gap of a failover begins.
+      const isAtGap = state === "failed-over" && compaction !== undefined;
+      if (copy.batch === undefined && (source.batch === undefined || isAtGap)) break;
+      const isWhole = source.records === undefined && copy.records === undefined;
+      const difference =
+        isWhole && isSameBytes(source.batch?.bytes ?? null, copy.batch?.bytes ?? null)
+          ? this.#passBatch(source, copy)
+          : this.#passRecords(source, copy, start);
+      if (difference !== undefined) return difference;
+    }
+    this.#position = end;
+    return undefined;
+  }
+
+  #passBatch(source: Head, copy: Head): LogDifference | undefined {
+    const batch = copy.batch!;
+    const difference = this.#compareOutcomes(source.batch!, batch, Math.max(batch.baseOffset, this.#position));
+    if (difference !== undefined) return difference;
+    if (!this.#missing.isEmpty) {
+      const damage = this.#decode(copy);
+      if (damage !== undefined) return damage;
+      this.#supersede(batch, copy.records!);
+    }
+    this.#hash.update(batch.bytes);
+    this.#position = batch.nextOffset;
+    this.#task.onProgress(this.#position, batch.bytes.length);
+    for (const head of [source, copy]) [head.batch, head.records] = [undefined, undefined];
+    return undefined;
+  }
+
+  /** Goes on until one of the two batches has ended. */
+  #passRecords(source: Head, copy: Head, start: number): LogDifference | undefined {
+    this.#isHashed = false;
+    const heads = [source, copy].filter(({ batch }) => batch !== undefined);
+    const damage = this.#decode(source) ?? this.#decode(copy);
+    if (damage !== undefined) return damage;
+    const baseOffset = Math.min(...heads.map(({ batch }) => batch!.baseOffset));
+    while (heads.every(({ records }) => records!.length > 0)) {
+      const offset = Math.min(...heads.map(({ records }) => Number(records!.at(-1)!.offset)));
+      const holders = heads.filter(({ records }) => Number(records!.at(-1)!.offset) === offset);
+      const [record, other] = holders.map(({ records }) => records!.pop()!);
+      const difference =
+        other === undefined ? this.#noteMissing(holders[0]!, record!) : this.#compareRecords(source.batch!, copy.batch!, record!, other);
+      if (difference !== undefined) return difference;
+      this.#position = offset + 1;
+    }
+    for (const head of heads.filter(({ records }) => records!.length === 0)) {
+      if (!hasValidCrc(head.batch!, this.#task.codecs)) return this.#damaged(head, "its checksum is wrong");
+      this.#task.onProgress(this.#position, head.side === "copy" ? head.batch!.bytes.length : 0);
+      [head.batch, head.records] = [undefined, undefined];
+    }
+    // The records that a cluster has deleted are taken out of the batch at its log start.
+    if (this.#task.compaction !== undefined || baseOffset < start) return undefined;
+    return { code: "batch-differs", offset: baseOffset, message: "the batches have equal records, but different bytes" };
+  }
+
+  #decode(head: Head): LogDifference | undefined {
+    if (head.batch === undefined || head.records !== undefined) return undefined;
+    try {
+      head.records = decodeBatch(head.batch, this.#position, this.#task.codecs).reverse();
+      return undefined;
+    } catch (error) {
+      return this.#damaged(head, keepTrouble(error).message);
+    }
+  }
+
+  #damaged({ side, batch }: Head, detail: string): LogDifference {
+    return { code: "batch-damaged", offset: batch!.baseOffset, message: `the batch of the ${side} is damaged: ${detail}` };
+  }
+
+  #compareRecords(sourceBatch: LogBatch, copyBatch: LogBatch, left: DecodedRecord, right: DecodedRecord): LogDifference | undefined {
+    const offset = Number(left.offset);
+    const part = findDifferentPart(left, right) ?? findDifferentOrigin(sourceBatch, copyBatch);
+    if (part !== undefined) return { code: "record-differs", offset, message: `the records differ in their ${part}` };
+    this.#supersede(copyBatch, [left]);
+    return this.#compareOutcomes(sourceBatch, copyBatch, offset);
+  }
+
+  #compareOutcomes(source: LogBatch, copy: LogBatch, offset: number): LogDifference | undefined {
+    if (copy.kind === "marker") return this.#abortedHere.get(copy.producerId);
+    if (source.kind === copy.kind || source.kind === "open" || copy.kind === "open") return undefined;
+    const message = `the transaction is ${source.kind} at the source, and ${copy.kind} in the copy`;
+    const difference = { code: "transaction-differs", offset, message } as const;
+    if (this.#task.state !== "failed-over" || copy.kind !== "aborted") return difference;
+    this.#abortedHere.getOrInsert(copy.producerId, difference);
+    return undefined;
+  }
+
+  #noteMissing({ side, batch }: Head, record: DecodedRecord): LogDifference | undefined {
+    const { compaction } = this.#task;
+    const missing = { offset: Number(record.offset), lacking: side === "source" ? "copy" : "source" } as const;
+    if (compaction === undefined)
+      return { code: "record-missing", offset: missing.offset, message: `the ${missing.lacking} lacks the record` };
+    this.#supersede(batch!, [record]);
+    // Compaction also removes markers, and records without a key. An open transaction may have been aborted since.
+    if (batch!.kind !== "committed" || record.key === null) return undefined;
+    if (record.value !== null || record.timestamp >= compaction.expiredBeforeMs) this.#missing.add(record.key, missing);
+    return undefined;
+  }
+
+  #supersede({ kind }: LogBatch, records: readonly DecodedRecord[]): void {
+    if (kind === "committed" || kind === "open") for (const { key } of records) this.#missing.supersede(key);
+  }
+
+  /** A record may have been superseded by one behind the range, also while the range was read. */
+  async #explainMissing(): Promise<LogDifference | undefined> {
+    const { views, topic, partition, end, codecs } = this.#task;
+    for (const side of SIDES) {
+      if (this.#missing.isEmpty) return undefined;
+      const bounds = await this.#readBounds(side);
+      const cursor = new LogCursor(views[side], { ...bounds, topic, partition, start: Math.max(end, bounds.start) });
+      for (let batch = await cursor.next(); batch !== undefined && !this.#missing.isEmpty; batch = await cursor.next())
+        this.#supersede(batch, decodeBatch(batch, end, codecs));
+    }
+    const { first } = this.#missing;
+    if (first === undefined) return undefined;
+    const message = `the ${first.lacking} lacks the record, which is neither aborted, superseded nor an expired tombstone`;
+    return { code: "record-missing", offset: first.offset, message };
+  }
+}
+
+function findDifferentPart(left: DecodedRecord, right: DecodedRecord): string | undefined {
+  if (!isSameBytes(left.key, right.key)) return "key";
+  if (!isSameBytes(left.value, right.value)) return "value";
+  if (left.timestamp !== right.timestamp) return "timestamp";
+  const hasSameHeaders =
+    left.headers.length === right.headers.length &&
+    left.headers.every(({ key, value }, index) => key === right.headers[index]!.key && isSameBytes(value, right.headers[index]!.value));
+  return hasSameHeaders ? undefined : "headers";
+}
+
+function findDifferentOrigin(left: LogBatch, right: LogBatch): string | undefined {
+  if (left.producerId !== right.producerId || left.producerEpoch !== right.producerEpoch) return "producer";
+  if ((left.kind === "marker") !== (right.kind === "marker")) return "type";
+  return left.leaderEpoch === right.leaderEpoch ? undefined : "leader epoch";
+}

@@ -1,0 +1,61 @@
+/**
+ * The records of a compacted partition that one side lacks, until a later record with the same key explains them. A pass keeps a bounded
+ * number of keys. When they are more, it gives up half of the keys' hashes, and leaves those to a later pass.
+ */
+import type { Side } from "./cluster-view.ts";
+
+export interface MissingRecord {
+  readonly offset: number;
+  readonly lacking: Side;
+}
+
+/** The hashes that leave this remainder. */
+export interface KeySlice {
+  readonly divisor: number;
+  readonly remainder: number;
+}
+
+export const ALL_KEYS: KeySlice = { divisor: 1, remainder: 0 };
+
+const hashOf = (key: Uint8Array): number => Number(Bun.hash.wyhash(key) >> 11n);
+
+export class MissingKeys {
+  /** What this pass has given up. */
+  readonly laterSlices: KeySlice[] = [];
+  readonly #maxKeys: number;
+  /** In the order of offsets. */
+  readonly #records = new Map<number, MissingRecord>();
+  #slice: KeySlice;
+
+  constructor(slice: KeySlice, maxKeys: number) {
+    this.#slice = slice;
+    this.#maxKeys = maxKeys;
+  }
+
+  get first(): MissingRecord | undefined {
+    return this.#records.values().next().value;
+  }
+
+  get isEmpty(): boolean {
+    return this.#records.size === 0;
+  }
+
+  /** A later record has this key. */
+  supersede(key: Uint8Array | null): void {
+    if (key !== null && !this.isEmpty) this.#records.delete(hashOf(key));
+  }
+
+  add(key: Uint8Array, record: MissingRecord): void {
+    const hash = hashOf(key);
+    if (hash % this.#slice.divisor !== this.#slice.remainder) return;
+    this.#records.set(hash, record);
+    while (this.#records.size > this.#maxKeys) this.#halve();
+  }
+
+  #halve(): void {
+    const { divisor, remainder } = this.#slice;
+    this.#slice = { divisor: 2 * divisor, remainder };
+    this.laterSlices.push({ divisor: 2 * divisor, remainder: remainder + divisor });
+    for (const hash of this.#records.keys()) if (hash % (2 * divisor) !== remainder) this.#records.delete(hash);
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * `weir link verify`. It reads both clusters as a client, and shares no logic with the copy. It first notes where each partition of the source
+ * ends. The copy must reach those ends, and later records are not compared, so load changes nothing.
+ */
+import { forEachAtOnce } from "../../base/collections/lists.ts";
+import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
+import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { type Both, findSetting, isCompacted, type LogBounds } from "./cluster-view.ts";
+import { compareGroups } from "./compare-groups.ts";
+import { compareLogs, findGap, type LogComparison } from "./compare-logs.ts";
+import { compareSettings } from "./compare-settings.ts";
+import { type Finding, Findings, settle } from "./findings.ts";
+import { isLinked, isSwitched, type LinkSides, noTopicMatches, readCheckedStatus } from "./link-sides.ts";
+
+export interface VerifyWish {
+  /** Patterns. */
+  readonly topics: readonly string[];
+  /** Records before the first one of this time are left out. */
+  readonly sinceMs?: bigint | undefined;
+  readonly onProgress?: (progress: VerifyProgress) => void;
+}
+
+export interface VerifyProgress {
+  partitions: number;
+  donePartitions: number;
+  offsets: number;
+  doneOffsets: number;
+  bytes: number;
+}
+
+export interface VerifiedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly start: number;
+  readonly end: number;
+  readonly bytes: number;
+  readonly sha256: string | null;
+}
+
+/** `--output json` prints it, so it only gains fields. */
+export interface Verification {
+  readonly link: string;
+  readonly passed: boolean;
+  readonly partitions: readonly VerifiedPartition[];
+  readonly groupCount: number;
+  /** null: ACLs were not compared. */
+  readonly aclCount: number | null;
+  readonly differences: readonly Finding[];
+  readonly unread: readonly Finding[];
+  readonly notes: readonly Finding[];
+}
+
+type Range = Omit<LogComparison, "views" | "codecs" | "onProgress">;
+
+const TOPICS_AT_ONCE = 16;
+const PARTITIONS_AT_ONCE = 6;
+/** For each partition that is being compared, about 40 MB. */
+const MAX_MISSING_KEYS = 500_000;
+
+/** Rejects with a Trouble if it cannot begin. */
+export function verifyLink(sides: LinkSides, wish: VerifyWish): Promise<Verification> {
+  return new Verifier(sides, wish).run();
+}
+
+class Verifier {
+  readonly #sides: LinkSides;
+  readonly #wish: VerifyWish;
+  readonly #findings = new Findings();
+
+  constructor(sides: LinkSides, wish: VerifyWish) {
+    this.#sides = sides;
+    this.#wish = wish;
+  }
+
+  async run(): Promise<Verification> {
+    const { status, topics } = await this.#chooseTopics();
+    const ranges = await this.#findRanges(topics);
+    const [groupCount, aclCount] = await Promise.all([this.#compareGroups(status, topics), this.#compareAcls(status)]);
+    const partitions = await this.#compareRanges(ranges);
+    await this.#excuseChanges(status);
+    const { differences, unread, notes } = this.#findings;
+    for (const list of [partitions, differences, unread, notes]) list.sort(compareSubjects);
+    const passed = differences.length === 0 && unread.length === 0;
+    return { link: status.name, passed, partitions, groupCount, aclCount, differences, unread, notes };
+  }
+
+  /** The source is asked which topics it has, because a link that has fallen behind does not know. */
+  async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
+    const { views, clock, readStatus } = this.#sides;
+    const { name, topicPatterns, excludePatterns } = await readCheckedStatus(this.#sides);
+    const isWanted = (topic: string): boolean => matchesAny(this.#wish.topics, topic);
+    const choice = { topics: topicPatterns, excludes: excludePatterns };
+    const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && isChosen(choice, topic));
+    const listWaiting = ({ topics }: LinkStatus): readonly string[] => {
+      const known = new Set(topics.filter(({ state }) => state !== "waiting").map(({ topic }) => topic));
+      return wanted.filter((topic) => !known.has(topic));
+    };
+    const status = await settle(clock, clock.monotonicMs(), readStatus, (each) => listWaiting(each).length === 0);
+    const topics = status.topics.filter(({ topic }) => isWanted(topic));
+    if (topics.length === 0 && wanted.length === 0) throw noTopicMatches(name, this.#wish.topics);
+    const { differences } = this.#findings;
+    for (const topic of listWaiting(status))
+      differences.push({ code: "topic-not-linked", topic, message: "only the source has the topic" });
+    for (const { topic, state, problem } of topics) {
+      if (state === "conflict") differences.push({ code: "topic-not-linked", topic, message: "the topic of this cluster is no copy" });
+      if (state === "stopped") differences.push({ code: "topic-stopped", topic, message: `the copy is stopped: ${problem?.message}` });
+    }
+    return { status, topics: topics.filter(isLinked) };
+  }
+
+  async #findRanges(topics: readonly LinkedTopicStatus[]): Promise<readonly Range[]> {
+    const { views, clock } = this.#sides;
+    const targets = new Map<LinkedTopicStatus, readonly LogBounds[]>();
+    await forEachAtOnce(topics, TOPICS_AT_ONCE, (each) =>
+      this.#findings.reading({ topic: each.topic }, async () => targets.set(each, await views.source.readBounds(each.topic))),
+    );
+    const sinceMs = clock.monotonicMs();
+    const ranges: (readonly Range[])[] = [];
+    await forEachAtOnce(targets, TOPICS_AT_ONCE, ([each, target]) =>
+      this.#findings.reading({ topic: each.topic }, async () => ranges.push(await this.#findTopicRanges(each, target, sinceMs))),
+    );
+    return ranges.flat();
+  }
+
+  async #findTopicRanges(status: LinkedTopicStatus, target: readonly LogBounds[], sinceMs: number): Promise<readonly Range[]> {
+    const { views, clock } = this.#sides;
+    const { topic } = status;
+    const state = status.state === "promoted" || status.state === "failed-over" ? status.state : "linked";
+    const hasReached = (copy: readonly LogBounds[]): boolean =>
+      state !== "linked" || target.every(({ stable, end }, index) => copy[index] && copy[index].end >= end && copy[index].stable >= stable);
+    const copy = await settle(clock, sinceMs, () => views.copy.readBounds(topic), hasReached);
+    // After the copy, which can then be neither ahead of the source nor trimmed further.
+    const source = await views.source.readBounds(topic);
+    if (state === "linked" && (copy.length < target.length || copy.length > source.length)) {
+      const message = `the source has ${source.length} partitions, and the copy ${copy.length}`;
+      this.#findings.differences.push({ code: "partition-count-differs", topic, message });
+    }
+    const compaction = await this.#compareSettings(topic, state === "linked", sinceMs);
+    const firsts = this.#wish.sinceMs === undefined ? undefined : await views.source.findTime(topic, this.#wish.sinceMs);
+    const count = Math.min(target.length, source.length, copy.length, status.endOffsets?.length ?? Number.POSITIVE_INFINITY);
+    const ranges: Range[] = [];
+    for (let partition = 0; partition < count; partition++) {
+      const bounds = { source: source[partition]!, copy: copy[partition]! };
+      const end = await this.#findEnd(status, partition, bounds, target[partition]!);
+      const first = firsts?.[partition] ?? 0;
+      const start = Math.min(end, Math.max(first < 0 ? end : first, bounds.source.start, state === "linked" ? 0 : bounds.copy.start));
+      if (firsts === undefined) this.#noteStarts(topic, partition, bounds, start);
+      ranges.push({ topic, partition, bounds, start, end, state, compaction });
+    }
+    return ranges;
+  }
+
+  /** Also reports what one side lacks at the end. */
+  async #findEnd(status: LinkedTopicStatus, partition: number, bounds: Both<LogBounds>, target: LogBounds): Promise<number> {
+    const { topic, state, endOffsets } = status;
+    const { source, copy } = bounds;
+    const { differences, notes } = this.#findings;
+    const report = (list: Finding[], code: string, offset: number, message: string) =>
+      list.push({ code, topic, partition, offset, message });
+    const switchedAt = state === "failed-over" ? await findGap(this.#sides.views.copy, topic, partition, bounds) : endOffsets?.[partition];
+    const wanted = switchedAt ?? target.end;
+    if (copy.end < wanted) report(differences, "copy-behind", copy.end, `the copy lacks offsets ${copy.end} to ${wanted - 1}`);
+    else if (switchedAt === undefined && copy.stable < target.stable)
+      report(differences, "transaction-differs", copy.stable, "the transaction has ended at the source, and is open in the copy");
+    const copied = switchedAt ?? copy.end;
+    if (source.end < copied) report(differences, "source-behind", source.end, `the source lacks offsets ${source.end} to ${copied - 1}`);
+    if (switchedAt !== undefined && source.end > switchedAt)
+      report(notes, "beyond-switch", switchedAt, `the source's offsets ${switchedAt} to ${source.end - 1} lie beyond the switch`);
+    return Math.min(wanted, copy.end, source.end);
+  }
+
+  #noteStarts(topic: string, partition: number, bounds: Both<LogBounds>, start: number): void {
+    for (const side of ["source", "copy"] as const) {
+      const offset = bounds[side].start;
+      const message = `only the ${side} still has offsets ${offset} to ${start - 1}`;
+      if (offset < start) this.#findings.notes.push({ code: "start-differs", topic, partition, offset, message });
+    }
+  }
+
+  /** After a switch the settings may differ. Gives what the comparison of records needs of them. */
+  async #compareSettings(topic: string, mustBeEqual: boolean, sinceMs: number): Promise<Range["compaction"]> {
+    const { views, clock } = this.#sides;
+    const read = async () => ({ source: await views.source.readSettings(topic), copy: await views.copy.readSettings(topic) });
+    const settings = await settle(clock, sinceMs, read, (both) => !mustBeEqual || compareSettings(topic, both).differences.length === 0);
+    if (mustBeEqual) {
+      const { differences, notes } = compareSettings(topic, settings);
+      this.#findings.differences.push(...differences);
+      this.#findings.notes.push(...notes);
+    }
+    if (!isCompacted(settings)) return undefined;
+    const keptMs = Math.min(...[settings.source, settings.copy].map((each) => Number(findSetting(each, "delete.retention.ms") ?? 0)));
+    return {
+      // Tombstones go on expiring during the run.
+      get expiredBeforeMs() {
+        return clock.wallMs() - keptMs;
+      },
+      maxKeys: MAX_MISSING_KEYS,
+    };
+  }
+
+  async #compareGroups({ groups }: LinkStatus, topics: readonly LinkedTopicStatus[]): Promise<number> {
+    const { views, clock } = this.#sides;
+    const copies = new Set(topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));
+    if (copies.size === 0) return 0;
+    const all = new Set(await this.#findings.reading({}, () => views.source.listGroups()));
+    for (const { group, state } of groups) {
+      if (state === "moved") all.delete(group);
+      else all.add(group);
+    }
+    return compareGroups({ views, clock, groups: [...all], topics: copies, findings: this.#findings });
+  }
+
+  /** This cluster may have more ACLs. After a switch, the operator may lock the source. */
+  async #compareAcls({ acls, topics }: LinkStatus): Promise<number | null> {
+    const { views, clock } = this.#sides;
+    if (acls === "none") return null;
+    if (topics.some(isSwitched)) {
+      this.#findings.notes.push({ code: "acls-not-compared", message: "ACLs are not compared after the first switch" });
+      return null;
+    }
+    const read = async () => {
+      const [source, copy] = [await views.source.readAcls(), new Set(await views.copy.readAcls())];
+      return { count: source.length, missing: source.filter((acl) => !copy.has(acl)) };
+    };
+    const found = await this.#findings.reading({}, () => settle(clock, clock.monotonicMs(), read, ({ missing }) => missing.length === 0));
+    for (const acl of found?.missing ?? [])
+      this.#findings.differences.push({ code: "acl-missing", message: `only the source has the ACL ${acl}` });
+    return found?.count ?? null;
+  }
+
+  async #compareRanges(ranges: readonly Range[]): Promise<VerifiedPartition[]> {
+    const { views, codecs } = this.#sides;
+    const offsets = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
+    const progress = { partitions: ranges.length, donePartitions: 0, offsets, doneOffsets: 0, bytes: 0 };
+    const verified: VerifiedPartition[] = [];
+    await forEachAtOnce(ranges, PARTITIONS_AT_ONCE, async (range) => {
+      const { topic, partition, start, end } = range;
+      let [reached, bytes] = [start, 0];
+      const onProgress = (offset: number, stepBytes: number): void => {
+        progress.doneOffsets += offset - reached;
+        progress.bytes += stepBytes;
+        [reached, bytes] = [offset, bytes + stepBytes];
+        this.#wish.onProgress?.(progress);
+      };
+      const compared = await this.#findings.reading({ topic, partition }, () => compareLogs({ ...range, views, codecs, onProgress }));
+      progress.donePartitions++;
+      onProgress(end, 0);
+      if (compared === undefined) return;
+      const { difference, overtakenOffsets, sha256 } = compared;
+      if (difference !== undefined) this.#findings.differences.push({ ...difference, topic, partition });
+      const message = `retention deleted ${overtakenOffsets} offsets before they were compared`;
+      if (overtakenOffsets > 0) this.#findings.notes.push({ code: "deleted-meanwhile", topic, partition, message });
+      verified.push({ topic, partition, start, end, bytes, sha256 });
+    });
+    return verified;
+  }
+
+  /** A group that has moved meanwhile has its own offsets. A topic that was switched meanwhile has been compared by the wrong rules. */
+  async #excuseChanges(before: LinkStatus): Promise<void> {
+    const { differences, unread } = this.#findings;
+    const after = differences.length === 0 ? undefined : await this.#findings.reading({}, this.#sides.readStatus);
+    if (after === undefined) return;
+    const listSwitched = ({ topics }: LinkStatus) => new Set<string | undefined>(topics.filter(isSwitched).map(({ topic }) => topic));
+    const switched = listSwitched(after).difference(listSwitched(before));
+    const moved = new Set<string | undefined>(after.groups.filter(({ state }) => state === "moved").map(({ group }) => group));
+    for (const difference of differences.splice(0)) {
+      if (moved.has(difference.group)) continue;
+      if (!switched.has(difference.topic)) differences.push(difference);
+      else unread.push({ ...difference, code: "switched-meanwhile", message: "the topic was switched during the comparison" });
+    }
+  }
+}
+
+function compareSubjects(left: Pick<Finding, "topic" | "partition">, right: Pick<Finding, "topic" | "partition">): number {
+  const [leftTopic = "", rightTopic = ""] = [left.topic, right.topic];
+  return leftTopic === rightTopic ? (left.partition ?? -1) - (right.partition ?? -1) : leftTopic < rightTopic ? -1 : 1;
+}
