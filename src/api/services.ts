@@ -7,6 +7,7 @@ import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { ShareStatePort } from "../coordinator/share-state-port.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
+import type { LinkServices } from "../link/link-services.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
@@ -82,6 +83,8 @@ export interface ApiServices {
   /** The windows and share sessions of this broker. */
   readonly shares: Shares;
   readonly registry: RegistryPort;
+  /** Absent: this broker serves no links. */
+  readonly links?: LinkServices;
   readonly crc32c: Crc32c;
   /** Content of a compressed batch, bounded; see protocol's compression. */
   readonly decompress: Decompress;

@@ -4,6 +4,7 @@ import type { FigureSources } from "../api/figures/figure-sources.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { createApiHandlers } from "../api/served-apis.ts";
 import { readClientMetricsSubscription } from "../config/client-metrics-settings.ts";
+import type { LinkServices } from "../link/link-services.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
 import { decompress as decompressBytes } from "../protocol/compression.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -23,6 +24,7 @@ export interface HandlerInputs extends ServingParts {
   readonly waiters: FetchWaiters;
   readonly relay: Relay | undefined;
   readonly figures: FigureSources | undefined;
+  readonly links: LinkServices;
 }
 
 export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
@@ -50,6 +52,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     relay: inputs.relay,
     figures: inputs.figures,
     registry: inputs.registry,
+    links: inputs.links,
     groups,
     transactions,
     gate,

@@ -35,6 +35,7 @@ import { ZoneTraffic } from "../zones/zone-traffic.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
 import { probeAfterQuarantine } from "./fitness/probe-after-quarantine.ts";
 import { wireStoreChecks } from "./life/wire-store-checks.ts";
+import { wireLinks } from "./links/wire-links.ts";
 import { hashText, limitSizes, openOwnWal, ownPartitions } from "./owned-partitions.ts";
 import type { FirstParts, RegisteredParts, StoreParts } from "./parts.ts";
 import { type Service, Services } from "./services.ts";
@@ -270,7 +271,8 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("ended", relay?.zoneStores);
   const figures = wireFigures(parts, cluster, status);
   services.add("handed-over", figures?.sampler);
-  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures });
+  const links = wireLinks({ ...parts, cluster, security, coordinators, registry, waiters }, services);
+  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures, links });
   metadata.onChange(() => {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});

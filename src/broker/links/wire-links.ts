@@ -1,8 +1,37 @@
-/** Constructs what a broker does for links. */
+/** Constructs what a broker does for links. Each part has a `wire-` file of its own, and one line here. */
+import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
 import { LinkSources } from "../../link/source/link-sources.ts";
+import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
+import type { Registry } from "../../registry/registry.ts";
 import type { ServingParts } from "../parts.ts";
+import type { Services } from "../services.ts";
+import type { Cluster } from "../wire-cluster.ts";
+import type { Coordinators } from "../wire-coordinators.ts";
+import type { Security } from "../wire-security.ts";
 
-export function wireLinks({ world }: ServingParts) {
-  const sources = new LinkSources(world);
-  return { sources };
+export interface LinkInputs extends ServingParts {
+  readonly cluster: Cluster;
+  readonly security: Security;
+  readonly coordinators: Coordinators;
+  readonly registry: Registry;
+  readonly waiters: FetchWaiters;
+}
+
+/** A part that runs in the background adds itself to `_services`. */
+export function wireLinks(inputs: LinkInputs, _services: Services): LinkServices {
+  const sources = new LinkSources(inputs.world);
+  const ports: LinkPorts = { sources, duties: [] };
+
+  // The records.
+
+  // The producers.
+
+  // The groups.
+
+  // The rights and the plan.
+
+  // The way back from a failover.
+
+  // The keeper and the commands.
+  return ports;
 }
