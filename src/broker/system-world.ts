@@ -12,6 +12,7 @@ import type { Config, WalConfig } from "../config/config.ts";
 import { deriveMemoryWalBytes, deriveRingOnlyWalBytes } from "../config/limits.ts";
 import { findSideStore } from "../config/places.ts";
 import type { SettingName } from "../config/settings.ts";
+import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { parseZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
@@ -91,6 +92,7 @@ export function makeSystemWorld(
     jobs: addon,
     transport,
     askWeb,
+    secrets: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
     crc32c: addon.crc32c,
     blockCodecs: addon,
     keyTables: addon,

@@ -8,6 +8,7 @@ import type { Transport } from "../base/transport.ts";
 import type { AskWeb } from "../base/web.ts";
 import type { Cloud } from "../cloud/cloud.ts";
 import type { Config, WalConfig } from "../config/config.ts";
+import type { ProviderWorld } from "../config/sources/providers.ts";
 import type { HttpServer } from "../console/http-listener.ts";
 import type { HttpPlace, HttpSources } from "../console/http-server.ts";
 import type { Evacuators } from "../machine/evacuator-process.ts";
@@ -33,6 +34,8 @@ export interface World {
   readonly jobs: Jobs;
   readonly transport: Transport;
   readonly askWeb: AskWeb;
+  /** The files and variables from which a running broker reads the logins of links. */
+  readonly secrets: ProviderWorld;
   readonly logger: Logger;
   readonly metrics: Metrics;
   /** What the object store is asked for, in requests, bytes and dollars. */

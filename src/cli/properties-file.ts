@@ -1,11 +1,8 @@
-/** The properties files that `--config` and `--command-config` name, and the files that their settings point to. */
-import { readFileSync, realpathSync } from "node:fs";
+/** The properties files that `--config` and `--command-config` name. */
+import { readFileSync } from "node:fs";
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { decodeTextFile } from "../base/text/text-file.ts";
 import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
-import type { ConfigFiles } from "../config/sources/config-files.ts";
-
-export const SYSTEM_FILES: ConfigFiles = { read: (path) => readFileSync(path), getRealPath: (path) => realpathSync(path) };
 
 /** Throws Trouble "config-file-unreadable" (exit code 2), which names the option. */
 export function readPropertiesFile(option: string, path: string): { readonly path: string; readonly text: string } {

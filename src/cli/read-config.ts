@@ -6,7 +6,8 @@ import type { BrokerConfig } from "../config/broker-config.ts";
 import { type ConfigInput, type LoadedConfig, loadConfig, overrideConfig, readCommandLine } from "../config/load-config.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
 import { type BrokerShare, type DeviceOwners, shareAmongBrokers } from "../config/several-brokers.ts";
-import { readPropertiesFile, SYSTEM_FILES } from "./properties-file.ts";
+import { SYSTEM_FILES } from "../config/sources/config-files.ts";
+import { readPropertiesFile } from "./properties-file.ts";
 
 export interface StartOptions {
   readonly configFile: string | undefined;

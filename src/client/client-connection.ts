@@ -9,7 +9,7 @@ import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
 import type { ClientTls, Transport, TransportConnection } from "../base/transport.ts";
-import { messageOf, Trouble } from "../base/trouble.ts";
+import { keepTrouble, messageOf, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -38,6 +38,8 @@ export interface ConnectionOptions {
   readonly softwareVersion: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
+  /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
+  readonly reword?: (trouble: Trouble) => Trouble;
 }
 
 /** Which versions a call is able to use, within the definition's. */
@@ -118,7 +120,9 @@ export class ClientConnection {
     bounds: VersionBounds = {},
     extraWaitMs = 0,
   ): Promise<Response> {
-    return this.#request(api, message, bounds, extraWaitMs, (held) => this.#sendLoggedIn(held));
+    const { reword } = this.#options;
+    const answer = this.#request(api, message, bounds, extraWaitMs, (held) => this.#sendLoggedIn(held));
+    return reword === undefined ? answer : answer.catch((error: unknown) => Promise.reject(reword(keepTrouble(error))));
   }
 
   async #request<Request, Response>(

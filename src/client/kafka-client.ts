@@ -30,6 +30,8 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly retryBackoffMs: number;
   /** When it aborts, the connections are closed and nothing is tried again. */
   readonly signal?: AbortSignal;
+  /** Replaces `ClientConnection.open` with these options. */
+  readonly openConnection?: (place: Place) => Promise<ClientConnection>;
 }
 
 export interface TopicPartitionInfo {
@@ -214,7 +216,7 @@ export class KafkaClient {
       const connection = await known.catch(() => undefined);
       if (connection?.isOpen === true) return connection;
     }
-    const opening = ClientConnection.open(place, this.options);
+    const opening = this.options.openConnection?.(place) ?? ClientConnection.open(place, this.options);
     this.#connections.set(key, opening);
     return opening;
   }

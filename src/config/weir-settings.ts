@@ -119,6 +119,12 @@ export const WEIR_SETTINGS = [
     "Whether users can log in with a password to the console, the HTTP API, the schema registry and /metrics. This does not depend on Kafka's listeners, so a stored SCRAM password works over HTTP also where they take only certificates or tokens. If false, this broker refuses passwords and login cookies over HTTP.",
   ),
   ours("console.session.ms", "long", "43200000", "How long a login to the console lasts.", { min: 1000, max: 30 * 86_400_000 }, "low"),
+  ours(
+    "link.dir",
+    "string",
+    "",
+    "Folder with the logins of links. The client properties file NAME.properties holds the address of the source of the link NAME, and its login. Every broker needs the file. Each new connection reads it. Empty: links use no TLS and no login.",
+  ),
   ours("schema.registry.enable", "boolean", "true", "If false, this broker refuses requests to the schema registry."),
   ours(
     "schema.registry.listener",

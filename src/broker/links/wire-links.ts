@@ -1,6 +1,5 @@
 /** Constructs what a broker does for links. Each part has a `wire-` file of its own, and one line here. */
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
-import { LinkSources } from "../../link/source/link-sources.ts";
 import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
 import type { Registry } from "../../registry/registry.ts";
 import type { ServingParts } from "../parts.ts";
@@ -8,6 +7,7 @@ import type { Services } from "../services.ts";
 import type { Cluster } from "../wire-cluster.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
 import type { Security } from "../wire-security.ts";
+import { wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
   readonly cluster: Cluster;
@@ -19,7 +19,7 @@ export interface LinkInputs extends ServingParts {
 
 /** A part that runs in the background adds itself to `_services`. */
 export function wireLinks(inputs: LinkInputs, _services: Services): LinkServices {
-  const sources = new LinkSources(inputs.world);
+  const sources = wireSources(inputs);
   const ports: LinkPorts = { sources, duties: [] };
 
   // The records.

@@ -12,9 +12,10 @@ import { KafkaClient } from "../../client/kafka-client.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryWish } from "../../client/settings/registry-settings.ts";
+import { SYSTEM_FILES } from "../../config/sources/config-files.ts";
 import { BunTransport } from "../../server/bun-transport.ts";
 import { type OutputForm, parseOutput } from "../output.ts";
-import { readPropertiesFile, SYSTEM_FILES } from "../properties-file.ts";
+import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
 import { renderEnd, warn, writeLine } from "../terminal.ts";
 

@@ -2,13 +2,13 @@
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import type { ClientTls } from "../../base/transport.ts";
 import { usage } from "../../base/trouble.ts";
-import type { ReadFile } from "../../security/certificates.ts";
 import { parseJaas } from "../../security/jaas.ts";
 import { SCRAM_MECHANISMS } from "../../security/scram.ts";
 import type { ClientLogin } from "../client-mechanisms.ts";
 import { passwordLogin, tokenLogin } from "../client-mechanisms.ts";
 import { readClientTls } from "./client-tls.ts";
-import { readTokenSource } from "./token-source.ts";
+import { tryReadIamLogin } from "./msk-iam.ts";
+import { type LoginContext, readTokenSource } from "./token-source.ts";
 
 export interface ClientSecurity {
   readonly tls?: ClientTls;
@@ -24,22 +24,24 @@ const LOGIN_MODULES: Readonly<Record<string, readonly string[]>> = {
 const MECHANISMS = Object.values(LOGIN_MODULES).flat();
 
 /** `take` gives a setting and marks it as used. Throws Trouble "usage" or "tls-bad-certificate", which never hold a password. */
-export function readClientSecurity(take: (key: string) => string | undefined, readFile?: ReadFile): ClientSecurity {
+export function readClientSecurity(take: (key: string) => string | undefined, context: LoginContext): ClientSecurity {
   const named = take("security.protocol") ?? "PLAINTEXT";
   const protocol = named.toUpperCase();
   if (!PROTOCOLS.includes(protocol))
     throw usage(`invalid client setting security.protocol=${hideSecrets(named)}`, `use one of ${PROTOCOLS.join(", ")}`);
   return {
-    ...(protocol.endsWith("SSL") ? { tls: readClientTls(take, readFile) } : {}),
-    ...(protocol.startsWith("SASL") ? { login: readLogin(take, readFile) } : {}),
+    ...(protocol.endsWith("SSL") ? { tls: readClientTls(take, context.readFile) } : {}),
+    ...(protocol.startsWith("SASL") ? { login: readLogin(take, context) } : {}),
   };
 }
 
-function readLogin(take: (key: string) => string | undefined, readFile?: ReadFile): ClientLogin {
+function readLogin(take: (key: string) => string | undefined, context: LoginContext): ClientLogin {
   const text = take("sasl.jaas.config");
   const entry = text === undefined ? undefined : parseJaas(text);
   const ofModule = LOGIN_MODULES[entry?.loginModule ?? ""] ?? [];
   const mechanism = take("sasl.mechanism")?.toUpperCase();
+  const iam = tryReadIamLogin(take, mechanism, entry?.options ?? new Map(), context);
+  if (iam !== undefined) return iam;
   const example = `org.apache.kafka.common.security.scram.ScramLoginModule required username="USER" password="PASSWORD";`;
   if (mechanism === undefined || !MECHANISMS.includes(mechanism)) {
     throw usage(
@@ -47,7 +49,7 @@ function readLogin(take: (key: string) => string | undefined, readFile?: ReadFil
       `use one of ${MECHANISMS.join(", ")}`,
     );
   }
-  if (mechanism === "OAUTHBEARER") return tokenLogin(readTokenSource(take, entry?.options ?? new Map(), readFile));
+  if (mechanism === "OAUTHBEARER") return tokenLogin(readTokenSource(take, entry?.options ?? new Map(), context));
   const [user, password] = ["username", "password"].map((option) => entry?.options.get(option));
   if (!user || !password || !ofModule.includes(mechanism)) {
     throw usage(

@@ -4,6 +4,8 @@
  */
 
 import { hideSecrets } from "../../base/hide-secrets.ts";
+import { SystemClock } from "../../base/system/system-clock.ts";
+import { askWeb } from "../../base/system/system-web.ts";
 import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseSettingValue } from "../../base/units.ts";
 import { SETTINGS } from "../../config/settings.ts";
@@ -17,6 +19,7 @@ import type { HttpRegistry } from "../registry/over-http.ts";
 import { type Take, withDialects } from "./client-dialects.ts";
 import { type ClientSecurity, readClientSecurity } from "./client-security.ts";
 import { type RegistryWish, readRegistrySettings } from "./registry-settings.ts";
+import type { TokenWorld } from "./token-source.ts";
 
 export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
 const DEFAULT_PORT = 9092;
@@ -46,6 +49,10 @@ export interface ClientSettingsInput {
   readonly readFile?: ReadFile;
   /** For providers and for the JAAS file of KAFKA_OPTS. Default: no variables and no files. */
   readonly world?: ProviderWorld;
+  /** For tokens. Default: the system's. */
+  readonly tokenWorld?: TokenWorld;
+  /** With these, the settings must name the brokers. */
+  readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
   /** For a verb that uses a schema registry. */
   readonly registry?: RegistryWish | undefined;
 }
@@ -115,9 +122,10 @@ function readClientFile(file: PropertiesFile | undefined): readonly GivenValue[]
   return readFileSettings(file && { path: file.path, text });
 }
 
-function takeSettings(take: Take, { bootstrapServer, readFile, registry: wish }: ClientSettingsInput): Omit<ClientSettings, "warning"> {
-  const takeNumber = (key: keyof typeof NUMBERS, given = take(key)): number => {
-    const text = given ?? String(NUMBERS[key]);
+function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettings, "warning"> {
+  const { bootstrapServer, readFile, registry: wish, defaults, tokenWorld = { askWeb, clock: new SystemClock() } } = input;
+  const takeNumber = (key: keyof typeof NUMBERS, given = take(key), fallback: number = NUMBERS[key]): number => {
+    const text = given ?? String(fallback);
     const parsed = parseSettingValue(key, text);
     if ("text" in parsed && /^\d+$/.test(parsed.text)) return Math.min(Number(parsed.text), 2 ** 31 - 1);
     throw usage(
@@ -126,18 +134,21 @@ function takeSettings(take: Take, { bootstrapServer, readFile, registry: wish }:
     );
   };
   const [named, retries] = [take("bootstrap.servers"), take("retries")];
-  const security: ClientSecurity = wish?.ownsFile === true ? {} : readClientSecurity(take, readFile);
+  if (defaults !== undefined && !named) throw usage("bootstrap.servers is not set", "write bootstrap.servers=HOST:PORT[,HOST:PORT]");
+  const bootstrap =
+    bootstrapServer === undefined && named !== undefined
+      ? parseBootstrap(named, "bootstrap.servers")
+      : parseBootstrap(bootstrapServer ?? DEFAULT_BOOTSTRAP);
+  const context = { ...tokenWorld, readFile, bootstrap, environment: input.world?.environment ?? {} };
+  const security: ClientSecurity = wish?.ownsFile === true ? {} : readClientSecurity(take, context);
   const registry = wish && readRegistrySettings(take, wish, security.login, readFile);
   return {
     ...security,
     ...(registry === undefined ? {} : { registry }),
-    bootstrap:
-      bootstrapServer === undefined && named !== undefined
-        ? parseBootstrap(named, "bootstrap.servers")
-        : parseBootstrap(bootstrapServer ?? DEFAULT_BOOTSTRAP),
-    clientId: take("client.id") ?? "weir-cli",
-    connectTimeoutMs: takeNumber("socket.connection.setup.timeout.ms"),
-    requestTimeoutMs: takeNumber("request.timeout.ms"),
+    bootstrap,
+    clientId: take("client.id") ?? defaults?.clientId ?? "weir-cli",
+    connectTimeoutMs: takeNumber("socket.connection.setup.timeout.ms", undefined, defaults?.connectTimeoutMs),
+    requestTimeoutMs: takeNumber("request.timeout.ms", undefined, defaults?.requestTimeoutMs),
     retries: takeNumber("retries", retries),
     takeoverWaitMs: retries === undefined ? TAKEOVER_WAIT_MS : 0,
     retryBackoffMs: takeNumber("retry.backoff.ms"),

@@ -1,10 +1,25 @@
 /** Where a verb gets its token for OAUTHBEARER, in the settings of Kafka's clients: a file, or an issuer that knows the client (RFC 6749, 4.4). */
+
+import type { Clock } from "../../base/clock.ts";
 import { hideSecrets } from "../../base/hide-secrets.ts";
-import { askWeb } from "../../base/system/system-web.ts";
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { messageOf, Trouble, usage } from "../../base/trouble.ts";
+import type { AskWeb } from "../../base/web.ts";
+import type { ProviderWorld } from "../../config/sources/providers.ts";
 import type { ReadFile } from "../../security/certificates.ts";
 import { loadTrustedOf } from "../../security/jaas.ts";
+import type { Place } from "../client-connection.ts";
+
+export interface TokenWorld {
+  readonly askWeb: AskWeb;
+  readonly clock: Pick<Clock, "wallMs">;
+}
+
+/** What a login may need beside its settings. */
+export interface LoginContext extends TokenWorld, Pick<ProviderWorld, "environment"> {
+  readonly readFile: ReadFile | undefined;
+  readonly bootstrap: readonly Place[];
+}
 
 const URL_KEY = "sasl.oauthbearer.token.endpoint.url";
 const CREDENTIALS = "sasl.oauthbearer.client.credentials.";
@@ -17,7 +32,7 @@ const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.ret
 export function readTokenSource(
   take: (key: string) => string | undefined,
   jaas: ReadonlyMap<string, string>,
-  readFile?: ReadFile,
+  { readFile, askWeb }: LoginContext,
 ): () => Promise<string> {
   for (const key of NEEDLESS) take(key);
   const [client = jaas.get("clientId"), secret = jaas.get("clientSecret")] = ["id", "secret"].map((name) =>

@@ -1,4 +1,5 @@
 /** The files that settings point to: secrets of providers, JAAS files and the files of container images. */
+import { readFileSync, realpathSync } from "node:fs";
 import { decodeTextFile } from "../../base/text/text-file.ts";
 import { codeOf } from "../../base/trouble.ts";
 
@@ -12,6 +13,8 @@ export interface ConfigFiles {
 function throwMissing(): never {
   throw Object.assign(new Error("no such file"), { code: "ENOENT" });
 }
+
+export const SYSTEM_FILES: ConfigFiles = { read: (path) => readFileSync(path), getRealPath: (path) => realpathSync(path) };
 
 export const NO_FILES: ConfigFiles = { read: throwMissing, getRealPath: throwMissing };
 

@@ -1,34 +1,46 @@
 /** Makes the clients with which a broker reaches the source of a link. */
 
+import { mistake } from "../../base/trouble.ts";
 import type { ConnectionOptions } from "../../client/client-connection.ts";
-import { KafkaClient } from "../../client/kafka-client.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
 import type { SourceAddress, Sources } from "../link-ports.ts";
+import { getLinkDefaults, LinkFiles, type LinkFilesOptions } from "./link-files.ts";
+import { SourceClient, type SourceSettings } from "./source-client.ts";
 
-export interface LinkSourcesOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random"> {
+export interface LinkSourcesOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random">, Omit<LinkFilesOptions, "clock"> {
   readonly version: string;
+  readonly ownClusterId: string;
 }
 
-const CONNECT_TIMEOUT_MS = 5_000;
-const REQUEST_TIMEOUT_MS = 15_000;
-
 export class LinkSources implements Sources {
+  readonly files: LinkFiles;
   readonly #options: LinkSourcesOptions;
 
   constructor(options: LinkSourcesOptions) {
     this.#options = options;
+    this.files = new LinkFiles(options);
   }
 
-  open({ name, from }: SourceAddress): KafkaClient {
-    const { transport, clock, random, version: softwareVersion } = this.#options;
-    return new KafkaClient({
-      ...{ transport, clock, random, softwareVersion },
-      bootstrap: parseBootstrap(from ?? "", "--from"),
-      clientId: `weir-link-${name}`,
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      retries: 0,
-      retryBackoffMs: 100,
+  open({ name, from, sourceClusterId }: SourceAddress): KafkaClient {
+    const { transport, clock, random, version: softwareVersion, nodeId, ownClusterId } = this.#options;
+    // A link that exists keeps its address, so that it goes on while its file is being distributed.
+    if (from !== null && sourceClusterId === undefined) this.refuseFromBesideFile(name);
+    const readSettings = (): SourceSettings =>
+      from === null ? this.files.read(name) : { ...getLinkDefaults(name), bootstrap: parseBootstrap(from, "--from") };
+    return new SourceClient({
+      ...{ transport, clock, random, softwareVersion, nodeId, ownClusterId, sourceClusterId, readSettings },
+      fileName: `${name}.properties in link.dir`,
     });
+  }
+
+  /** Throws Trouble "link-from-beside-file" if the link has a file. */
+  refuseFromBesideFile(name: string): void {
+    if (!this.files.has(name)) return;
+    throw mistake(
+      "link-from-beside-file",
+      `broker ${this.#options.nodeId} has the file ${name}.properties, whose login is only for the address in that file`,
+      "leave --from out, or choose another name for the link",
+    );
   }
 }

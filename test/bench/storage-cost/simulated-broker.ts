@@ -6,6 +6,7 @@ import type { Broker, BrokerParts } from "../../../src/broker/broker.ts";
 import { buildBroker } from "../../../src/broker/wire-up.ts";
 import type { World } from "../../../src/broker/world.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
+import { NO_FILES } from "../../../src/config/sources/config-files.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { MeteredStore } from "../../../src/objectstore/metered-store.ts";
@@ -123,6 +124,7 @@ export async function startBroker(
     logger,
     jobs: syncJobs,
     transport: client,
+    secrets: { environment: {}, files: NO_FILES },
     askWeb: async () => {
       throw new Error("there is no web");
     },

@@ -7,6 +7,7 @@ import type { Jobs } from "../../../src/base/jobs.ts";
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
+import { NO_FILES } from "../../../src/config/sources/config-files.ts";
 import type { Evacuators } from "../../../src/machine/evacuator-process.ts";
 import type { Neighbours } from "../../../src/machine/neighbours.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
@@ -152,6 +153,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     random: process.random,
     jobs: new SimJobs(process),
     transport: network.transportOf(process),
+    secrets: { environment: {}, files: NO_FILES },
     askWeb: async () => {
       throw new Error("the simulation has no web");
     },

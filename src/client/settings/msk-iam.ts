@@ -1,0 +1,112 @@
+/**
+ * The IAM login of Amazon MSK. It is OAUTHBEARER, and the token is a presigned URL (AWS Signature Version 4) for the action
+ * `kafka-cluster:Connect`. Each login signs a new token, so a connection renews it with its session. The AWS SDK is loaded at the first login.
+ */
+import { createHash, createHmac } from "node:crypto";
+import { hideSecrets } from "../../base/hide-secrets.ts";
+import { messageOf, Trouble, usage } from "../../base/trouble.ts";
+import { type ClientLogin, tokenLogin } from "../client-mechanisms.ts";
+import type { Take } from "./client-dialects.ts";
+import type { LoginContext } from "./token-source.ts";
+
+interface AwsCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string | undefined;
+}
+
+const REGION_KEY = "sasl.aws.region";
+const HANDLER_KEYS = ["sasl.login.callback.handler.class", "sasl.client.callback.handler.class"];
+const REGION_OF_HOST = /\.kafka(?:-serverless)?\.([a-z\d-]+)\.amazonaws\.com(?:\.cn)?\.?$/i;
+/** Options of AWS's Java module that do not change who logs in. */
+const NEEDLESS_OPTIONS = ["awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsStsRegion"];
+const SERVICE = "kafka-cluster";
+const ALGORITHM = "AWS4-HMAC-SHA256";
+const TOKEN_SECONDS = 900;
+
+/** Undefined: the settings ask for another login. `jaas`: the options of `sasl.jaas.config`. Throws Trouble "usage". */
+export function tryReadIamLogin(
+  take: Take,
+  mechanism: string | undefined,
+  jaas: ReadonlyMap<string, string>,
+  context: LoginContext,
+): ClientLogin | undefined {
+  if (mechanism !== "AWS_MSK_IAM" && mechanism !== "OAUTHBEARER") return undefined;
+  const handlers = HANDLER_KEYS.map(take);
+  if (mechanism === "OAUTHBEARER" && !handlers.some((name) => name?.endsWith(".IAMOAuthBearerLoginCallbackHandler"))) return undefined;
+  const refused = [...jaas.keys()].find((option) => option !== "awsProfileName" && !NEEDLESS_OPTIONS.includes(option));
+  if (refused !== undefined) {
+    throw usage(
+      `Weir's client does not support the option ${refused} of sasl.jaas.config for IAM`,
+      "put the role or the keys into an AWS profile, and name it with the option awsProfileName",
+    );
+  }
+  const region = readRegion(take, context);
+  const findCredentials = makeCredentialChain(jaas.get("awsProfileName"), region);
+  const { mechanism: name, exchange } = tokenLogin(async () => signIamToken(await findCredentials(), region, context.clock.wallMs()));
+  // Without `getToken`, no schema registry inherits the token.
+  return { mechanism: name, exchange };
+}
+
+function readRegion(take: Take, { bootstrap, environment }: LoginContext): string {
+  const ofHost = bootstrap.map(({ host }) => REGION_OF_HOST.exec(host)?.[1]?.toLowerCase()).find(Boolean);
+  const region = take(REGION_KEY) || ofHost || environment.AWS_REGION || environment.AWS_DEFAULT_REGION;
+  const remedy = `set ${REGION_KEY} to the cluster's region, such as eu-west-1`;
+  if (!region) throw usage("IAM needs a region, and the names of the brokers have none", remedy);
+  if (!/^[a-z][a-z\d-]*$/.test(region)) throw usage(`invalid AWS region "${hideSecrets(region)}"`, remedy);
+  return region;
+}
+
+/** The SDK's chain keeps credentials, and renews them before they expire. The result rejects with Trouble "no-token". */
+function makeCredentialChain(profile: string | undefined, region: string): () => Promise<AwsCredentials> {
+  let chain: (() => Promise<AwsCredentials>) | undefined;
+  return async () => {
+    try {
+      const { defaultProvider }: typeof import("@aws-sdk/credential-provider-node") = require("@aws-sdk/credential-provider-node");
+      chain ??= defaultProvider({ ...(profile === undefined ? {} : { profile }), ignoreCache: true, clientConfig: { region } });
+      return await chain();
+    } catch (error) {
+      throw new Trouble({
+        code: "no-token",
+        message: `there are no AWS credentials for IAM: ${hideSecrets(messageOf(error))}`,
+        remedy: "give this machine a role, or set awsProfileName in sasl.jaas.config",
+        retryable: false,
+      });
+    }
+  };
+}
+
+function signIamToken({ accessKeyId, secretAccessKey, sessionToken }: AwsCredentials, region: string, wallMs: number): string {
+  const host = `kafka.${region}.amazonaws.com`;
+  const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, "");
+  const scope = [time.slice(0, 8), region, SERVICE, "aws4_request"];
+  // In the order of their names.
+  const parameters = {
+    Action: `${SERVICE}:Connect`,
+    "X-Amz-Algorithm": ALGORITHM,
+    "X-Amz-Credential": [accessKeyId, ...scope].join("/"),
+    "X-Amz-Date": time,
+    "X-Amz-Expires": String(TOKEN_SECONDS),
+    ...(sessionToken ? { "X-Amz-Security-Token": sessionToken } : {}),
+    "X-Amz-SignedHeaders": "host",
+  };
+  const query = Object.entries(parameters)
+    .map(([name, value]) => `${name}=${encodeStrictly(value)}`)
+    .join("&");
+  const request = ["GET", "/", query, `host:${host}\n`, "host", sha256("")].join("\n");
+  const key = scope.reduce<Buffer>(
+    (known, part) => createHmac("sha256", known).update(part).digest(),
+    Buffer.from(`AWS4${secretAccessKey}`),
+  );
+  const signature = createHmac("sha256", key)
+    .update([ALGORITHM, time, scope.join("/"), sha256(request)].join("\n"))
+    .digest("hex");
+  return Buffer.from(`https://${host}/?${query}&X-Amz-Signature=${signature}&User-Agent=weir`).toString("base64url");
+}
+
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+
+/** RFC 3986. */
+function encodeStrictly(text: string): string {
+  return encodeURIComponent(text).replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
+}

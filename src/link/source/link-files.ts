@@ -1,0 +1,106 @@
+/**
+ * The files `NAME.properties` in `link.dir`. Only such a file pairs a login with an address. It is read for each new connection, and parsed
+ * again when it has changed, or a file that it names.
+ */
+import { join } from "node:path";
+import { decodeTextFile } from "../../base/text/text-file.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { type ClientSettings, type ClientSettingsInput, readClientSettings } from "../../client/settings/client-settings.ts";
+import type { TokenWorld } from "../../client/settings/token-source.ts";
+import { describeFileError, exists } from "../../config/sources/config-files.ts";
+import type { ProviderWorld } from "../../config/sources/providers.ts";
+
+export interface LinkFilesOptions extends TokenWorld {
+  readonly nodeId: number;
+  /** Empty: there is none. */
+  readonly directory: string;
+  readonly secrets: ProviderWorld;
+}
+
+interface Parsed {
+  readonly settings: ClientSettings;
+  /** By path. */
+  readonly contents: ReadonlyMap<string, Uint8Array>;
+}
+
+/** No such name leads out of the folder. */
+const FILE_NAME = /^[\w.-]+$/;
+/** Dry runs can name any number of links. */
+const MAX_PARSED = 100;
+
+export function getLinkDefaults(name: string): NonNullable<ClientSettingsInput["defaults"]> {
+  return { clientId: `weir-link-${name}`, connectTimeoutMs: 5_000, requestTimeoutMs: 15_000 };
+}
+
+export class LinkFiles {
+  readonly #options: LinkFilesOptions;
+  readonly #parsed = new Map<string, Parsed>();
+
+  constructor(options: LinkFilesOptions) {
+    this.#options = options;
+  }
+
+  has(name: string): boolean {
+    const path = this.#tryGetPath(name);
+    return path !== undefined && exists(this.#options.secrets.files, path);
+  }
+
+  /** The same object until a file changes. Throws Trouble "link-file-missing" or "link-file-invalid". */
+  read(name: string): ClientSettings {
+    const known = this.#parsed.get(name);
+    if (known !== undefined && this.#isCurrent(known)) return known.settings;
+    this.#parsed.delete(name);
+    const parsed = this.#parse(name);
+    if (this.#parsed.size >= MAX_PARSED) this.#parsed.clear();
+    this.#parsed.set(name, parsed);
+    return parsed.settings;
+  }
+
+  #tryGetPath(name: string): string | undefined {
+    const { directory } = this.#options;
+    return directory === "" || !FILE_NAME.test(name) ? undefined : join(directory, `${name}.properties`);
+  }
+
+  #isCurrent({ contents }: Parsed): boolean {
+    try {
+      return contents.entries().every(([path, bytes]) => Buffer.compare(this.#options.secrets.files.read(path), bytes) === 0);
+    } catch {
+      return false;
+    }
+  }
+
+  #parse(name: string): Parsed {
+    const { nodeId, secrets, askWeb, clock } = this.#options;
+    const path = this.#tryGetPath(name);
+    const missing = (message: string): Trouble => {
+      const remedy = `name the source with --from, or give every broker the file ${name}.properties in its link.dir`;
+      return new Trouble({ code: "link-file-missing", message: `broker ${nodeId} ${message}`, remedy, retryable: false });
+    };
+    if (path === undefined) throw missing(`has no file ${name}.properties, because link.dir is not set`);
+    const contents = new Map<string, Uint8Array>();
+    const read = (each: string): Uint8Array => {
+      const bytes = secrets.files.read(each);
+      contents.set(each, bytes);
+      return bytes;
+    };
+    let text: string;
+    try {
+      text = decodeTextFile(read(path));
+    } catch (error) {
+      throw missing(`cannot read ${path}: ${describeFileError(error)}`);
+    }
+    try {
+      const world = { environment: secrets.environment, files: { read, getRealPath: (each: string) => secrets.files.getRealPath(each) } };
+      const given = { bootstrapServer: undefined, properties: [], file: { path, text }, defaults: getLinkDefaults(name) };
+      return { settings: readClientSettings({ ...given, world, readFile: read, tokenWorld: { askWeb, clock } }), contents };
+    } catch (error) {
+      const { message, remedy = "correct the file" } = keepTrouble(error);
+      throw new Trouble({
+        code: "link-file-invalid",
+        message: `broker ${nodeId} cannot use ${path}: ${message}`,
+        remedy,
+        retryable: false,
+      });
+    }
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * A client for the source of a link. Each connection takes the settings of that moment, and is checked before anybody uses it. A login goes
+ * only to the addresses beside it in the file, and to the brokers that the cluster there names.
+ */
+import { escapeControls, keepTrouble, messageOf, Trouble } from "../../base/trouble.ts";
+import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "../../client/client-connection.ts";
+import { connectionTrouble } from "../../client/client-troubles.ts";
+import { KafkaClient } from "../../client/kafka-client.ts";
+import type { ClientSettings } from "../../client/settings/client-settings.ts";
+import { fetchApi } from "../../protocol/messages/fetch.ts";
+import { type MetadataResponse, metadataApi, newMetadataRequest } from "../../protocol/messages/metadata.ts";
+import { type Reacher, rewordForLink, tooOld } from "./source-troubles.ts";
+
+export type SourceSettings = Pick<ClientSettings, "bootstrap" | "tls" | "login" | "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
+
+export interface SourceClientOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random" | "softwareVersion">, Reacher {
+  readonly ownClusterId: string;
+  /** Undefined: that of the first connection. */
+  readonly sourceClusterId: string | undefined;
+  /** Throws a Trouble. */
+  readSettings(): SourceSettings;
+}
+
+/** Kafka 2.1 has added these versions. They carry leader epochs. */
+const LEAST_VERSIONS = [
+  [fetchApi, 10],
+  [metadataApi, 7],
+] as const;
+
+export class SourceClient extends KafkaClient {
+  readonly #source: SourceClientOptions;
+  readonly #bootstrap: Place[];
+  #clusterId: string | undefined;
+  /** Set when the file's address changes. Places that only the former address has named are not in it. */
+  #allowed: Set<string> | undefined;
+
+  /** Throws the Trouble of `readSettings`. */
+  constructor(source: SourceClientOptions) {
+    const { transport, clock, random, softwareVersion } = source;
+    const { clientId, connectTimeoutMs, requestTimeoutMs, bootstrap: first } = source.readSettings();
+    const bootstrap = [...first];
+    super({
+      ...{ transport, clock, random, softwareVersion, bootstrap, clientId, connectTimeoutMs, requestTimeoutMs },
+      retries: 0,
+      retryBackoffMs: 100,
+      openConnection: (place) => this.#open(place),
+    });
+    this.#source = source;
+    this.#bootstrap = bootstrap;
+    this.#clusterId = source.sourceClusterId;
+  }
+
+  override async any(): Promise<ClientConnection> {
+    const allowed = this.#allowed;
+    try {
+      return await super.any();
+    } catch (error) {
+      return this.#allowed === allowed ? this.#fail(error) : this.any();
+    }
+  }
+
+  override broker(nodeId: number): Promise<ClientConnection> {
+    return super.broker(nodeId).catch(this.#fail);
+  }
+
+  override coordinator(groupId: string): Promise<ClientConnection> {
+    return super.coordinator(groupId).catch(this.#fail);
+  }
+
+  override async metadata(...wishes: Parameters<KafkaClient["metadata"]>): Promise<MetadataResponse> {
+    const allowed = this.#allowed;
+    const answer = await super.metadata(...wishes);
+    for (const broker of answer.brokers) allowed?.add(formatPlace(broker));
+    return answer;
+  }
+
+  readonly #reword = (trouble: Trouble): Trouble => rewordForLink(trouble, this.#source);
+
+  readonly #fail = (error: unknown): never => {
+    throw this.#reword(keepTrouble(error));
+  };
+
+  async #open(place: Place): Promise<ClientConnection> {
+    const { transport, clock, random, softwareVersion, readSettings } = this.#source;
+    const settings = readSettings();
+    this.#follow(settings.bootstrap);
+    const allowed = this.#allowed;
+    if (allowed?.has(formatPlace(place)) === false) throw connectionTrouble(formatPlace(place), "the link's file has another address now");
+    let connection: ClientConnection | undefined;
+    try {
+      connection = await ClientConnection.open(place, { ...settings, transport, clock, random, softwareVersion, reword: this.#reword });
+      for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));
+      return connection;
+    } catch (error) {
+      connection?.close();
+      // A login fails so if it cannot read the source's messages.
+      if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `the login has failed: ${messageOf(error)}`);
+      // With the client's own code, the next bootstrap server is tried.
+      throw error.cause instanceof Trouble && error.cause.code === "broker-unreachable" ? error.cause : error;
+    }
+  }
+
+  #follow(bootstrap: readonly Place[]): void {
+    const places = bootstrap.map(formatPlace);
+    if (places.join() === this.#bootstrap.map(formatPlace).join()) return;
+    this.#bootstrap.splice(0, this.#bootstrap.length, ...bootstrap);
+    this.#allowed = new Set(places);
+    this.close();
+  }
+
+  async #check(connection: ClientConnection): Promise<MetadataResponse> {
+    const { nodeId, ownClusterId } = this.#source;
+    const place = formatPlace(connection.place);
+    for (const [{ key, name }, least] of LEAST_VERSIONS) {
+      const served = connection.versions.apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion ?? -1;
+      if (served < least) throw tooOld(`${place} does not serve version ${least} of ${name}`);
+    }
+    const answer = await connection.request(metadataApi, newMetadataRequest({ topics: [], allowAutoTopicCreation: false }));
+    const refuse = (code: string, found: string, remedy: string): Trouble =>
+      new Trouble({ code, message: `broker ${nodeId} finds ${found} at ${place}`, remedy, retryable: false });
+    const { clusterId } = answer;
+    if (clusterId === ownClusterId)
+      throw refuse("source-is-this-cluster", "its own cluster", "give the link an address that leads only to the source");
+    if (!clusterId || clusterId.length > 255 || escapeControls(clusterId) !== clusterId)
+      throw refuse("source-without-cluster-id", "no usable cluster id", "give the link the address of a Kafka broker");
+    this.#clusterId ??= clusterId;
+    if (clusterId === this.#clusterId) return answer;
+    throw refuse(
+      "source-cluster-changed",
+      `the cluster ${clusterId} instead of ${this.#clusterId}`,
+      "give the link an address of its source. Another cluster needs a new link",
+    );
+  }
+}

@@ -1,0 +1,58 @@
+/** The client's Troubles are worded for the command line. These are worded for a link's status. */
+import { isUntrustedCertificate } from "../../base/tls-options.ts";
+import { escapeControls, Trouble } from "../../base/trouble.ts";
+import { hasTimedOut } from "../../client/client-troubles.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+
+const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
+const TLS_FAILURE = /cannot connect: .*(?:TLS|SSL|cert|handshake)/i;
+const CLOSED_HINT = / \(if its listener needs [^)]*\)/g;
+/** A source chooses a part of each message. */
+const MAX_MESSAGE_LENGTH = 1_000;
+
+/** What the words depend on. */
+export interface Reacher {
+  readonly nodeId: number;
+  /** "old.properties in link.dir" */
+  readonly fileName: string;
+}
+
+export function tooOld(detail: string): Trouble {
+  const message = `the source is older than Kafka 2.1: ${detail}`;
+  return new Trouble({ code: "source-too-old", message, remedy: "upgrade the source", retryable: false });
+}
+
+/**
+ * The codes are "source-unreachable", "source-slow", "source-tls-failed", "source-login-refused" and "source-too-old". Other Troubles stay
+ * as they are.
+ */
+export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): Trouble {
+  const detail = escapeControls(trouble.message.replace("no bootstrap server answers: ", "").replace(CLOSED_HINT, ""));
+  const reword = (code: string, what: string, remedy: string): Trouble => {
+    const message = `broker ${nodeId} ${what}: ${detail.slice(0, MAX_MESSAGE_LENGTH)}`;
+    return new Trouble({ code, message, remedy, retryable: trouble.retryable, cause: trouble });
+  };
+  if (trouble.code === "broker-too-old") return reword("source-too-old", "cannot use the source", "use Kafka 2.1 or newer as the source");
+  if (LOGIN_CODES.includes(trouble.code)) {
+    const remedy = trouble.code === "sasl-authentication-failed" ? "check the name and the password, or the token" : trouble.remedy;
+    return reword("source-login-refused", "cannot log in to the source", `${remedy} (${fileName})`);
+  }
+  if (trouble.code !== "broker-unreachable") return trouble;
+  if (TLS_FAILURE.test(detail)) {
+    const remedy = isUntrustedCertificate(detail)
+      ? `set ssl.truststore.location in ${fileName} to the authority that has signed the source's certificate`
+      : `check that the source's listener has TLS, that its certificate names its host, and the ssl.* settings of ${fileName}`;
+    return reword("source-tls-failed", "has no TLS connection to the source", remedy);
+  }
+  if (hasTimedOut(trouble))
+    return reword("source-slow", "gets no answer from the source in time", "check the load of the source, and the network to it");
+  const remedy =
+    trouble.message.search(CLOSED_HINT) >= 0
+      ? `if the source needs TLS, a client certificate or a login, put its address and those settings into ${fileName}`
+      : "check that the source is running, and that every broker here reaches the addresses that it advertises";
+  return reword("source-unreachable", "cannot reach the source", remedy);
+}
+
+export function troubleAsProblem({ code, message, remedy }: Trouble): LinkProblem {
+  return { code, message, ...(remedy === undefined ? {} : { remedy }) };
+}
