@@ -55,7 +55,7 @@ const CHECK_LISTED_MS = 1000;
 /** Versions in which topics are named and not numbered by id. */
 const METADATA_MAX_VERSION = 12;
 const METADATA_TAGS_FROM_VERSION = 9;
-const GROUP_KEY_TYPE = 0;
+const FIRST_WITH_MANY_KEYS = 4;
 
 const notListed = (nodeId: number): Trouble =>
   kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `broker ${nodeId} is not in the cluster's metadata`);
@@ -128,9 +128,10 @@ export class KafkaClient {
 
   async coordinator(groupId: string): Promise<ClientConnection> {
     const connection = await this.any();
-    const request = newFindCoordinatorRequest({ keyType: GROUP_KEY_TYPE, coordinatorKeys: [groupId] });
-    const answer = await connection.request(findCoordinatorApi, request, { min: 4 });
-    const found = answer.coordinators[0];
+    const request = (version: number) =>
+      newFindCoordinatorRequest(version >= FIRST_WITH_MANY_KEYS ? { coordinatorKeys: [groupId] } : { key: groupId });
+    const answer = await connection.request(findCoordinatorApi, request);
+    const found = connection.pickVersion(findCoordinatorApi, {}) >= FIRST_WITH_MANY_KEYS ? answer.coordinators[0] : answer;
     expectNone(found?.errorCode ?? ErrorCodes.COORDINATOR_NOT_AVAILABLE, `coordinator of group ${groupId}`, found?.errorMessage);
     const { nodeId = -1, host = "", port = 0 } = found ?? {};
     return this.#reach(`broker ${nodeId}, which coordinates group ${groupId}`, nodeId, { host, port });

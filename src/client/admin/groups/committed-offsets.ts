@@ -9,17 +9,21 @@ import {
 import {
   newOffsetFetchRequest,
   newOffsetFetchRequestGroup,
+  type OffsetFetchRequest,
   type OffsetFetchResponseGroup,
   offsetFetchApi,
 } from "../../../protocol/messages/offset-fetch.ts";
+import { ZERO_UUID } from "../../../protocol/reader.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import { expectNone } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
 import { type Bounds, laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
 
-/** Groups by id in the request, topics by name. */
-const OFFSET_FETCH_VERSIONS = { min: 8, max: 9 } as const;
+/** All topics of a group, by name. */
+const OFFSET_FETCH_VERSIONS = { min: 2, max: 9 } as const;
+const FIRST_WITH_STABLE = 7;
+const FIRST_WITH_MANY_GROUPS = 8;
 const LAST_WITH_RETENTION = 4;
 
 export interface Position extends AssignedPartition {
@@ -42,13 +46,26 @@ export interface GroupRow {
   readonly host: string | null;
 }
 
-/** One request for groups of one coordinator. Their error codes are left to the caller. */
+/**
+ * Of groups of one coordinator, in one request from Kafka 3.0 on. Their error codes are left to the caller. With `wantsStable`, an offset
+ * that an open transaction is about to change has the code UNSTABLE_OFFSET_COMMIT. Brokers before Kafka 2.5 do not tell that.
+ */
 export async function fetchOffsets(
   coordinator: ClientConnection,
   groupIds: readonly string[],
+  wantsStable = false,
 ): Promise<readonly OffsetFetchResponseGroup[]> {
-  const groups = groupIds.map((groupId) => newOffsetFetchRequestGroup({ groupId, topics: null }));
-  return (await coordinator.request(offsetFetchApi, newOffsetFetchRequest({ groups }), OFFSET_FETCH_VERSIONS)).groups;
+  const version = coordinator.pickVersion(offsetFetchApi, OFFSET_FETCH_VERSIONS);
+  const requireStable = wantsStable && version >= FIRST_WITH_STABLE;
+  const ask = (fields: Partial<OffsetFetchRequest>) =>
+    coordinator.request(offsetFetchApi, newOffsetFetchRequest({ ...fields, requireStable }), OFFSET_FETCH_VERSIONS);
+  if (version >= FIRST_WITH_MANY_GROUPS)
+    return (await ask({ groups: groupIds.map((groupId) => newOffsetFetchRequestGroup({ groupId, topics: null })) })).groups;
+  const work = groupIds.map(async (groupId) => {
+    const { errorCode, topics } = await ask({ groupId, topics: null });
+    return { groupId, errorCode, topics: topics.map((topic) => ({ ...topic, topicId: ZERO_UUID })) };
+  });
+  return Promise.all(work);
 }
 
 /** What the group has committed, by topic. */
