@@ -59,6 +59,13 @@ Examples:
   weir link failover east --all                       show what is lost; nothing is changed
   weir link failover east --all --accept-data-loss`;
 
+const RETURN_EXAMPLES = `
+Examples:
+  weir link return old --group billing      the offsets of a stopped group
+  weir link return old --all                the records since the promotion, and the offsets of their groups
+
+Stop the clients first. An interrupted command can be repeated, and writes no record twice.`;
+
 interface WishFlags extends BrokerFlags {
   readonly from?: string;
   readonly topic: readonly string[];
@@ -180,6 +187,22 @@ function addSwitchVerbs(link: Command, run: Runner): void {
   });
 }
 
+function addReturnVerb(link: Command, run: Runner): void {
+  const command = link
+    .command("return <name>")
+    .description("write a group's offsets, or the records of promoted topics, back to the source");
+  withSourceOption(withChoiceOptions(command))
+    .option("--group <id>", "the offsets of this group, instead of topics")
+    .addHelpText("after", RETURN_EXAMPLES)
+    .action((name: string, flags: ChoiceFlags & SourceFlags & { readonly group?: string }) => {
+      const { group, fromConfig } = flags;
+      if ((group !== undefined) === (flags.all || flags.topic.length > 0))
+        throw usage("return takes either a group or topics", "use one of --group ID, --topic PATTERN and --all");
+      const args = { name, fromConfig, ...(group === undefined ? { topics: readChoice(flags) } : { group }) };
+      return run(flags, async (session) => (await import("./return-command.ts")).returnToSource(session, args));
+    });
+}
+
 export function addLinkVerbs(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
   const link = program
@@ -195,6 +218,7 @@ export function addLinkVerbs(program: Command, finish: Finish): void {
   addStatusVerb(link, run);
   addVerifyVerb(link, run);
   addSwitchVerbs(link, run);
+  addReturnVerb(link, run);
   withBrokerOptions(link.command("delete <name>").description("delete a link; promoted topics stay"))
     .option("--delete-topics", "also delete the topics that are still copies", false)
     .action((name: string, flags: BrokerFlags & { readonly deleteTopics: boolean }) =>

@@ -1,8 +1,12 @@
 /** What the verbs of `weir link` print alike. A source chooses parts of these texts, so they are escaped. */
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import type { Finding } from "../../../client/links/findings.ts";
 import type { LinkProblem } from "../../../protocol/links/link-reports.ts";
 import { escapeHighControls, renderJson } from "../../output.ts";
 import { renderTrouble, writeLine } from "../../terminal.ts";
+
+/** Of one kind of findings. JSON has all. */
+const MAX_LINES = 50;
 
 export function counted(count: number | bigint, noun: string): string {
   return `${count} ${noun}${Number(count) === 1 ? "" : "s"}`;
@@ -32,6 +36,16 @@ export function reportFailure(problem: LinkProblem, topic?: string): void {
   const message =
     topic === undefined || problem.message.includes(`topic ${topic}`) ? problem.message : `topic ${topic}: ${problem.message}`;
   writeLine(2, escapeControls(renderTrouble(new Trouble({ ...problem, message, retryable: false }))));
+}
+
+export function describeSubject({ group, topic, partition, offset }: Finding): string {
+  const parts = Object.entries({ group, topic, partition, offset }).filter(([, value]) => value !== undefined);
+  return parts.length === 0 ? "" : `at ${parts.map((part) => part.join(" ")).join(", ")}`;
+}
+
+export function renderFindings(label: string, findings: readonly Finding[]): string {
+  const lines = findings.slice(0, MAX_LINES).map((each) => renderProblem(`${label} ${describeSubject(each)}`.trim(), each));
+  return lines.join("") + (findings.length > MAX_LINES ? `and ${findings.length - MAX_LINES} more; --output json has all\n` : "");
 }
 
 export function renderNext(step: string): string {

@@ -1,20 +1,16 @@
 /** `weir link verify`. The comparison is in `client/links/verify-link.ts`. */
-import { Trouble } from "../../../base/trouble.ts";
-import type { Finding } from "../../../client/links/findings.ts";
+import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
 import { renderBytes, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseTime } from "../records/places.ts";
-import { counted, renderLinkJson, renderNext, renderProblem, renderShare } from "./link-words.ts";
+import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";
 import { type SourceWish, showProgress, withSides } from "./open-sides.ts";
 
 export interface VerifyArguments extends SourceWish {
   readonly topics: readonly string[];
   readonly since: string | undefined;
 }
-
-/** Of each kind. JSON has all. */
-const MAX_LINES = 50;
 
 export async function verify(session: BrokerSession, args: VerifyArguments): Promise<number> {
   const sinceMs = args.since === undefined ? undefined : parseTime("--since", args.since);
@@ -28,7 +24,7 @@ export async function verify(session: BrokerSession, args: VerifyArguments): Pro
   const summary = isDifferent ? `${counted(result.differences.length, "difference")}, the first` : "not everything could be compared";
   throw new Trouble({
     code: isDifferent ? "link-differs" : "link-unverified",
-    message: renderProblem(`${summary} ${describeSubject(first)}`.trim(), first).replace(/ \([^(]*\)\n$/, ""),
+    message: escapeControls(`${`${summary} ${describeSubject(first)}`.trim()}: ${first.message}`),
     remedy: isDifferent ? `\`weir link status ${args.name}\` shows whether the link is following` : "fix that, and repeat the command",
     retryable: false,
   });
@@ -37,16 +33,6 @@ export async function verify(session: BrokerSession, args: VerifyArguments): Pro
 function renderProgress({ partitions, donePartitions, offsets, doneOffsets, bytes }: VerifyProgress): string {
   const share = renderShare(offsets === 0 ? 1 : doneOffsets / offsets);
   return `${share} compared, ${donePartitions} of ${counted(partitions, "partition")}, ${renderBytes(bytes)}`;
-}
-
-function describeSubject({ group, topic, partition, offset }: Finding): string {
-  const parts = Object.entries({ group, topic, partition, offset }).filter(([, value]) => value !== undefined);
-  return parts.length === 0 ? "" : `at ${parts.map((part) => part.join(" ")).join(", ")}`;
-}
-
-function renderFindings(label: string, findings: readonly Finding[]): string {
-  const lines = findings.slice(0, MAX_LINES).map((each) => renderProblem(`${label} ${describeSubject(each)}`.trim(), each));
-  return lines.join("") + (findings.length > MAX_LINES ? `and ${findings.length - MAX_LINES} more; --output json has all\n` : "");
 }
 
 function renderVerification({ link, passed, partitions, groupCount, aclCount, differences, unread, notes }: Verification): string {

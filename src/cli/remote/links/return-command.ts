@@ -1,0 +1,49 @@
+/** `weir link return`. The work is in `client/links/return-link.ts`. */
+import { type Return, returnGroup, returnTopics } from "../../../client/links/return-link.ts";
+import { renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { counted, renderFindings, renderLinkJson, renderNext } from "./link-words.ts";
+import { type SourceWish, showProgress, withSides } from "./open-sides.ts";
+
+/** `topics` are patterns. */
+export type ReturnArguments = SourceWish & ({ readonly group: string } | { readonly topics: readonly string[] });
+
+export async function returnToSource(session: BrokerSession, args: ReturnArguments): Promise<number> {
+  const result = await withSides(session, args, (sides) => {
+    if ("group" in args) return returnGroup(sides, args.group);
+    return returnTopics(
+      sides,
+      args.topics,
+      showProgress(sides, (records) => `${counted(records, "record")} returned`),
+    );
+  });
+  await session.print(session.output === "json" ? renderLinkJson(result) : renderReturn(result));
+  return 0;
+}
+
+function renderReturn({ partitions, offsets, notes }: Return): string {
+  const partitionTable = renderTable(
+    ["topic", "partition", "records written", "end here", "end at source", "offsets"],
+    partitions.map((each) => [
+      each.topic,
+      each.partition,
+      each.records,
+      each.end,
+      each.sourceEnd,
+      each.hasEqualOffsets ? "equal" : "changed",
+    ]),
+  );
+  const offsetTable = renderTable(
+    ["group", "topic", "partition", "offset here", "offset at source"],
+    offsets.map(({ group, topic, partition, offset, sourceOffset }) => [group, topic, partition, offset, sourceOffset]),
+  );
+  const changed = partitions.filter(({ hasEqualOffsets }) => !hasEqualOffsets).length;
+  const message =
+    `offsets have changed in ${counted(changed, "partition")}, because transactions or deleted records left holes. ` +
+    "Those of groups are translated, but those that applications store elsewhere are wrong at the source";
+  return [
+    [...(partitions.length > 0 ? [partitionTable] : []), ...(offsets.length > 0 ? [offsetTable] : [])].join("\n"),
+    renderFindings("note", [...notes, ...(changed > 0 ? [{ code: "offsets-changed", message }] : [])]),
+    renderNext("start the clients with the address of the source"),
+  ].join("");
+}

@@ -1,0 +1,157 @@
+/**
+ * Finds how far the records of a promoted partition have been returned, from the two logs alone. Returned batches carry a producer id that
+ * is derived from the promotion, so a write of anybody else shows. Their records are matched with this cluster's by content.
+ */
+import { createHash } from "node:crypto";
+import type { DecodedRecord } from "../../protocol/records.ts";
+import type { Both, LogBounds, Side } from "./cluster-view.ts";
+import { type LinkSides, refusal } from "./link-sides.ts";
+import { decodeBatch, type LogBatch, LogCursor } from "./log-cursor.ts";
+
+export interface PromotedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** Where both logs ended at the promotion. */
+  readonly switchedAt: number;
+  readonly bounds: Both<LogBounds>;
+  readonly producerId: bigint;
+  readonly isCompacted: boolean;
+  /** The source replaces the timestamps of what it appends. */
+  readonly isRestamped: boolean;
+}
+
+export interface ReturnedSoFar {
+  /** The offset here of the first record that the source lacks, or the end. */
+  readonly nextOffset: number;
+  /** Of the next batch. */
+  readonly producerEpoch: number;
+  readonly sequence: number;
+  /** Some returned record has another offset at the source. */
+  readonly isShifted: boolean;
+  /** For the asked offsets up to `nextOffset`: the source's offset at which the same records are still to be read. */
+  readonly translated: ReadonlyMap<number, number>;
+}
+
+interface Fingerprint {
+  readonly offset: number;
+  readonly digest: string;
+}
+
+const SEQUENCES = 2 ** 31;
+/** How many records are searched for the one that follows a hole of the source's compaction. */
+const MAX_LOOK_AHEAD = 500_000;
+
+/** Above the ids that clusters assign, and below 2^53. */
+export function deriveProducerId(clusterId: string, topic: string, partition: number, switchedAt: number): bigint {
+  const digest = createHash("sha256")
+    .update(JSON.stringify([clusterId, topic, partition, switchedAt]))
+    .digest();
+  return 3n * 2n ** 51n + (digest.readBigUInt64BE() >> 13n);
+}
+
+export const addToSequence = (sequence: number, count: number): number => (sequence + count) % SEQUENCES;
+
+/** The batches of one side from `start` on. */
+export async function* readBatches({ views }: LinkSides, promoted: PromotedPartition, side: Side, start: number): AsyncGenerator<LogBatch> {
+  const { topic, partition, bounds } = promoted;
+  const cursor = new LogCursor(views[side], { ...bounds[side], topic, partition, start: Math.max(start, bounds[side].start) });
+  for (let batch = await cursor.next(); batch !== undefined; batch = await cursor.next()) yield batch;
+}
+
+export function writtenByOthers({ topic, partition }: PromotedPartition, offset: number) {
+  const message = `somebody else has written to ${topic}-${partition} at the source since the promotion, at offset ${offset}`;
+  return refusal("source-written", message, "stop that producer; the two logs have to be merged by hand");
+}
+
+/** `asked`: offsets of this cluster above the switch. Rejects with a Trouble if the source's records cannot be accounted for. */
+export async function matchReturned(sides: LinkSides, promoted: PromotedPartition, asked: readonly number[] = []): Promise<ReturnedSoFar> {
+  const { switchedAt, bounds, producerId } = promoted;
+  const unmatched = (offset: number) => {
+    const message = `offset ${offset} of ${promoted.topic}-${promoted.partition} at the source cannot be matched with a record of this cluster`;
+    return refusal("return-unmatched", message, "records were deleted or replaced since the promotion; the logs have to be merged by hand");
+  };
+  const own = new OwnRecords(sides, promoted);
+  const waiting = asked.toSorted((left, right) => right - left);
+  const translated = new Map<number, number>();
+  let [expected, holes, producerEpoch, sequence, isShifted] = [switchedAt, 0, 0, 0, false];
+  let mayBeGone = promoted.isCompacted || bounds.copy.start > switchedAt;
+  for await (const batch of readBatches(sides, promoted, "source", switchedAt)) {
+    if (batch.producerId !== producerId) throw writtenByOthers(promoted, batch.baseOffset);
+    [producerEpoch, sequence] = [batch.producerEpoch, addToSequence(batch.baseSequence, batch.nextOffset - batch.baseOffset)];
+    for (const record of decodeBatch(batch, switchedAt, sides.codecs)) {
+      const { offset, digest } = takeFingerprint(record, promoted);
+      [holes, expected] = [holes + offset - expected, offset + 1];
+      // Without compaction, each offset that the source has deleted was one record here.
+      if (!mayBeGone) for (; holes > 0; holes--) await own.take();
+      const index = await own.find(digest, Math.min(holes, MAX_LOOK_AHEAD));
+      if (index === undefined && (!mayBeGone || holes > MAX_LOOK_AHEAD)) throw unmatched(offset);
+      if (index === undefined) continue;
+      for (let skipped = 0; skipped < index; skipped++) await own.take();
+      const origin = (await own.take())!.offset;
+      while (waiting.length > 0 && waiting.at(-1)! <= origin) translated.set(waiting.pop()!, offset);
+      [holes, mayBeGone] = [holes - index, promoted.isCompacted];
+      isShifted ||= origin !== offset;
+    }
+  }
+  if (expected !== bounds.source.end) throw unmatched(Math.min(expected, bounds.source.end));
+  const nextOffset = (await own.take())?.offset ?? bounds.copy.stable;
+  for (const offset of waiting) if (offset <= nextOffset || nextOffset === bounds.copy.end) translated.set(offset, bounds.source.end);
+  return { nextOffset, producerEpoch, sequence, isShifted, translated };
+}
+
+function takeFingerprint({ offset, timestamp, key, value, headers }: DecodedRecord, { isRestamped }: PromotedPartition): Fingerprint {
+  const parts = [key, value, ...headers.map((header) => header.value)];
+  const shape = [isRestamped ? "" : String(timestamp), headers.map((header) => header.key), parts.map((part) => part?.length)];
+  const hash = createHash("sha256").update(JSON.stringify(shape));
+  for (const part of parts) if (part !== null) hash.update(part);
+  return { offset: Number(offset), digest: hash.digest("base64") };
+}
+
+/** The committed records that this cluster has appended since the promotion. */
+class OwnRecords {
+  readonly #sides: LinkSides;
+  readonly #promoted: PromotedPartition;
+  readonly #batches: AsyncGenerator<LogBatch>;
+  /** What has been read and not taken, by a number that counts the records. */
+  readonly #ahead = new Map<number, Fingerprint>();
+  /** By digest: the number of the last such record in `#ahead`. */
+  readonly #numbers = new Map<string, number>();
+  #takenCount = 0;
+
+  constructor(sides: LinkSides, promoted: PromotedPartition) {
+    this.#sides = sides;
+    this.#promoted = promoted;
+    this.#batches = readBatches(sides, promoted, "copy", promoted.switchedAt);
+  }
+
+  /** How many records come before the one with this digest, if at most `most` do. */
+  async find(digest: string, most: number): Promise<number | undefined> {
+    await this.#readAhead(most + 1);
+    if (this.#ahead.get(this.#takenCount + most)?.digest === digest) return most;
+    const index = (this.#numbers.get(digest) ?? Number.POSITIVE_INFINITY) - this.#takenCount;
+    return index <= most ? index : undefined;
+  }
+
+  async take(): Promise<Fingerprint | undefined> {
+    await this.#readAhead(1);
+    const first = this.#ahead.get(this.#takenCount);
+    if (first === undefined) return undefined;
+    if (this.#numbers.get(first.digest) === this.#takenCount) this.#numbers.delete(first.digest);
+    this.#ahead.delete(this.#takenCount++);
+    return first;
+  }
+
+  async #readAhead(count: number): Promise<void> {
+    const { switchedAt, bounds } = this.#promoted;
+    while (this.#ahead.size < count) {
+      const { value: batch, done } = await this.#batches.next();
+      if (done || batch.baseOffset >= bounds.copy.stable) return;
+      if (batch.kind !== "committed") continue;
+      for (const record of decodeBatch(batch, Math.max(switchedAt, bounds.copy.start), this.#sides.codecs)) {
+        const [number, fingerprint] = [this.#takenCount + this.#ahead.size, takeFingerprint(record, this.#promoted)];
+        this.#ahead.set(number, fingerprint);
+        this.#numbers.set(fingerprint.digest, number);
+      }
+    }
+  }
+}

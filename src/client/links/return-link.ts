@@ -1,0 +1,225 @@
+/** `weir link return`: the way back to the source, for the offsets of a group and for the records of promoted topics. */
+import { forEachAtOnce } from "../../base/collections/lists.ts";
+import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
+import { matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { findSetting, type GroupOffset, type GroupOffsets, isCompacted } from "./cluster-view.ts";
+import type { Finding } from "./findings.ts";
+import { isLinked, type LinkSides, noTopicMatches, readCheckedStatus, refusal } from "./link-sides.ts";
+import { deriveProducerId, matchReturned, type PromotedPartition, type ReturnedSoFar } from "./match-returned.ts";
+import { returnRecords } from "./return-records.ts";
+
+export interface ReturnedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** Written by this run. */
+  readonly records: number;
+  readonly end: number;
+  readonly sourceEnd: number;
+  /** Every returned record has the same offset in both clusters, and both logs end alike. */
+  readonly hasEqualOffsets: boolean;
+}
+
+export interface ReturnedOffset extends GroupOffset {
+  readonly group: string;
+  readonly sourceOffset: number;
+}
+
+/** `--output json` prints it, so it only gains fields. */
+export interface Return {
+  readonly link: string;
+  readonly partitions: readonly ReturnedPartition[];
+  readonly offsets: readonly ReturnedOffset[];
+  readonly notes: readonly Finding[];
+}
+
+interface PromotedTopic {
+  readonly partitions: readonly PromotedPartition[];
+  readonly maxMessageBytes: number;
+}
+
+type Groups = ReadonlyMap<string, GroupOffsets>;
+
+const AT_ONCE = 6;
+const keyOf = ({ topic, partition }: Omit<GroupOffset, "offset">): string => `${topic}-${partition}`;
+
+/** Rejects with a Trouble. Nothing is written unless every offset can be. */
+export async function returnGroup(sides: LinkSides, group: string): Promise<Return> {
+  const status = await readCheckedStatus(sides);
+  const { name: link } = status;
+  await expectNoMembers(sides, group);
+  if (listCopying(status).has(group)) {
+    const note = { code: "group-not-moved", group, message: "the group has not moved, so the source has its newest offsets" };
+    return { link, partitions: [], offsets: [], notes: [note] };
+  }
+  const linked = new Set(status.topics.filter(isLinked).map(({ topic }) => topic));
+  const { isShare, offsets } = await sides.views.copy.readGroupOffsets(group);
+  const known = offsets.filter(({ topic }) => linked.has(topic));
+  if (known.length === 0)
+    throw refusal("no-offsets", `group ${group} has no offsets of the topics of link ${link}`, "`weir group list` shows the groups");
+  const notes = [...new Set(offsets.map(({ topic }) => topic)).difference(linked)].map((topic) => ({
+    code: "topic-not-linked",
+    group,
+    topic,
+    message: "the offsets are left out, because the topic is not of this link",
+  }));
+  return { link, partitions: [], offsets: await writeGroups(sides, status, new Map([[group, { isShare, offsets: known }]])), notes };
+}
+
+/** Rejects with a Trouble. Everything is checked before the first write, and an interrupted run can be repeated. */
+export async function returnTopics(sides: LinkSides, patterns: readonly string[], onProgress: (records: number) => void): Promise<Return> {
+  const status = await readCheckedStatus(sides);
+  const chosen = status.topics.filter((each) => isLinked(each) && matchesAny(patterns, each.topic));
+  if (chosen.length === 0) throw noTopicMatches(status.name, patterns);
+  for (const each of chosen) expectNoFailover(each);
+  const promoted = chosen.filter(({ state }) => state === "promoted");
+  const names = new Set(promoted.map(({ topic }) => topic));
+  const notes: Finding[] = chosen
+    .filter(({ topic }) => !names.has(topic))
+    .map(({ topic }) => ({ code: "topic-not-promoted", topic, message: "the topic is not promoted, so the source has all its records" }));
+  await readStoppedGroups(sides, status, names);
+  const plans: (readonly [PromotedPartition, ReturnedSoFar, number])[] = [];
+  for (const each of promoted) {
+    const { partitions, maxMessageBytes } = await readPromoted(sides, each);
+    notes.push(...listLosses(partitions));
+    for (const partition of partitions) expectNoTransaction(partition);
+    await forEachAtOnce(partitions, AT_ONCE, async (partition) =>
+      plans.push([partition, await matchReturned(sides, partition), maxMessageBytes]),
+    );
+  }
+  const partitions: ReturnedPartition[] = [];
+  let total = 0;
+  const onSent = (count: number): void => {
+    total += count;
+    onProgress(total);
+  };
+  await forEachAtOnce(plans, AT_ONCE, async ([each, soFar, maxMessageBytes]) => {
+    const sent = await returnRecords(sides, each, soFar, maxMessageBytes, onSent);
+    const [end, sourceEnd] = [each.bounds.copy.end, each.bounds.source.end + sent.count];
+    const hasEqualOffsets = end === sourceEnd && !sent.isShifted && !soFar.isShifted;
+    partitions.push({ topic: each.topic, partition: each.partition, records: sent.count, end, sourceEnd, hasEqualOffsets });
+  });
+  partitions.sort((left, right) => (left.topic === right.topic ? left.partition - right.partition : left.topic < right.topic ? -1 : 1));
+  await expectNoGrowth(sides, partitions);
+  const offsets = await writeGroups(sides, status, await readStoppedGroups(sides, status, names));
+  return { link: status.name, partitions, offsets, notes };
+}
+
+function listCopying({ groups }: LinkStatus): ReadonlySet<string> {
+  return new Set(groups.filter(({ state }) => state === "copying").map(({ group }) => group));
+}
+
+function listLosses(partitions: readonly PromotedPartition[]): readonly Finding[] {
+  const notes: Finding[] = partitions
+    .filter(({ bounds, switchedAt }) => bounds.copy.start > switchedAt)
+    .map(({ topic, partition, switchedAt: offset, bounds }) => {
+      const message = `offsets ${offset} to ${bounds.copy.start - 1} are deleted here, and cannot be returned`;
+      return { code: "records-deleted", topic, partition, offset, message };
+    });
+  const message = "the source replaces the timestamps, because its message.timestamp.type is LogAppendTime";
+  if (partitions[0]?.isRestamped) notes.push({ code: "timestamps-replaced", topic: partitions[0].topic, message });
+  return notes;
+}
+
+function expectNoFailover({ topic, state }: LinkedTopicStatus): void {
+  if (state !== "failed-over") return;
+  const remedy = "create a link at the source, and run `weir link resync` there";
+  throw refusal("topic-failed-over", `topic ${topic} has failed over, so the source may have records that it lacks`, remedy);
+}
+
+function expectNoTransaction(promoted: PromotedPartition): void {
+  const { stable, end } = promoted.bounds.copy;
+  if (stable >= end) return;
+  const remedy = "stop its producer, and wait until the transaction has ended";
+  throw refusal("transaction-open", `${keyOf(promoted)} has an open transaction at offset ${stable}`, remedy);
+}
+
+async function expectNoGrowth({ views }: LinkSides, partitions: readonly ReturnedPartition[]): Promise<void> {
+  for (const [topic, returned] of Map.groupBy(partitions, (each) => each.topic)) {
+    const bounds = await views.copy.readBounds(topic);
+    if (returned.every(({ partition, end }) => bounds[partition]?.end === end)) continue;
+    const message = `topic ${topic} has received records while it was returned, and the source lacks them`;
+    throw refusal("topic-written", message, "stop its producers, and repeat the command");
+  }
+}
+
+async function expectNoMembers({ views }: LinkSides, group: string): Promise<void> {
+  for (const [view, where] of [[views.copy, "here"] as const, [views.source, "at the source"] as const]) {
+    const count = await view.countMembers(group);
+    const members = count === 1 ? "a member" : `${count} members`;
+    if (count > 0) throw refusal("non-empty-group", `group ${group} has ${members} ${where}`, "stop the members of the group first");
+  }
+}
+
+/** The offsets that this cluster's own groups have of these topics. */
+async function readStoppedGroups(sides: LinkSides, status: LinkStatus, topics: ReadonlySet<string>): Promise<Groups> {
+  const copying = listCopying(status);
+  const own = (await sides.views.copy.listGroups()).filter((group) => !copying.has(group));
+  const groups = new Map<string, GroupOffsets>();
+  await forEachAtOnce(own, AT_ONCE, async (group) => {
+    const { isShare, offsets } = await sides.views.copy.readGroupOffsets(group);
+    const chosen = offsets.filter(({ topic }) => topics.has(topic));
+    if (chosen.length === 0) return;
+    await expectNoMembers(sides, group);
+    groups.set(group, { isShare, offsets: chosen });
+  });
+  return groups;
+}
+
+async function readPromoted({ views }: LinkSides, { topic, endOffsets }: LinkedTopicStatus): Promise<PromotedTopic> {
+  if (endOffsets === undefined) throw refusal("switch-unknown", `it is not known where topic ${topic} was promoted`, "repeat the command");
+  const [source, copy] = [await views.source.readBounds(topic), await views.copy.readBounds(topic)];
+  if (source.length < copy.length) {
+    const message = `topic ${topic} has ${copy.length} partitions here, and ${source.length} at the source`;
+    throw refusal("partition-count-differs", message, "add the partitions at the source");
+  }
+  const settings = { source: await views.source.readSettings(topic), copy: await views.copy.readSettings(topic) };
+  const clusterId = (await views.copy.readClusterId()) ?? "";
+  const partitions = copy.map((bounds, partition) => {
+    const switchedAt = endOffsets[partition] ?? 0;
+    return {
+      topic,
+      partition,
+      switchedAt,
+      bounds: { source: source[partition]!, copy: bounds },
+      producerId: deriveProducerId(clusterId, topic, partition, switchedAt),
+      isCompacted: isCompacted(settings),
+      isRestamped: findSetting(settings.source, "message.timestamp.type") === "LogAppendTime",
+    };
+  });
+  return { partitions, maxMessageBytes: Number(findSetting(settings.source, "max.message.bytes") ?? Number.POSITIVE_INFINITY) };
+}
+
+async function writeGroups(sides: LinkSides, status: LinkStatus, groups: Groups): Promise<readonly ReturnedOffset[]> {
+  const all = [...groups].flatMap(([group, { offsets }]) => offsets.map((each) => ({ group, ...each, sourceOffset: each.offset })));
+  const byTopic = Map.groupBy(all, ({ topic }) => topic);
+  for (const each of status.topics) {
+    const offsets = byTopic.get(each.topic) ?? [];
+    if (offsets.length > 0) expectNoFailover(each);
+    const newer = offsets.filter(({ partition, offset }) => offset > (each.endOffsets?.[partition] ?? 0));
+    if (each.state !== "promoted" || newer.length === 0) continue;
+    const { partitions } = await readPromoted(sides, each);
+    await forEachAtOnce(
+      Map.groupBy(newer, ({ partition }) => partition),
+      AT_ONCE,
+      async ([partition, asked]) => {
+        const { translated } = await matchReturned(
+          sides,
+          partitions[partition]!,
+          asked.map(({ offset }) => offset),
+        );
+        for (const position of asked) {
+          const sourceOffset = translated.get(position.offset);
+          const message = `group ${position.group} has read records of ${keyOf(position)} that the source lacks`;
+          if (sourceOffset === undefined)
+            throw refusal("records-not-returned", message, `run \`weir link return ${status.name} --topic ${each.topic}\` first`);
+          position.sourceOffset = sourceOffset;
+        }
+      },
+    );
+  }
+  for (const [group, returned] of Map.groupBy(all, (each) => each.group)) {
+    const offsets = returned.map(({ topic, partition, sourceOffset }) => ({ topic, partition, offset: sourceOffset }));
+    await sides.views.source.writeGroupOffsets(group, { isShare: groups.get(group)!.isShare, offsets });
+  }
+  return all;
+}

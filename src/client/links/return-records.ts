@@ -1,0 +1,83 @@
+/**
+ * Produces the committed records of a promoted partition to its source, one batch at a time. Every run continues the sequence of the last
+ * batch there. So a request of an interrupted run that arrives late is a duplicate or out of order, and is not appended.
+ */
+import { keepTrouble } from "../../base/trouble.ts";
+import { compress } from "../../protocol/compression.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import { buildBatch, type DecodedRecord } from "../../protocol/records.ts";
+import { estimateBytes } from "../producer.ts";
+import type { LinkSides } from "./link-sides.ts";
+import { decodeBatch } from "./log-cursor.ts";
+import { addToSequence, type PromotedPartition, type ReturnedSoFar, readBatches, writtenByOthers } from "./match-returned.ts";
+
+export interface SentRecords {
+  readonly count: number;
+  /** Some record has received another offset than it has here. */
+  readonly isShifted: boolean;
+}
+
+interface Bundle {
+  readonly codec: number;
+  readonly records: DecodedRecord[];
+}
+
+const MAX_BATCH_BYTES = 512 * 1024;
+/** The most that a header adds to its key and value. */
+const HEADER_BYTES = 10;
+
+/** `maxMessageBytes`: of the source's topic. Rejects with a Trouble, and some records may have been written then. */
+export async function returnRecords(
+  sides: LinkSides,
+  promoted: PromotedPartition,
+  soFar: ReturnedSoFar,
+  maxMessageBytes: number,
+  onSent: (count: number) => void,
+): Promise<SentRecords> {
+  const { topic, partition, producerId, bounds } = promoted;
+  const { blocks, crc32c } = sides.codecs;
+  let { producerEpoch, sequence } = soFar;
+  const append = ({ codec: id, records }: Bundle): Promise<number> => {
+    const codec = id === 0 ? {} : { codec: { id, compress: (payload: Uint8Array) => compress(id, payload, blocks) } };
+    return sides.views.source.append(
+      topic,
+      partition,
+      buildBatch({ records, producerId, producerEpoch, baseSequence: sequence, ...codec }, crc32c),
+    );
+  };
+  let [end, isShifted] = [bounds.source.end, false];
+  // Compression can make bytes a little larger.
+  const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
+  for await (const bundle of readBundles(sides, promoted, soFar.nextOffset, maxBytes)) {
+    const offset = await append(bundle).catch((error: unknown) => {
+      // Older releases of Kafka forget a producer whose records have old timestamps, and accept only a new beginning.
+      if (keepTrouble(error).code !== "unknown-producer-id") throw error;
+      [producerEpoch, sequence] = [producerEpoch + 1, 0];
+      return append(bundle);
+    });
+    if (offset !== end) throw writtenByOthers(promoted, end);
+    const { length } = bundle.records;
+    [end, sequence] = [end + length, addToSequence(sequence, length)];
+    isShifted ||= Number(bundle.records.at(-1)!.offset) !== end - 1;
+    onSent(length);
+  }
+  return { count: end - bounds.source.end, isShifted };
+}
+
+/** Records keep their compression, without which a large one may not fit. */
+async function* readBundles(sides: LinkSides, promoted: PromotedPartition, start: number, maxBytes: number): AsyncGenerator<Bundle> {
+  let [bundle, bytes]: [Bundle, number] = [{ codec: 0, records: [] }, 0];
+  for await (const batch of readBatches(sides, promoted, "copy", start)) {
+    if (batch.kind !== "committed") continue;
+    for (const record of decodeBatch(batch, start, sides.codecs)) {
+      const recordBytes = estimateBytes(record) + HEADER_BYTES * record.headers.length;
+      if (bundle.codec !== batch.codec || bytes + recordBytes > maxBytes) {
+        if (bundle.records.length > 0) yield bundle;
+        [bundle, bytes] = [{ codec: batch.codec, records: [] }, 0];
+      }
+      bundle.records.push(record);
+      bytes += recordBytes;
+    }
+  }
+  if (bundle.records.length > 0) yield bundle;
+}

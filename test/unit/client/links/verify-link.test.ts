@@ -1,0 +1,214 @@
+import { describe, expect, test } from "bun:test";
+import { compareLogs } from "../../../../src/client/links/compare-logs.ts";
+import { verifyLink } from "../../../../src/client/links/verify-link.ts";
+import { batch, codecs, fail, makeStatus, marker, NOW_MS, OF_TRANSACTION, ScriptedSides } from "./scripted-sides.ts";
+
+const LOG = [batch(0, "a=1 b=1"), batch(2, "c=1 a=2 d=1"), batch(5, "e=1")];
+const verify = (sides: ScriptedSides, sinceMs?: bigint) => verifyLink(sides, { topics: ["*"], sinceMs });
+
+/** "CODE@OFFSET" of all that keeps the verification from passing. */
+async function failures(sides: ScriptedSides): Promise<readonly string[]> {
+  const { passed, differences, unread } = await verify(sides);
+  const found = [...differences, ...unread].map(({ code, offset }) => (offset === undefined ? code : `${code}@${offset}`));
+  expect(passed).toBe(found.length === 0);
+  return found;
+}
+
+describe("records", () => {
+  test("equal logs pass, with the SHA-256 of their batches", async () => {
+    const { passed, partitions } = await verify(new ScriptedSides(LOG));
+    const sha256 = Bun.SHA256.hash(Buffer.concat(LOG), "hex");
+    expect({ passed, partitions }).toMatchObject({ passed: true, partitions: [{ topic: "orders", start: 0, end: 6, sha256 }] });
+  });
+
+  test("one changed byte of a value is named with its topic, partition and offset", async () => {
+    const { differences } = await verify(new ScriptedSides(LOG, LOG.with(1, batch(2, "c=1 a=3 d=1"))));
+    expect(differences).toEqual([
+      { code: "record-differs", message: "the records differ in their value", topic: "orders", partition: 0, offset: 3 },
+    ]);
+  });
+
+  test.each([false, true])("no changed byte of a batch passes (compacted: %p)", async (isCompacted) => {
+    for (let at = 0; at < LOG[1]!.length; at++) {
+      const sides = new ScriptedSides(LOG, LOG.with(1, LOG[1]!.with(at, LOG[1]![at]! ^ 1)));
+      expect(await failures(isCompacted ? sides.compacted() : sides), `byte ${at}`).not.toEqual([]);
+    }
+  });
+
+  test("one missing record is named, on either side", async () => {
+    const holed = LOG.with(1, batch(2, "c=1 - d=1"));
+    expect(await failures(new ScriptedSides(LOG, holed))).toEqual(["record-missing@3"]);
+    expect(await failures(new ScriptedSides(holed, LOG))).toEqual(["record-missing@3"]);
+  });
+
+  test("a transaction must end alike", async () => {
+    const sides = new ScriptedSides([batch(0, "a=1", OF_TRANSACTION), marker(1)]);
+    sides.source.aborted = [0];
+    expect(await failures(sides)).toEqual(["transaction-differs@0"]);
+    sides.copy.aborted = [0];
+    expect(await failures(sides)).toEqual([]);
+    sides.copy.openAt = 0;
+    expect(await failures(sides)).toEqual(["transaction-differs@0"]);
+  });
+
+  test("the copy must reach the end that the source had at the beginning, and no later one", async () => {
+    expect(await failures(new ScriptedSides(LOG, LOG.slice(0, 2)))).toEqual(["copy-behind@5"]);
+    expect(await failures(new ScriptedSides(LOG.slice(0, 2), LOG))).toEqual(["source-behind@5"]);
+    const loaded = new ScriptedSides(LOG.slice(0, 2), LOG.slice(0, 1));
+    loaded.clock.onSleep = () => {
+      [loaded.source.batches, loaded.copy.batches] = [LOG, LOG.slice(0, 2)];
+    };
+    expect(await failures(loaded)).toEqual([]);
+  });
+
+  test("a start that only the copy has is noted, and one that it lacks is a difference", async () => {
+    const trimmed = new ScriptedSides([batch(2, "- a=2 d=1"), LOG[2]!], LOG);
+    trimmed.source.start = 3;
+    expect(await verify(trimmed)).toMatchObject({ passed: true, notes: [{ code: "start-differs", offset: 0 }] });
+    const short = new ScriptedSides(LOG);
+    short.copy.start = 2;
+    expect(await failures(short)).toEqual(["record-missing@0"]);
+    expect((await verify(short, 2n)).passed).toBe(true);
+  });
+
+  test("retention during the run is no difference, and hides none behind it", async () => {
+    for (const [last, found] of [["e=1", []] as const, ["e=2", ["record-differs@5"]] as const]) {
+      const sides = new ScriptedSides(LOG, LOG.with(2, batch(5, last)));
+      sides.source.beforeFetch = (offset) => {
+        if (offset === 2) sides.source.start = sides.copy.start = 5;
+      };
+      expect(await failures(sides)).toEqual(found);
+    }
+  });
+
+  test("what cannot be read does not pass", async () => {
+    const sides = new ScriptedSides(LOG);
+    sides.source.beforeFetch = fail;
+    expect(await failures(sides)).toEqual(["broker-unreachable"]);
+    const silent = new ScriptedSides(LOG);
+    silent.source.fetch = silent.copy.fetch = async () => ({ records: null, abortedTransactions: null });
+    expect(await failures(silent)).toEqual(["log-unreadable"]);
+  });
+});
+
+describe("compaction", () => {
+  const bothWays = async (whole: Uint8Array[], cleaned: Uint8Array[], aborted: number[] = []) => {
+    const [left, right] = [new ScriptedSides(whole, cleaned).compacted(), new ScriptedSides(cleaned, whole).compacted()];
+    left.source.aborted = right.copy.aborted = aborted;
+    const found = await failures(left);
+    expect(await failures(right)).toEqual(found);
+    return found;
+  };
+
+  test("only a superseded record may be missing", async () => {
+    expect(await bothWays(LOG, LOG.with(0, batch(0, "- b=1")))).toEqual([]);
+    expect(await bothWays(LOG, LOG.slice(1))).toEqual(["record-missing@1"]);
+    expect(await bothWays(LOG, LOG.with(1, batch(2, "c=1 - d=1")))).toEqual(["record-missing@3"]);
+  });
+
+  test("an aborted record may be missing, and supersedes nothing", async () => {
+    const whole = [batch(0, "a=1"), batch(1, "a=2", OF_TRANSACTION), marker(2), batch(3, "z=1")];
+    expect(await bothWays(whole, [whole[0]!, whole[3]!], [1])).toEqual([]);
+    expect(await bothWays(whole, [whole[3]!], [1])).toEqual(["record-missing@0"]);
+  });
+
+  test("a tombstone may be missing only when it has expired", async () => {
+    const withTombstone = (ageMs: bigint) => [batch(0, "a=1"), batch(1, "a", { timestamp: NOW_MS - ageMs }), batch(2, "z=1")];
+    expect(await bothWays(withTombstone(2000n), [batch(2, "z=1")])).toEqual([]);
+    expect(await bothWays(withTombstone(500n), [batch(2, "z=1")])).toEqual(["record-missing@1"]);
+  });
+
+  test("a record that is written during the run can supersede", async () => {
+    const sides = new ScriptedSides(LOG).compacted();
+    sides.source.beforeFetch = () => {
+      sides.source.batches = [...LOG.slice(1), batch(6, "b=2")];
+    };
+    expect(await failures(sides)).toEqual([]);
+  });
+
+  test("more missing keys than a pass keeps are all checked", async () => {
+    const keys = Array.from({ length: 20 }, (_, index) => `k${index}=1`);
+    for (const lost of [-1, ...keys.keys()]) {
+      const later = batch(20, [...keys.map((word, index) => (index === lost ? "x=1" : word))].join(" "));
+      const { views } = new ScriptedSides([batch(0, keys.join(" ")), later], [later]);
+      const bounds = { source: { start: 0, stable: 40, end: 40 }, copy: { start: 0, stable: 40, end: 40 } };
+      const range = { topic: "orders", partition: 0, start: 0, end: 40, state: "linked", bounds } as const;
+      const { difference } = await compareLogs({
+        ...range,
+        views,
+        codecs,
+        compaction: { expiredBeforeMs: 0, maxKeys: 3 },
+        onProgress() {},
+      });
+      expect(difference?.offset ?? -1).toBe(lost);
+    }
+  });
+});
+
+describe("after a switch", () => {
+  test("a promoted topic is compared up to the switch", async () => {
+    const promoted = (end: number) => new ScriptedSides(LOG, LOG.with(2, batch(5, "new=1")), { state: "promoted", endOffsets: [end] });
+    expect(await verify(promoted(5))).toMatchObject({ passed: true, notes: [{ code: "acls-not-compared" }, { code: "beyond-switch" }] });
+    expect(await failures(promoted(6))).toEqual(["record-differs@5"]);
+  });
+
+  test("a failed-over topic is compared up to its gap, and may have aborted what was open", async () => {
+    const source = [LOG[0]!, batch(2, "t=1", OF_TRANSACTION), marker(3), batch(4, "lost=1")];
+    const failedOver = (copied: Uint8Array[], end: number) => {
+      const sides = new ScriptedSides(source, [...copied, marker(2 ** 32 + end)], { state: "failed-over" });
+      sides.copy.aborted = [2];
+      return failures(sides);
+    };
+    expect(await failedOver(source.slice(0, 2), 3)).toEqual([]);
+    expect(await failedOver(source.slice(0, 1), 3)).toEqual(["record-missing@2"]);
+    expect(await failedOver(source.slice(0, 3), 4)).toEqual(["transaction-differs@2"]);
+  });
+});
+
+describe("around the records", () => {
+  const withGroup = (atSource: number, here: number): ScriptedSides => {
+    const sides = new ScriptedSides(LOG);
+    sides.source.groups.set("billing", atSource);
+    sides.copy.groups.set("billing", here);
+    return sides;
+  };
+
+  test("one offset of an idle group that differs is named, unless the group has moved", async () => {
+    expect(await verify(withGroup(4, 4))).toMatchObject({ passed: true, groupCount: 1 });
+    expect(await failures(withGroup(4, 5))).toEqual(["group-offset-differs@4"]);
+    const sides = withGroup(4, 3);
+    expect((await verify(sides)).differences).toMatchObject([{ group: "billing", topic: "orders", partition: 0, offset: 4 }]);
+    sides.status = makeStatus([{}], { groups: [{ group: "billing", state: "moved", membersAtSource: 0, topics: [] }] });
+    expect(await failures(sides)).toEqual([]);
+  });
+
+  test.each([
+    [10, []],
+    [60, ["group-offset-differs@100"]],
+  ])("the offset of an active group is %d s behind", async (lagSeconds, found) => {
+    const sides = withGroup(100, 100 - lagSeconds);
+    sides.clock.onSleep = () => {
+      const offset = 100 + Math.floor(sides.clock.monotonicMs() / 1000);
+      sides.source.groups.set("billing", offset);
+      sides.copy.groups.set("billing", offset - lagSeconds);
+    };
+    expect(await failures(sides)).toEqual(found);
+  });
+
+  test("topics, partition counts, settings and ACLs are compared", async () => {
+    const sides = new ScriptedSides(LOG);
+    Object.assign(sides.source, { topics: ["orders", "new", "__consumer_offsets"], emptyPartitions: 1, acls: ["one", "two"] });
+    sides.source.settings["delete.retention.ms"] = "5";
+    sides.copy.acls = ["two", "three"];
+    expect(await failures(sides)).toEqual(["acl-missing", "topic-not-linked", "partition-count-differs", "setting-differs"]);
+    sides.status = makeStatus([{}], { acls: "none", excludePatterns: ["new"] });
+    expect(await failures(sides)).toEqual(["partition-count-differs", "setting-differs"]);
+  });
+
+  test("another cluster at the source's address is refused, and so is a pattern without topics", async () => {
+    const sides = new ScriptedSides(LOG);
+    await expect(verifyLink(sides, { topics: ["x*"] })).rejects.toMatchObject({ code: "no-topic-matches" });
+    sides.source.clusterId = "copy";
+    await expect(verify(sides)).rejects.toMatchObject({ code: "wrong-source" });
+  });
+});
