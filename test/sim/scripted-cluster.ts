@@ -4,12 +4,12 @@ import type { World } from "../../src/broker/world.ts";
 import type { Config } from "../../src/config/config.ts";
 import type { Neighbours } from "../../src/machine/neighbours.ts";
 import type { ClusterImage } from "../../src/metadata/image.ts";
-import { type Command, NEVER_MS, SCRIPTED_SEED, SCRIPTED_SIZES, ScriptedWorld } from "./scripted-world.ts";
+import { type Command, NEVER_MS, SCRIPTED_SEED, SCRIPTED_SIZES, ScriptedWorld, type Surroundings } from "./scripted-world.ts";
 import { KAFKA_PORT } from "./world/broker-launcher.ts";
 import type { SimProcess } from "./world/process.ts";
 import { SimDisk } from "./world/sim-disk.ts";
 import { type SimNode, SimNodes } from "./world/sim-nodes.ts";
-import { makeSimConfig } from "./world/sim-world.ts";
+import { makeSimConfig, type Sizes } from "./world/sim-world.ts";
 
 export { type Command, NEVER_MS };
 
@@ -20,6 +20,9 @@ export interface ScriptedOptions {
   readonly machines: readonly string[];
   /** Default false: partitions stay where they are put. */
   readonly isBalancing?: boolean;
+  readonly sizes?: Sizes;
+  /** For one of several clusters. Its hosts are `NAME-1` and so on, and its seed decides its cluster id. */
+  readonly region?: { readonly name: string; readonly seed: number; readonly surroundings: Surroundings };
 }
 
 export class ScriptedCluster extends ScriptedWorld {
@@ -27,12 +30,12 @@ export class ScriptedCluster extends ScriptedWorld {
   /** Those that brokers have started for takeovers. */
   readonly evacuators: SimProcess[] = [];
 
-  constructor({ machines, isBalancing = false }: ScriptedOptions) {
-    super();
+  constructor({ machines, isBalancing = false, sizes: given = SCRIPTED_SIZES, region }: ScriptedOptions) {
+    super(region?.surroundings);
     const { scheduler, faults, network, history } = this;
-    const sizes = { ...SCRIPTED_SIZES, settings: [`auto.leader.rebalance.enable=${isBalancing}`] };
-    const options = { scheduler, seed: SCRIPTED_SEED, faults, network, history, sizes, crashesAreFindings: true };
-    const brokers = new SimNodes(options, { count: machines.length });
+    const sizes = { ...given, settings: [`auto.leader.rebalance.enable=${isBalancing}`, ...(given.settings ?? [])] };
+    const options = { scheduler, seed: region?.seed ?? SCRIPTED_SEED, faults, network, history, sizes, crashesAreFindings: true };
+    const brokers = new SimNodes(options, { count: machines.length, hostPrefix: region?.name });
     this.brokers = brokers;
     for (const [index, machineId] of machines.entries()) Object.assign(this.getNode(index + 1), { machineId });
     brokers.machines.evacuationListeners.add((process) => this.evacuators.push(process));

@@ -44,12 +44,28 @@ export interface Command {
   result: string | undefined;
 }
 
+/** What several clusters can share. */
+export type Surroundings = Pick<ScriptedWorld, "scheduler" | "faults" | "history" | "network">;
+
+export function makeSurroundings(seed = SCRIPTED_SEED): Surroundings {
+  const scheduler = new Scheduler(seed);
+  const faults = new Faults({ ...CALM });
+  return { scheduler, faults, history: new History(scheduler), network: new SimNetwork(faults) };
+}
+
 export abstract class ScriptedWorld {
-  readonly scheduler = new Scheduler(SCRIPTED_SEED);
-  readonly faults = new Faults({ ...CALM });
-  readonly history = new History(this.scheduler);
-  readonly network = new SimNetwork(this.faults);
+  readonly scheduler: Scheduler;
+  readonly faults: Faults;
+  readonly history: History;
+  readonly network: SimNetwork;
   abstract readonly brokers: SimBrokers;
+
+  constructor({ scheduler, faults, history, network } = makeSurroundings()) {
+    this.scheduler = scheduler;
+    this.faults = faults;
+    this.history = history;
+    this.network = network;
+  }
 
   abstract get image(): ClusterImage;
 

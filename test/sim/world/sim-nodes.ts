@@ -48,6 +48,7 @@ interface NodesOptions {
   readonly startsOnce?: boolean;
   readonly hasStandby?: boolean;
   readonly earlierFormat?: number;
+  readonly hostPrefix?: string | undefined;
 }
 
 export class SimNodes implements SimBrokers {
@@ -66,7 +67,10 @@ export class SimNodes implements SimBrokers {
   /** How often a partition got another owner. */
   moves = 0;
 
-  constructor(options: LauncherOptions, { count, startsOnce = false, hasStandby = false, earlierFormat }: NodesOptions) {
+  constructor(
+    options: LauncherOptions,
+    { count, startsOnce = false, hasStandby = false, earlierFormat, hostPrefix = "node" }: NodesOptions,
+  ) {
     this.startsOnce = startsOnce;
     const sizes = { ...options.sizes, settings: [...(options.sizes.settings ?? []), "cluster.brokers=many"] };
     this.options = { ...options, sizes };
@@ -87,7 +91,7 @@ export class SimNodes implements SimBrokers {
     this.nodes = Array.from({ length: count }, (_, index) => {
       const nodeId = index + 1;
       const machineId = isOneApart && nodeId === count ? "another machine" : "sim";
-      const place = { nodeId, host: `node-${nodeId}`, machineId, walPath: `/volumes/${nodeId}` };
+      const place = { nodeId, host: `${hostPrefix}-${nodeId}`, machineId, walPath: `/volumes/${nodeId}` };
       return {
         ...place,
         disk: new SimDisk(sizes.diskBytes, true),
