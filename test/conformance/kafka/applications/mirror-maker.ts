@@ -1,5 +1,5 @@
 /**
- * Follows docs/migration.md between two brokers, with the page's own configuration and commands. Only the addresses are replaced.
+ * Follows docs/mirror-maker.md between two brokers, with the page's own configuration and commands. Only the addresses are replaced.
  * MirrorMaker 2 runs twice: while a group lags, and after a restart until the cut-over. The target must hold what the page says, and
  * MirrorMaker's log must have no error.
  *
@@ -196,14 +196,14 @@ class MigrationPage {
   readonly #checks: readonly TourBlock[];
 
   constructor(folder: string, source: Broker, target: Broker, extraSettings: readonly string[]) {
-    const page = readFileSync(join(repositoryRoot, "docs", "migration.md"), "utf8")
+    const page = readFileSync(join(repositoryRoot, "docs", "mirror-maker.md"), "utf8")
       .replaceAll("kafka-host:9092", `127.0.0.1:${source.port}`)
       .replaceAll("weir-host:9092", `127.0.0.1:${target.port}`);
-    if (page.includes(":9092")) throw new Error("docs/migration.md has an address that this program does not replace");
+    if (page.includes(":9092")) throw new Error("docs/mirror-maker.md has an address that this program does not replace");
     const settings = [...page.matchAll(/^```properties\n(.*?)^```$/gms)].map(([, text]) => text);
     writeFileSync(join(folder, "mm2.properties"), [...settings, ...extraSettings].join("\n"));
     const [start, ...checks] = readBlocks(page);
-    if (start?.lines.length !== 1 || checks.length === 0) throw new Error("docs/migration.md must start MirrorMaker and then check it");
+    if (start?.lines.length !== 1 || checks.length === 0) throw new Error("docs/mirror-maker.md must start MirrorMaker and then check it");
     this.#folder = folder;
     this.#startLine = start.lines[0]!;
     this.#checks = checks;
