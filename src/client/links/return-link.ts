@@ -72,9 +72,9 @@ export async function returnTopics(sides: LinkSides, patterns: readonly string[]
   if (chosen.length === 0) throw noTopicMatches(status.name, patterns);
   for (const each of chosen) expectNoFailover(each);
   const promoted = chosen.filter(({ state }) => state === "promoted");
-  const names = new Set(promoted.map(({ topic }) => topic));
+  const names = new Set(chosen.map(({ topic }) => topic));
   const notes: Finding[] = chosen
-    .filter(({ topic }) => !names.has(topic))
+    .filter(({ state }) => state !== "promoted")
     .map(({ topic }) => ({ code: "topic-not-promoted", topic, message: "the topic is not promoted, so the source has all its records" }));
   await readStoppedGroups(sides, status, names);
   const plans: (readonly [PromotedPartition, ReturnedSoFar, number])[] = [];

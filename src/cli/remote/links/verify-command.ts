@@ -17,6 +17,11 @@ export async function verify(session: BrokerSession, args: VerifyArguments): Pro
   const result = await withSides(session, args, (sides) =>
     verifyLink(sides, { topics: args.topics, sinceMs, onProgress: showProgress(sides, renderProgress) }),
   );
+  return reportVerification(session, result);
+}
+
+/** Rejects with a Trouble that names the first finding, unless the verification has passed. */
+export async function reportVerification(session: BrokerSession, result: Verification): Promise<number> {
   await session.print(session.output === "json" ? renderLinkJson(result) : renderVerification(result));
   if (result.passed) return 0;
   const [first = result.unread[0]!] = result.differences;
@@ -25,7 +30,7 @@ export async function verify(session: BrokerSession, args: VerifyArguments): Pro
   throw new Trouble({
     code: isDifferent ? "link-differs" : "link-unverified",
     message: escapeControls(`${`${summary} ${describeSubject(first)}`.trim()}: ${first.message}`),
-    remedy: isDifferent ? `\`weir link status ${args.name}\` shows whether the link is following` : "fix that, and repeat the command",
+    remedy: isDifferent ? `\`weir link status ${result.link}\` shows whether the link is following` : "fix that, and repeat the command",
     retryable: false,
   });
 }
@@ -54,6 +59,8 @@ function renderVerification({ link, passed, partitions, groupCount, aclCount, di
     renderFindings("note", notes),
     renderFindings("not read", unread),
     renderFindings("difference", differences),
-    passed ? `no difference in ${counts.join(", ")}\n${renderNext(`move the applications, then weir link promote ${link} --all`)}` : "",
+    passed
+      ? `no difference in ${counts.join(", ")}\n${renderNext(`move the applications; weir link status ${link} shows who still uses the source`)}`
+      : "",
   ].join("");
 }

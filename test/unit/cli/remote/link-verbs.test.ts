@@ -4,10 +4,12 @@ import type { BrokerSession } from "../../../../src/cli/remote/broker-session.ts
 import { planLink } from "../../../../src/cli/remote/links/plan-command.ts";
 import { awaitFollowing, showStatus } from "../../../../src/cli/remote/links/status-command.ts";
 import { switchTopics } from "../../../../src/cli/remote/links/switch-command.ts";
+import { reportVerification } from "../../../../src/cli/remote/links/verify-command.ts";
 import { connectionTrouble } from "../../../../src/client/client-troubles.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../../../src/client/kafka-client.ts";
+import { verifyLink } from "../../../../src/client/links/verify-link.ts";
 import { LINK_CALL, type LinkAnswer } from "../../../../src/protocol/links/link-call.ts";
-import { makeStatus, SkippingClock } from "../../client/links/scripted-sides.ts";
+import { batch, fail, makeStatus, ScriptedSides, SkippingClock } from "../../client/links/scripted-sides.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 /** The broker gives the answers in turn, and then repeats the last. */
@@ -77,6 +79,23 @@ test("a refused topic, an obstacle and a loss that is not accepted fail the comm
   const failing = switchTopics(session, { verb: "failover", name: "old", topics: ["*"], acceptsLoss: false });
   await expect(failing).rejects.toMatchObject({ code: "data-loss-not-accepted" });
   expect(seen.output).toMatch(/orders +possible +0.5 s +not known/);
+});
+
+test("verify exits with 1 and names one changed byte, one missing record, one group offset, and what it could not read", async () => {
+  const report = async (sides: ScriptedSides) => reportVerification(script().session, await verifyLink(sides, { topics: ["*"] }));
+  const failure = (text: string) => ({ exitCode: 1, message: expect.stringContaining(text) });
+  const withCopy = (words: string) => new ScriptedSides([batch(0, "a=1 b=1 c=1")], [batch(0, words)]);
+  await expect(report(withCopy("a=1 b=2 c=1"))).rejects.toMatchObject(
+    failure("at topic orders, partition 0, offset 1: the records differ"),
+  );
+  await expect(report(withCopy("a=1 - c=1"))).rejects.toMatchObject(failure("at topic orders, partition 0, offset 1: the copy lacks"));
+  const sides = withCopy("a=1 b=1 c=1");
+  expect(await report(sides)).toBe(0);
+  sides.copy.beforeFetch = fail;
+  await expect(report(sides)).rejects.toMatchObject({ ...failure("at topic orders, partition 0: no answer"), code: "link-unverified" });
+  sides.source.groups.set("billing", 2);
+  sides.copy.groups.set("billing", 1);
+  await expect(report(sides)).rejects.toMatchObject(failure("at group billing, topic orders, partition 0, offset 2"));
 });
 
 test.each(["promote old", "resync old --all --topic a", "return old", "return old --all --group g", "update old", "status --timeout 1s"])(

@@ -107,6 +107,13 @@ test("a group that has not moved is not rewound at the source", async () => {
   expect(sides.source.groups.get("billing")).toBe(2);
 });
 
+test("the offsets of a moved group also return with a topic that is not promoted", async () => {
+  const sides = new ScriptedSides([OLD]);
+  sides.copy.groups.set("billing", 1);
+  expect(await returnAll(sides)).toMatchObject({ partitions: [], notes: [{ code: "topic-not-promoted" }] });
+  expect(sides.source.groups.get("billing")).toBe(1);
+});
+
 test("a failed-over topic is not returned", async () => {
   await expect(returnAll(new ScriptedSides([OLD], [OLD], { state: "failed-over" }))).rejects.toMatchObject({ code: "topic-failed-over" });
 });
