@@ -10,8 +10,10 @@ import { findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { findBatchSizeError } from "../config/limits.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
+import { isCopiedSetting } from "../link/keeper/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
+import { findCopy } from "../metadata/links/link-tables.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { ApiError } from "./answers.ts";
@@ -128,6 +130,12 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   if (sizeError !== undefined) return resourceType === ConfigResourceType.TOPIC ? invalidConfig(sizeError) : invalidRequest(sizeError);
   if (resourceType !== ConfigResourceType.TOPIC) return { resource: { kind: "other", type: resourceType, name: resourceName }, sets };
   if (topic === undefined) return missingTopic(resourceName);
+  const link = findCopy(image, topic.topicId)?.link;
+  const copied = link === undefined ? undefined : sets.find(({ name }) => isCopiedSetting(name));
+  if (copied !== undefined) {
+    const message = `The link ${link} copies ${copied.name} of this topic from its source. Change it there, or promote the topic first.`;
+    return { code: ErrorCodes.POLICY_VIOLATION, message };
+  }
   const registryError = findRegistryTopicError({ ...topic, configs: wanted }, current, () =>
     mayAdoptSchemas(services, context, resourceName),
   );

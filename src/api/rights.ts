@@ -159,7 +159,7 @@ export const RIGHTS = {
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
   /** DescribeCluster. `reports` also for Weir's own calls that name it (`own/own-calls.ts`). They name only topics with `topic`. */
-  60: { upTo: 2, reports: cluster(DESCRIBE), topic: topic(DESCRIBE) },
+  60: { upTo: 2, reports: cluster(DESCRIBE), links: cluster(ALTER), topic: topic(DESCRIBE), group: group(DESCRIBE) },
   /** DescribeProducers */
   61: { upTo: 0, topic: topic(READ) },
   /** UnregisterBroker */

@@ -11,7 +11,6 @@ import { allows, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import { LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
@@ -35,7 +34,7 @@ import {
   type UncleanedRelease,
 } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
-import { editLinks, raiseFirstTerms } from "./links/link-rules.ts";
+import { editLinks, forgetLinkedTopic, raiseFirstTerms } from "./links/link-rules.ts";
 import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
@@ -192,7 +191,7 @@ export class Evaluation implements DraftEditor {
     // A release without replica lists leaves those of the topics that it deletes.
     const lists = ASSIGNMENTS.listRemovals(this.draft, (resource) => this.draft.getTopic(topicIdOf(resource)) === undefined);
     for (const record of [...pins, ...lists]) this.add(record);
-    LINKED_TOPICS.remove(this, topicId);
+    forgetLinkedTopic(this, topicId, topic.name);
     return topicOutcome("done");
   }
 

@@ -1,17 +1,25 @@
 /** What a broker has for links. `broker/links/wire-links.ts` fills it in, and the handlers find it in `ApiServices.links`. */
 import type { Link } from "../metadata/links/link-tables.ts";
-import type { TopicResult } from "../protocol/links/link-call.ts";
+import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
 import type { ClusterCopies, KeeperDuty, LocalCopies, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
 
+export interface LinkCommands {
+  /** A Trouble becomes a refusal. */
+  answer(question: LinkQuestion): Promise<LinkAnswer>;
+  /** The link for each of these new topics that it is about to copy. Undefined: no link chooses one of them. */
+  findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
+}
+
 /** The parts need each other, so they are set one by one. Read a field when it is used, not when a part is constructed. */
 export interface LinkPorts {
   readonly sources: Sources;
   /** The keeper runs each of them on its own, beside its duty for the topics. */
   readonly duties: KeeperDuty[];
+  commands?: LinkCommands;
 
   localCopies?: LocalCopies;
   clusterCopies?: ClusterCopies;

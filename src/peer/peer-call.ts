@@ -29,6 +29,7 @@ export const PEER_CALL_KINDS = [
   "share-state",
   "dead-letters",
   "registry",
+  "link-keeper",
   "check",
   "upload",
 ] as const;

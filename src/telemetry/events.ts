@@ -227,6 +227,13 @@ export const EVENTS = {
   "coordinator.rewritten":
     "The log of a partition of an internal topic was rewritten with its current state, because it was larger than 16 MiB and three times that state. No action is needed. A reader at an older offset goes on at the new log start, and finds everything from there on. An open transaction delays the rewrite; `kafka-transactions.sh find-hanging` finds it.",
   "coordinator.rewrite-failed": "The log of a partition of an internal topic could not be rewritten. It keeps its length.",
+  "link.created": "A link to another cluster was created.",
+  "link.updated": "The options of a link were changed.",
+  "link.deleted": "A link was deleted.",
+  "link.topic-state": "A topic was linked, or has changed its state. The controller logs it. For a stopped topic the line has the cause.",
+  "link.problem": "A link does not advance, for example because its source is down. `weir link status` shows the cause and the remedy.",
+  "link.problem-ended": "The cause of an earlier `link.problem` or `link.source-in-use` is gone.",
+  "link.source-in-use": "A client uses a topic at the source after its promotion or failover. What it writes there is not copied.",
   "log.repeated": "A log line repeated too often and was suppressed. The line says how many times.",
   "controller.elected": "This broker is now the controller: it writes the metadata log.",
   "controller.replaced": "Another broker is now the controller.",

@@ -145,6 +145,9 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
       const plan = planTopic(this.services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
     }
+    // A link is about to copy such a topic.
+    const reserved = this.services.links?.commands?.findReserved([...plans.keys()]);
+    if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);
     if (plans.size === 0) return;
     try {
       await metadata.createTopics([...plans.values()], config.getNumber("request.timeout.ms"));

@@ -32,9 +32,16 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, RIGHTS } from "../rights.ts";
-import { ABOVE_MUTATION_QUOTA, findCountError, MAX_PARTITIONS_PER_REQUEST, outcomeError, planTopic } from "../topics/topic-creation.ts";
+import {
+  ABOVE_MUTATION_QUOTA,
+  findCountError,
+  MAX_PARTITIONS_PER_REQUEST,
+  outcomeError,
+  planTopic,
+  reservedByLink,
+} from "../topics/topic-creation.ts";
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
-import { CLUSTER_METADATA_TOPIC, findRepeated, isInternalTopicName } from "../topics/topic-names.ts";
+import { CLUSTER_METADATA_TOPIC, findRepeated, findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
@@ -60,6 +67,10 @@ export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, Create
     );
     if (tooMany !== undefined) return newCreateTopicsResponse({ topics: request.topics.map(({ name }) => describeError(name, tooMany)) });
     const quota = this.services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
+    const allowed = request.topics.flatMap(({ name }) => (refused.has(name) || findTopicNameError(name) !== undefined ? [] : name));
+    const reserving = this.services.links?.commands?.findReserved(allowed);
+    if (reserving !== undefined)
+      for (const [name, link] of await reserving) results.set(name, describeError(name, reservedByLink(name, link)));
     for (const topic of request.topics) {
       if (results.has(topic.name)) continue;
       const plan = refused.has(topic.name) ? NOT_ALLOWED : await this.#plan(topic, repeated, request, context);

@@ -5,6 +5,7 @@ import { BROKERS_SERVICE } from "./broker-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { FIGURES_SERVICE } from "./figure-report.ts";
+import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
 
@@ -15,4 +16,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   COSTS_SERVICE,
   BALANCE_SERVICE,
   DELETED_TOPICS_SERVICE,
+  LINK_SERVICE,
 ];

@@ -204,6 +204,14 @@ export function topicExists(name: string): ApiError {
   return { code: ErrorCodes.TOPIC_ALREADY_EXISTS, message: `Topic '${name}' already exists.` };
 }
 
+/** Applications that create their topics at each start take this code as success. */
+export function reservedByLink(name: string, link: string): ApiError {
+  return {
+    code: ErrorCodes.TOPIC_ALREADY_EXISTS,
+    message: `Topic '${name}' exists at the source of the link ${link}, which will copy it.`,
+  };
+}
+
 /** What the controller decided, when it did not do it. */
 export function outcomeError(outcome: Exclude<TopicOutcome, { kind: "done" }>, name: string): ApiError {
   switch (outcome.kind) {

@@ -7,6 +7,7 @@ import type { Services } from "../services.ts";
 import type { Cluster } from "../wire-cluster.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
 import type { Security } from "../wire-security.ts";
+import { wireKeeper } from "./wire-keeper.ts";
 import { wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
@@ -17,8 +18,8 @@ export interface LinkInputs extends ServingParts {
   readonly waiters: FetchWaiters;
 }
 
-/** A part that runs in the background adds itself to `_services`. */
-export function wireLinks(inputs: LinkInputs, _services: Services): LinkServices {
+/** A part that runs in the background adds itself to `services`. */
+export function wireLinks(inputs: LinkInputs, services: Services): LinkServices {
   const sources = wireSources(inputs);
   const ports: LinkPorts = { sources, duties: [] };
 
@@ -33,5 +34,6 @@ export function wireLinks(inputs: LinkInputs, _services: Services): LinkServices
   // The way back from a failover.
 
   // The keeper and the commands.
+  services.add("handed-over", wireKeeper(inputs, ports));
   return ports;
 }

@@ -3,6 +3,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import {
+  DELETED_AFTER_SWITCH,
   findCopy,
   isCopy,
   LINKED_GROUPS,
@@ -12,6 +13,7 @@ import {
   listLinkedGroups,
   listLinkedTopics,
   PRODUCER_ID_FLOOR,
+  toDeletedResource,
 } from "../../metadata/links/link-tables.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
@@ -51,6 +53,15 @@ export function raiseFirstTerms(editor: DraftEditor, topicId: string, first: num
   }
 }
 
+/** For a topic that this slot deletes. */
+export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: string): void {
+  const entry = LINKED_TOPICS.get(editor.draft, topicId);
+  if (entry === undefined) return;
+  const { link } = entry;
+  if (!isCopy(entry)) editor.add(DELETED_AFTER_SWITCH.record({ link, topic }, true));
+  LINKED_TOPICS.remove(editor, topicId);
+}
+
 function unknownLink(name: string): ChangeOutcome {
   return refused("link-unknown", `There is no link ${name}.`);
 }
@@ -67,10 +78,11 @@ function createLink(editor: DraftEditor, { link, producerIdFloor }: Edit<"create
   return DONE;
 }
 
-function updateLink(editor: DraftEditor, { name, set }: Omit<Edit<"update">, "op">): ChangeOutcome {
+function updateLink(editor: DraftEditor, { name, set, copiedAgain = [] }: Omit<Edit<"update">, "op">): ChangeOutcome {
   const link = LINKS.get(editor.draft, name);
   if (link === undefined) return unknownLink(name);
   editor.add(LINKS.record(name, { ...link, ...set }));
+  for (const topic of copiedAgain) DELETED_AFTER_SWITCH.remove(editor, { link: name, topic });
   return DONE;
 }
 
@@ -82,6 +94,7 @@ function deleteLink(editor: DraftEditor, name: string): ChangeOutcome {
   if (copies > 0) return refused("link-has-topics", `The link ${name} still copies ${copies} ${copies === 1 ? "topic" : "topics"}.`);
   for (const topicId of topics.keys()) LINKED_TOPICS.remove(editor, topicId);
   for (const groupId of listLinkedGroups(draft, name).keys()) LINKED_GROUPS.remove(editor, groupId);
+  for (const record of DELETED_AFTER_SWITCH.listRemovals(draft, (resource) => resource === toDeletedResource(name))) editor.add(record);
   LINKS.remove(editor, name);
   return DONE;
 }

@@ -15,7 +15,8 @@ export interface LinkedTopicEdit {
 export type LinkEdit =
   /** The cluster's first link moves the counter of producer ids to `producerIdFloor`, unless it is above that. */
   | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
-  | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings> }
+  /** `copiedAgain`: these topics are linked again although they were deleted after their switch. */
+  | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings>; readonly copiedAgain?: readonly string[] }
   /** It also removes the entries of the link's topics and groups. It is refused while a topic is a copy. */
   | { readonly op: "delete"; readonly name: string }
   /** Creates the topic with its entry, in the state "copying", and its partitions with the term `firstTerm`. */

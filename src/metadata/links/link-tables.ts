@@ -3,7 +3,7 @@
  * touch them. Each value is stored as JSON, so a field keeps its name and its meaning. `controller/links/link-rules.ts` writes them.
  */
 import { OwnResourceType } from "../own-resources.ts";
-import { type Codec, type ConfigSource, MetadataTable, NUMBER, type ResourceSource } from "../tables/metadata-table.ts";
+import { type Codec, type ConfigSource, MetadataTable, NUMBER, PRESENT, type ResourceSource } from "../tables/metadata-table.ts";
 
 export type AclMode = "once" | "follow" | "none";
 
@@ -87,6 +87,18 @@ export const PRODUCER_ID_FLOOR = new MetadataTable<null, number>({
   resource: () => "",
   name: () => "producer-id-floor",
   codec: NUMBER,
+});
+
+export function toDeletedResource(link: string): string {
+  return `${link}/deleted`;
+}
+
+/** The topics that a user has deleted after their switch. The link does not copy them again. No link has a slash in its name. */
+export const DELETED_AFTER_SWITCH = new MetadataTable<{ readonly link: string; readonly topic: string }, true>({
+  type: OwnResourceType.LINK,
+  resource: ({ link }) => toDeletedResource(link),
+  name: ({ topic }) => `topic/${topic}`,
+  codec: PRESENT,
 });
 
 /** Only the link writes to such a topic. */

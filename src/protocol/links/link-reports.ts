@@ -5,6 +5,9 @@ export interface LinkProblem {
   readonly code: string;
   readonly message: string;
   readonly remedy?: string;
+  /** What the message names. A client that may not describe it does not get the message. */
+  readonly topic?: string;
+  readonly group?: string;
 }
 
 /** How far a copy is. null: not known yet. */

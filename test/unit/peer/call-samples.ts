@@ -4,6 +4,7 @@
  * The compiler compares the samples with the types of the calls, and `recorded-frames.test.ts` compares them with the recorded bytes. So a
  * field that is renamed or added fails the type check first, and the test after its sample was corrected.
  */
+
 import { BALANCE } from "../../../src/cluster/balance/planner.ts";
 import { GIVE, SHARE } from "../../../src/cluster/balance/round.ts";
 import { CHECK } from "../../../src/cluster/fitness/store-checks.ts";
@@ -14,6 +15,7 @@ import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
+import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
 import { type PeerCall, type PeerCallKind, PING } from "../../../src/peer/peer-call.ts";
 import { REGISTRY_CALL } from "../../../src/registry/cluster/registry-call.ts";
@@ -274,6 +276,17 @@ export const CALL_SAMPLES: readonly CallSample[] = [
       roomBytes: 65_536,
     },
     { status: 200, body: Uint8Array.of(123, 125), lasting: { subject: "orders-value", purges: 2 } },
+  ),
+  asked(
+    KEEPER_CALL,
+    { op: "poll", link: "old", topics: ["orders"] },
+    {
+      problems: [{ code: "source-slow", message: "no answer", remedy: "wait", topic: "orders", group: "g" }],
+      warnings: [],
+      groups: [],
+      unlinked: [{ topic: "orders", partitions: 3, state: "waiting", problem: null }],
+      found: ["orders"],
+    },
   ),
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),
   asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),

@@ -1,0 +1,79 @@
+/** The commands of `weir link`. A status needs DESCRIBE on the cluster, and everything else ALTER. */
+import { keepTrouble } from "../../base/trouble.ts";
+import { checkQuestion } from "../../link/admin/link-questions.ts";
+import { toProblem } from "../../link/keeper/source-topics.ts";
+import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
+import type { LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+import { getVisibility, type OwnService } from "./own-service.ts";
+
+export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
+  call: LINK_CALL,
+  permission: "per-resource",
+  isBare: true,
+  async answer(services, unchecked, context) {
+    const commands = services.links?.commands;
+    if (commands === undefined) return undefined;
+    const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? RIGHTS[60].reports : RIGHTS[60].links;
+    if (!isAllowedOnCluster(services, context, right)) return refusalOf(right);
+    let question: LinkQuestion;
+    try {
+      question = checkQuestion(unchecked);
+    } catch (error) {
+      return { kind: "refused", problem: toProblem(keepTrouble(error)) };
+    }
+    const answer = await commands.answer(question);
+    if (answer.kind !== "status") {
+      audit(services, context, question, answer);
+      return answer;
+    }
+    const showsGroup = (group: string) => isAllowed(services, context, RIGHTS[60].group, group, true);
+    return { ...answer, links: answer.links.map((link) => hideNames(link, getVisibility(services, context), showsGroup)) };
+  },
+};
+
+/** Leaves out the topics and groups that the client may not describe, and the warnings about them. */
+export function hideNames(link: LinkStatus, showsTopic: (name: string) => boolean, showsGroup: (name: string) => boolean): LinkStatus {
+  const hidden = new Set([
+    ...link.topics.flatMap(({ topic }) => (showsTopic(topic) ? [] : topic)),
+    ...link.groups.flatMap(({ group }) => (showsGroup(group) ? [] : group)),
+  ]);
+  const isShown = ({ topic, group, message }: LinkProblem) =>
+    (topic === undefined || showsTopic(topic)) &&
+    (group === undefined || showsGroup(group)) &&
+    !message.split(/[\s,:;"'`()]+/).some((word) => [word, word.replace(/(-\d+)?\.?$/, "")].some((name) => hidden.has(name)));
+  return {
+    ...link,
+    problems: link.problems.map((problem) =>
+      isShown(problem) ? problem : { code: problem.code, message: "the details are hidden by ACLs" },
+    ),
+    warnings: link.warnings.filter(isShown),
+    topics: link.topics.filter(({ topic }) => showsTopic(topic)),
+    groups: link.groups.filter(({ group }) => showsGroup(group)).map((group) => ({ ...group, topics: group.topics.filter(showsTopic) })),
+  };
+}
+
+function findRefusal(answer: LinkAnswer): LinkProblem | undefined {
+  if (answer.kind === "plan") return answer.plan.obstacles[0];
+  if (answer.kind === "topics") return answer.topics.find(({ outcome }) => outcome === "refused")?.problem;
+  return answer.kind === "refused" ? answer.problem : undefined;
+}
+
+function audit(
+  { logger, authorizer, config }: ApiServices,
+  { connection }: RequestContext,
+  question: LinkQuestion,
+  answer: LinkAnswer,
+): void {
+  if (!authorizer.isEnabled && config.get("audit.log") === "") return;
+  if (("isDryRun" in question && question.isDryRun) || ("acceptsLoss" in question && !question.acceptsLoss)) return;
+  const { principal, host } = connection;
+  const refusal = findRefusal(answer);
+  const api = `link ${question.verb}`;
+  const topics = "topics" in question ? ` (${question.topics.slice(0, 20).join(", ")})` : "";
+  const count = answer.kind === "topics" ? answer.topics.length : 1;
+  const message = `${JSON.stringify(principal)} ${refusal === undefined ? "did" : "tried"} ${api}: ${question.name}${topics}`;
+  logger.info("admin.action", message, { principal, host, api, count, result: refusal?.code ?? "NONE" });
+}

@@ -1,0 +1,21 @@
+/** Constructs the keeper of links, and what answers `weir link`. */
+import { planTopic } from "../../api/topics/topic-creation.ts";
+import { LinkAdmin } from "../../link/admin/link-admin.ts";
+import { LinkKeeper } from "../../link/keeper/link-keeper.ts";
+import type { LinkPorts } from "../../link/link-services.ts";
+import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import type { ServingParts } from "../parts.ts";
+import type { Service } from "../services.ts";
+
+export function wireKeeper({ config, world, metadata, peers }: ServingParts, ports: LinkPorts): Service {
+  const { clock, random, logger, metrics, onBug } = world;
+  const common = { clock, random, logger, metadata, ports };
+  const findTopicError = (topic: NewTopic): string | undefined => {
+    const configs = [...topic.configs].map(([name, value]) => ({ name, value }));
+    const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, () => false);
+    return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
+  };
+  const keeper = new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError, isController: () => metadata.isController });
+  ports.commands = new LinkAdmin({ ...common, askKeeper: keeper.ask });
+  return keeper;
+}

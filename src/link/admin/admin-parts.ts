@@ -1,0 +1,85 @@
+/** What the commands for links share. They run at the broker that was asked. */
+import type { Clock } from "../../base/clock.ts";
+import type { Random } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
+import type { LinkEdit, LinkEditor } from "../../metadata/links/link-edits.ts";
+import { type Link, type LinkedTopic, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { AskKeeper } from "../keeper/keeper-call.ts";
+import type { PartitionCopy } from "../link-ports.ts";
+import type { LinkServices } from "../link-services.ts";
+
+export interface AdminParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metadata: ClusterMetadata & LinkEditor;
+  readonly ports: LinkServices;
+  readonly askKeeper: AskKeeper;
+}
+
+export interface NamedTopic {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitionCount: number;
+  readonly entry: LinkedTopic;
+}
+
+export const EDIT_DEADLINE_MS = 10_000;
+/** For the answers of the keeper and the owners, which do not ask the source for them. */
+export const REPORT_DEADLINE_MS = 1_500;
+
+export function refusal(code: string, message: string, remedy?: string): Trouble {
+  return new Trouble({ code, message, ...(remedy === undefined ? {} : { remedy }), retryable: false });
+}
+
+/** A refusal rejects with a Trouble. */
+export async function edit({ metadata }: AdminParts, change: LinkEdit): Promise<void> {
+  const refused = await metadata.editLinks(change, EDIT_DEADLINE_MS);
+  if (refused !== undefined) throw refusal(refused.code, refused.message);
+}
+
+/** In order of name, in all states. */
+export function listTopics(image: ImageView, link: Link): NamedTopic[] {
+  return [...listLinkedTopics(image, link.name)]
+    .flatMap(([topicId, entry]) => {
+      const topic = image.getTopicById(topicId);
+      return topic === undefined ? [] : [{ name: topic.name, topicId, partitionCount: topic.partitionCount, entry }];
+    })
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** Throws a Trouble if a pattern matches none of them. */
+export function chooseTopics<Topic extends { readonly name: string }>(
+  link: Link,
+  topics: readonly Topic[],
+  patterns: readonly string[],
+): Topic[] {
+  const idle = patterns.find((pattern) => !topics.some(({ name }) => matchesPattern(pattern, name)));
+  if (idle === undefined) return topics.filter(({ name }) => matchesAny(patterns, name));
+  throw refusal("link-no-match", `no topic of the link ${link.name} matches ${idle}`, `\`weir link status ${link.name}\` lists its topics`);
+}
+
+/** By topic id. During a move two owners can report one partition, and the higher end counts. */
+export function groupCopies(copies: readonly PartitionCopy[]): Map<string, PartitionCopy[]> {
+  const newest = new Map(
+    copies.toSorted((left, right) => left.endOffset - right.endOffset).map((copy) => [`${copy.topicId} ${copy.partition}`, copy]),
+  );
+  return Map.groupBy(
+    [...newest.values()].sort((left, right) => left.partition - right.partition),
+    ({ topicId }) => topicId,
+  );
+}
+
+export async function reportCopies({ ports }: AdminParts, link: Link): Promise<Map<string, PartitionCopy[]>> {
+  return groupCopies((await ports.clusterCopies?.report(link.name, REPORT_DEADLINE_MS)) ?? []);
+}
+
+/** Reads what other brokers have just changed. An object store that is unavailable does not hold up a status. */
+export async function readOnBriefly({ metadata, clock }: AdminParts): Promise<void> {
+  const reading = metadata.readOn();
+  if (reading !== undefined) await withDeadline(clock, REPORT_DEADLINE_MS, reading);
+}

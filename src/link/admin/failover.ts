@@ -1,0 +1,41 @@
+/** Makes copies ordinary topics without the source, in one slot. The owners then add the gap and abort open transactions. */
+import { keepTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { isCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import type { TopicResult } from "../../protocol/links/link-call.ts";
+import { type AdminParts, chooseTopics, edit, listTopics, reportCopies } from "./admin-parts.ts";
+import { sumProgress } from "./link-status.ts";
+
+/** The command waits so long for the groups. */
+const GROUPS_WAIT_MS = 3_000;
+
+export async function failOver(parts: AdminParts, link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<TopicResult[]> {
+  const { metadata, clock } = parts;
+  const copies = await reportCopies(parts, link);
+  const chosen = chooseTopics(link, listTopics(metadata.image, link), patterns);
+  const results = chosen.map(({ name: topic, topicId, partitionCount, entry }): TopicResult => {
+    if (!isCopy(entry)) return { topic, outcome: "unchanged" };
+    const { lagSeconds, lagRecords } = sumProgress(copies.get(topicId) ?? [], partitionCount);
+    return { topic, outcome: acceptsLoss ? "done" : "planned", lossSeconds: lagSeconds, lostRecords: lagRecords };
+  });
+  if (!acceptsLoss) return results;
+  const set = { state: "failed-over" } as const;
+  const edits = chosen.flatMap(({ topicId, entry }) => (isCopy(entry) ? [{ topicId, revision: entry.revision, set }] : []));
+  if (edits.length > 0) await edit(parts, { op: "change-topics", edits, nowMs: clock.wallMs() });
+  await moveGroups(parts, link, undefined);
+  return results;
+}
+
+/** The switch is done whatever happens here. Repeating the command repeats this step. */
+export async function moveGroups(
+  { ports, metadata, clock, logger }: AdminParts,
+  link: Link,
+  source: KafkaClient | undefined,
+): Promise<void> {
+  const moving = ports.switchedGroups?.afterSwitch(LINKS.get(metadata.image, link.name) ?? link, source).catch((error: unknown) => {
+    const { code, message } = keepTrouble(error);
+    logger.warn("link.problem", `the groups were not moved after a switch: ${message}`, { link: link.name, code });
+  });
+  if (moving !== undefined) await withDeadline(clock, GROUPS_WAIT_MS, moving);
+}

@@ -1,0 +1,73 @@
+/** Answers the questions of `weir link`. The caller has checked the question and the client's rights. */
+import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-tables.ts";
+import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
+import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import { toProblem } from "../keeper/source-topics.ts";
+import type { LinkCommands } from "../link-services.ts";
+import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
+import { failOver } from "./failover.ts";
+import { createLink, deleteLink, updateLink } from "./link-changes.ts";
+import { readStatus } from "./link-status.ts";
+import { Promotion } from "./promotion.ts";
+
+export class LinkAdmin implements LinkCommands {
+  readonly #parts: AdminParts;
+
+  constructor(parts: AdminParts) {
+    this.#parts = parts;
+  }
+
+  answer(question: LinkQuestion): Promise<LinkAnswer> {
+    return this.#answer(question).catch((error: unknown) => ({ kind: "refused", problem: toProblem(keepTrouble(error)) }));
+  }
+
+  findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined {
+    const { metadata, askKeeper } = this.#parts;
+    const { image } = metadata;
+    const asked = listLinks(image).flatMap((link) => {
+      const isWanted = (topic: string) =>
+        isChosen(link, topic) && DELETED_AFTER_SWITCH.get(image, { link: link.name, topic }) === undefined;
+      const topics = names.filter((name) => image.getTopic(name) === undefined && isWanted(name));
+      return topics.length === 0 ? [] : [{ op: "find", link: link.name, topics } as const];
+    });
+    if (asked.length === 0) return undefined;
+    // Without an answer the topic is created, and the link shows a conflict if the source has it.
+    const finding = asked.map(async (question) => {
+      const answer = await askKeeper(question, REPORT_DEADLINE_MS).catch(ignoreTrouble);
+      return (answer?.found ?? []).map((topic) => [topic, question.link] as const);
+    });
+    return Promise.all(finding).then((found) => new Map(found.flat()));
+  }
+
+  async #answer(question: LinkQuestion): Promise<LinkAnswer> {
+    const parts = this.#parts;
+    await readOnBriefly(parts);
+    if (question.verb === "create") return createLink(parts, question.name, question.wish, question.isDryRun);
+    if (question.verb === "status") {
+      const links = question.name === null ? listLinks(parts.metadata.image) : [this.#getLink(question.name)];
+      links.sort((left, right) => (left.name < right.name ? -1 : 1));
+      return { kind: "status", links: await Promise.all(links.map((link) => readStatus(parts, link))) };
+    }
+    const link = this.#getLink(question.name);
+    switch (question.verb) {
+      case "promote":
+        return { kind: "topics", topics: await new Promotion(parts, link, question).run() };
+      case "failover":
+        return { kind: "topics", topics: await failOver(parts, link, question.topics, question.acceptsLoss) };
+      case "resync":
+        if (parts.ports.resync === undefined) throw refusal("link-resync-unsupported", "this broker cannot resync topics");
+        return { kind: "topics", topics: await parts.ports.resync(link, question.topics) };
+      case "delete":
+        return { kind: "topics", topics: await deleteLink(parts, link, question.deletesTopics) };
+      default:
+        return updateLink(parts, link, question.wish, question.isDryRun);
+    }
+  }
+
+  #getLink(name: string): Link {
+    const link = LINKS.get(this.#parts.metadata.image, name);
+    if (link === undefined) throw refusal("link-unknown", `there is no link ${name}`, "`weir link status` lists the links");
+    return link;
+  }
+}

@@ -1,0 +1,150 @@
+/** Creates, updates and deletes links. Each function rejects with a Trouble that says why it was refused. */
+import type { Random } from "../../base/random.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import { isCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import type { LinkAnswer, LinkWish, TopicResult } from "../../protocol/links/link-call.ts";
+import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
+import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import { POLL_WAIT_MS } from "../keeper/kept-link.ts";
+import type { PlannedLink } from "../link-services.ts";
+import { type AdminParts, EDIT_DEADLINE_MS, edit, listTopics, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
+
+const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
+const DELETED_TOGETHER = 500;
+/** A poll that has begun can link further topics during a deletion. */
+const DELETE_ROUNDS = 5;
+
+/** From 2^44 up to 2^52, far from the ids of any other cluster. */
+export function drawProducerIdFloor(random: Random): number {
+  return 2 ** 44 + random.nextInt(2 ** 28 - 2 ** 20) * 2 ** 24;
+}
+
+function isSame(left: PlannedLink, right: PlannedLink): boolean {
+  const describe = ({ from, topics, excludes, forwards, acls }: PlannedLink) =>
+    JSON.stringify([from, topics.toSorted(), excludes.toSorted(), forwards, acls]);
+  return describe(left) === describe(right);
+}
+
+function linkExists(name: string) {
+  return refusal("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
+}
+
+export async function createLink(parts: AdminParts, name: string, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
+  const { metadata, clock, random, logger } = parts;
+  if (!allows(metadata.image, "links")) throw refusal("cluster-format-old", describeFormatNeed("links", "A link"));
+  const wanted = { ...DEFAULTS, ...wish, name };
+  const existing = LINKS.get(metadata.image, name);
+  if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
+  const plan = await planChange(parts, existing ?? wanted, isDryRun);
+  if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
+  if (existing === undefined) {
+    const { sourceClusterId } = plan;
+    const link = {
+      ...wanted,
+      sourceClusterId,
+      createdAtMs: clock.wallMs(),
+      hasCopiedRights: parts.ports.plan === undefined,
+      hasSwitched: false,
+    };
+    const refused = await metadata.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
+    if (refused === undefined) logger.info("link.created", "a link was created", { link: name, sourceClusterId });
+    else if (refused.code !== "link-exists") throw refusal(refused.code, refused.message);
+    else if (!isSame(LINKS.get(metadata.image, name) ?? wanted, wanted)) throw linkExists(name);
+  }
+  await pollNow(parts, name);
+  return { kind: "plan", plan, isApplied: true };
+}
+
+export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
+  const { name } = link;
+  const wanted = { ...link, ...wish };
+  // An address without a cluster id is refused if the link has a file.
+  if (wish.from !== undefined) parts.ports.sources.open({ name, from: wish.from }).close();
+  const planned = await planChange(parts, wanted, isDryRun);
+  const kept = listTopics(parts.metadata.image, link)
+    .filter((topic) => isCopy(topic.entry) && !isChosen(wanted, topic.name))
+    .map(({ name: topic }): LinkProblem => {
+      const remedy = "promote it, and then delete it if it is not needed";
+      return {
+        code: "link-topic-stays",
+        message: `${topic} is not chosen any more, but it is linked already and stays a copy`,
+        remedy,
+        topic,
+      };
+    });
+  const plan = { ...planned, warnings: [...planned.warnings, ...kept] };
+  if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
+  // Another mode has rights to copy that the former one may have left out.
+  const again = parts.ports.plan !== undefined && wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
+  const renewed = wish.acls === "follow" ? { hasSwitched: false } : {};
+  await edit(parts, { op: "update", name, set: { ...wish, ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
+  parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(wish).join(",") });
+  await pollNow(parts, name);
+  return { kind: "plan", plan, isApplied: true };
+}
+
+/** A keeper that misses this polls within 5 s by itself. */
+export async function pollNow(parts: AdminParts, link: string, topics: readonly string[] = []) {
+  const report = await parts.askKeeper({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
+  await readOnBriefly(parts);
+  return report;
+}
+
+async function planChange(parts: AdminParts, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
+  const plan = await (parts.ports.plan?.(link, isDryRun) ?? readClusterId(parts, link));
+  if (plan.sourceClusterId !== parts.metadata.image.clusterId) return plan;
+  throw refusal("link-to-itself", "the source is this cluster", "give the address of the other cluster as the source");
+}
+
+async function readClusterId({ ports }: AdminParts, link: PlannedLink): Promise<LinkPlan> {
+  const source = ports.sources.open(link);
+  const { clusterId } = await source.metadata([]).finally(() => source.close());
+  if (clusterId === null) throw refusal("source-too-old", "the source has no cluster id", "use Kafka 2.1 or newer as the source");
+  return {
+    sourceClusterId: clusterId,
+    topics: [],
+    groups: [],
+    aclCount: 0,
+    quotaCount: 0,
+    estimatedSeconds: null,
+    warnings: [],
+    obstacles: [],
+  };
+}
+
+/** Only copies are deleted with it. Promoted topics stay. */
+export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: boolean): Promise<TopicResult[]> {
+  const { metadata, clock, logger } = parts;
+  const { name } = link;
+  const deleted = new Set<string>();
+  for (let round = 1; ; round++) {
+    const refused = await metadata.editLinks({ op: "delete", name }, EDIT_DEADLINE_MS);
+    if (refused === undefined) break;
+    if (refused.code !== "link-has-topics") throw refusal(refused.code, refused.message);
+    if (!deletesTopics)
+      throw refusal(refused.code, refused.message, "promote the topics first, or delete the copies too with --delete-topics");
+    if (round > DELETE_ROUNDS) throw refusal(refused.code, refused.message, "repeat the command");
+    // Otherwise the keeper links the topics again.
+    await edit(parts, { op: "update", name, set: { excludes: ["*"] } });
+    const copies = listTopics(metadata.image, link).filter(({ entry }) => isCopy(entry));
+    for (let first = 0; first < copies.length; first += DELETED_TOGETHER) {
+      const some = copies.slice(first, first + DELETED_TOGETHER);
+      // A stopped topic cannot be promoted, so no topic with records of its own is deleted.
+      const stop = {
+        code: "link-deleted",
+        message: "the link is being deleted",
+        remedy: `repeat \`weir link delete ${name} --delete-topics\``,
+      };
+      const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
+      if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
+      const outcomes = await metadata.deleteTopics(
+        some.map(({ topicId }) => topicId),
+        EDIT_DEADLINE_MS,
+      );
+      for (const [index, topic] of some.entries()) if (outcomes[index]?.kind === "done") deleted.add(topic.name);
+    }
+  }
+  logger.info("link.deleted", "a link was deleted", { link: name, deletedTopics: deleted.size });
+  return [...deleted].map((topic) => ({ topic, outcome: "done" }));
+}

@@ -1,0 +1,96 @@
+/** Joins the metadata, the keeper's report and the owners' reports. It never waits for the source. */
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
+import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
+import type { KeeperReport } from "../keeper/keeper-call.ts";
+import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
+import { type AdminParts, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
+
+const UNKNOWN: CopyProgress = {
+  lagRecords: null,
+  lagSeconds: null,
+  copiedShare: null,
+  bytesLeft: null,
+  bytesPerSecond: 0,
+  secondsLeft: null,
+};
+const UNUSED = { skippedOffsets: 0, directWriteAgeSeconds: null };
+
+/** `partitionCount`: how many reports there should be. A figure is null unless every partition has it. */
+export function sumProgress(copies: readonly PartitionCopy[], partitionCount: number): CopyProgress {
+  const bytesPerSecond = copies.reduce((sum, copy) => sum + copy.bytesPerSecond, 0);
+  if (copies.length === 0 || copies.length < partitionCount) return { ...UNKNOWN, bytesPerSecond };
+  const fold = (read: (copy: PartitionCopy) => number | null, join = (left: number, right: number) => left + right) =>
+    copies.map(read).reduce((left, right) => (left === null || right === null ? null : join(left, right)));
+  const lagRecords = fold(({ sourceEndOffset, endOffset }) => (sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset)));
+  const copied = fold(({ endOffset, logStartOffset }) => Math.max(0, endOffset - logStartOffset)) ?? 0;
+  const lagMs = fold((copy) => copy.lagMs, Math.max);
+  const bytesLeft = fold((copy) => copy.bytesLeft);
+  const copiedShare = lagRecords === null ? null : lagRecords === 0 ? 1 : copied / (copied + lagRecords);
+  const secondsLeft = bytesLeft === 0 ? 0 : bytesLeft === null || bytesPerSecond === 0 ? null : bytesLeft / bytesPerSecond;
+  return { lagRecords, lagSeconds: lagMs === null ? null : lagMs / 1000, copiedShare, bytesLeft, bytesPerSecond, secondsLeft };
+}
+
+export function findCopyProblem({ partitionCount, entry }: NamedTopic, copies: readonly PartitionCopy[]): LinkProblem | null {
+  if (entry.stop !== undefined) return entry.stop;
+  if (copies.length >= partitionCount) return copies.find(({ problem }) => problem !== null)?.problem ?? null;
+  const message = `the owners of ${partitionCount - copies.length} of its ${partitionCount} partitions have not reported`;
+  return { code: "link-owner-silent", message, remedy: "if this lasts, check that all brokers run" };
+}
+
+function describeTopic(topic: NamedTopic, copies: readonly PartitionCopy[], isKept: boolean): LinkedTopicStatus {
+  const { name, partitionCount: partitions, entry } = topic;
+  const { state, endOffsets } = entry;
+  const known = { topic: name, partitions, state, ...(endOffsets && { endOffsets }) };
+  if (state === "promoted" || state === "failed-over") return { ...known, problem: null, ...UNKNOWN, ...UNUSED };
+  const progress = sumProgress(copies, partitions);
+  const isFollowing = isKept && state === "copying" && progress.lagSeconds !== null && progress.lagSeconds * 1000 < FOLLOWING_LAG_MS;
+  const writeAgeMs = copies.reduce((least, copy) => Math.min(least, copy.directWriteAgeMs ?? least), Number.POSITIVE_INFINITY);
+  return {
+    ...known,
+    state: isFollowing ? "following" : state,
+    problem: findCopyProblem(topic, copies),
+    ...progress,
+    skippedOffsets: copies.reduce((sum, copy) => sum + copy.skippedOffsets, 0),
+    directWriteAgeSeconds: Number.isFinite(writeAgeMs) ? writeAgeMs / 1000 : null,
+  };
+}
+
+function reportSilence({ message }: Trouble): KeeperReport {
+  const problem = {
+    code: "link-keeper-silent",
+    message: `the controller has not reported on the link: ${message}`,
+    remedy: "if this lasts, check that all brokers run",
+  };
+  return { problems: [problem], warnings: [], groups: [], unlinked: [] };
+}
+
+export async function readStatus(parts: AdminParts, link: Link): Promise<LinkStatus> {
+  const { name, from, sourceClusterId, forwards, acls } = link;
+  const [answer, copies] = await Promise.all([
+    parts.askKeeper({ op: "report", link: name }, REPORT_DEADLINE_MS).catch(keepTrouble),
+    reportCopies(parts, link),
+  ]);
+  const isKept = !(answer instanceof Trouble);
+  const { problems, warnings, groups, unlinked } = isKept ? answer : reportSilence(answer);
+  // The keeper may have linked topics that this broker does not know yet.
+  await readOnBriefly(parts);
+  const linked = listTopics(parts.metadata.image, link);
+  const names = new Set(linked.map((topic) => topic.name));
+  const copied = linked.filter(({ entry }) => isCopy(entry));
+  const partitionCount = copied.reduce((sum, topic) => sum + topic.partitionCount, 0);
+  return {
+    ...{ name, from, sourceClusterId, topicPatterns: link.topics, excludePatterns: link.excludes, forwards, acls },
+    ...sumProgress(
+      copied.flatMap(({ topicId }) => copies.get(topicId) ?? []),
+      partitionCount,
+    ),
+    problems,
+    warnings,
+    topics: [
+      ...linked.map((topic) => describeTopic(topic, copies.get(topic.topicId) ?? [], isKept)),
+      ...unlinked.filter(({ topic }) => !names.has(topic)).map((topic) => ({ ...topic, ...UNKNOWN, ...UNUSED })),
+    ].sort((left, right) => (left.topic < right.topic ? -1 : 1)),
+    groups,
+  };
+}

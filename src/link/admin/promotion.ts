@@ -1,0 +1,205 @@
+/**
+ * Makes copies ordinary topics without loss.
+ *
+ *   1. Refuse a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips this step.
+ *   2. Write "promoting". The owners hold new batches and finish the forwarded ones.
+ *   3. Wait until each owner durably has the source's end. No transaction may be open.
+ *   4. Write "promoted" with those ends.
+ *
+ * Each write names the revision that it has seen, so a promotion that the keeper has ended cannot be completed late.
+ */
+import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
+import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
+import type { TopicResult } from "../../protocol/links/link-call.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { listSourceTopics, toProblem } from "../keeper/source-topics.ts";
+import type { PartitionCopy } from "../link-ports.ts";
+import { type AdminParts, chooseTopics, edit, groupCopies, listTopics, type NamedTopic, refusal, reportCopies } from "./admin-parts.ts";
+import { moveGroups } from "./failover.ts";
+import { pollNow } from "./link-changes.ts";
+import { findCopyProblem } from "./link-status.ts";
+
+export interface PromotionWish {
+  readonly topics: readonly string[];
+  readonly isDryRun: boolean;
+  readonly isForced: boolean;
+}
+
+const QUIET_MS = 10_000;
+/** For the source's answers and the owners' catching up, before any producer is held. */
+const PREPARE_MS = 4_000;
+/** For step 3. With the two slots, producers wait about 2 s at most. */
+const HOLD_MS = 1_500;
+const PROMOTED_TOGETHER = 500;
+
+const REPEAT = "repeat the command when `weir link status` shows the topic as following";
+
+export class Promotion {
+  readonly #parts: AdminParts;
+  readonly #link: Link;
+  readonly #wish: PromotionWish;
+  readonly #results = new Map<string, TopicResult>();
+
+  constructor(parts: AdminParts, link: Link, wish: PromotionWish) {
+    this.#parts = parts;
+    this.#link = link;
+    this.#wish = wish;
+  }
+
+  async run(): Promise<TopicResult[]> {
+    const parts = this.#parts;
+    const link = this.#link;
+    const chosen = await this.#choose();
+    const source = parts.ports.sources.open(link);
+    try {
+      const ready = await this.#prepare(source, chosen);
+      if (this.#wish.isDryRun) for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "planned" });
+      else {
+        for (let first = 0; first < ready.length; first += PROMOTED_TOGETHER)
+          await this.#switch(ready.slice(first, first + PROMOTED_TOGETHER));
+        if ([...this.#results.values()].some(({ outcome }) => outcome !== "refused")) await moveGroups(parts, link, source);
+      }
+    } finally {
+      source.close();
+    }
+    return [...this.#results.values()].sort((left, right) => (left.topic < right.topic ? -1 : 1));
+  }
+
+  /** The poll brings the newest partitions and settings. A chosen topic that is not linked is refused, so that `--all` means all. */
+  async #choose(): Promise<NamedTopic[]> {
+    const { metadata } = this.#parts;
+    const link = this.#link;
+    const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#wish.topics, name) ? name : []));
+    const report = await pollNow(this.#parts, link.name, names);
+    const linked = listTopics(metadata.image, link);
+    const unlinked = (report?.unlinked ?? []).map(({ topic, problem }) => ({ name: topic, problem }));
+    return chooseTopics(link, [...unlinked, ...linked], this.#wish.topics).flatMap((topic) => {
+      const { name } = topic;
+      if (!("entry" in topic))
+        this.#refuse(name, topic.problem ?? { code: "link-not-following", message: "it is not linked yet", remedy: REPEAT });
+      else if (!isCopy(topic.entry)) this.#results.set(name, { topic: name, outcome: "unchanged" });
+      else if (topic.entry.stop !== undefined) this.#refuse(name, topic.entry.stop);
+      else if (topic.entry.state === "promoting")
+        this.#refuse(name, { code: "link-conflict", message: "another promotion is under way", remedy: REPEAT });
+      else return [topic];
+      return [];
+    });
+  }
+
+  #refuse(topic: string, problem: LinkProblem): void {
+    this.#results.set(topic, { topic, outcome: "refused", problem });
+  }
+
+  /** Refuses the topics with a problem, and returns the others. */
+  #sift(topics: readonly NamedTopic[], findProblem: (topic: NamedTopic) => LinkProblem | undefined): NamedTopic[] {
+    return topics.filter((topic) => {
+      const problem = findProblem(topic);
+      if (problem !== undefined) this.#refuse(topic.name, problem);
+      return problem === undefined;
+    });
+  }
+
+  /** Step 1, and a rehearsal of step 3. So producers are held only for a promotion that is likely to succeed. */
+  async #prepare(source: KafkaClient, chosen: readonly NamedTopic[]): Promise<NamedTopic[]> {
+    if (chosen.length === 0) return [];
+    const { clock } = this.#parts;
+    const asked = await this.#askSource(source, chosen);
+    let copies = await this.#catchUp(asked, PREPARE_MS);
+    const reported = asked.some((topic) => !isWhole(topic, copies)) ? await reportCopies(this.#parts, this.#link) : copies;
+    const ready = this.#sift(asked, (topic) => {
+      const cause = isWhole(topic, copies) ? null : findCopyProblem(topic, reported.get(topic.topicId) ?? []);
+      return cause ?? this.#findObstacle(topic, copies);
+    });
+    // An owner that has just begun to follow cannot tell yet that the source is quiet.
+    const watchedMs = ready
+      .flatMap(({ topicId }) => copies.get(topicId) ?? [])
+      .reduce((least, copy) => Math.min(least, copy.watchedMs), QUIET_MS);
+    if (this.#wish.isForced || watchedMs >= QUIET_MS) return ready;
+    await clock.sleep(QUIET_MS - watchedMs);
+    copies = await this.#catchUp(ready, PREPARE_MS);
+    return this.#sift(ready, (topic) => this.#findObstacle(topic, copies));
+  }
+
+  async #askSource(source: KafkaClient, topics: readonly NamedTopic[]): Promise<NamedTopic[]> {
+    const { clock, ports } = this.#parts;
+    const names = topics.map(({ name }) => name);
+    const asking = Promise.all([
+      listSourceTopics(source, names),
+      this.#wish.isForced ? undefined : ports.switchedGroups?.findReaders(source, names),
+    ]);
+    const late = () => refusal("source-slow", "the source has not answered in time", "if it is lost, use `weir link failover`");
+    const answer = await withDeadline(clock, PREPARE_MS, asking.catch(keepTrouble), late);
+    if (answer instanceof Trouble) return this.#sift(topics, () => toProblem(answer));
+    const [listed, readers] = answer;
+    return this.#sift(topics, ({ name, partitionCount }) => {
+      const count = listed.get(name)?.partitions.length;
+      if (count === undefined)
+        return { code: "link-topic-gone", message: "the source does not list it", remedy: "use `weir link failover`" };
+      if (count !== partitionCount) {
+        return {
+          code: "link-not-following",
+          message: `it has ${count} partitions at the source, and ${partitionCount} here`,
+          remedy: REPEAT,
+        };
+      }
+      const groups = readers?.get(name) ?? [];
+      if (groups.length === 0) return undefined;
+      const remedy = "restart those consumers with this cluster's address, or use --force";
+      return { code: "link-source-read", message: `it is still read at the source by ${groups.slice(0, 10).join(", ")}`, remedy };
+    });
+  }
+
+  async #catchUp(topics: readonly NamedTopic[], deadlineMs: number): Promise<Map<string, PartitionCopy[]>> {
+    const topicIds = topics.map(({ topicId }) => topicId);
+    return groupCopies(topics.length === 0 ? [] : ((await this.#parts.ports.clusterCopies?.catchUp(topicIds, deadlineMs)) ?? []));
+  }
+
+  #findObstacle(topic: NamedTopic, all: ReadonlyMap<string, readonly PartitionCopy[]>): LinkProblem | undefined {
+    const copies = all.get(topic.topicId) ?? [];
+    const partitionCount = this.#parts.metadata.image.getTopicById(topic.topicId)?.partitionCount;
+    if (copies.length !== partitionCount) {
+      return { code: "link-not-following", message: "the copy has not reached the source's end in time", remedy: REPEAT };
+    }
+    if (copies.some(({ hasOpenTransaction }) => hasOpenTransaction)) {
+      const remedy = "stop its transactional producers, and wait until the transaction has ended";
+      return { code: "link-transaction-open", message: "a transaction is open at the source", remedy };
+    }
+    if (this.#wish.isForced || copies.every(({ directWriteAgeMs }) => (directWriteAgeMs ?? QUIET_MS) >= QUIET_MS)) return undefined;
+    const remedy = "stop that producer or restart it with this cluster's address, and wait 10 s; or use --force";
+    return { code: "link-source-written", message: "a producer has written to it at the source in the last 10 s", remedy };
+  }
+
+  /** Steps 2 to 4. */
+  async #switch(topics: readonly NamedTopic[]): Promise<void> {
+    const { clock } = this.#parts;
+    const change = (some: readonly NamedTopic[], step: number, set: (topic: NamedTopic) => LinkedTopicEdit["set"]) => {
+      const edits = some.map((topic) => ({ topicId: topic.topicId, revision: topic.entry.revision + step, set: set(topic) }));
+      return edit(this.#parts, { op: "change-topics", edits, nowMs: clock.wallMs() });
+    };
+    const startMs = clock.monotonicMs();
+    let isHeld = false;
+    try {
+      await change(topics, 0, () => ({ state: "promoting" }));
+      isHeld = true;
+      const copies = await this.#catchUp(topics, HOLD_MS);
+      const ready = new Set(this.#sift(topics, (topic) => this.#findObstacle(topic, copies)));
+      const listEnds = ({ topicId }: NamedTopic) => copies.get(topicId)!.map(({ endOffset }) => endOffset);
+      await change(topics, 1, (topic) => (ready.has(topic) ? { state: "promoted", endOffsets: listEnds(topic) } : { state: "copying" }));
+      const pauseMs = Math.round(clock.monotonicMs() - startMs);
+      for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "done", pauseMs });
+    } catch (error) {
+      const { code, message } = keepTrouble(error);
+      // One by one, because the state of one of them may have changed. The keeper ends what remains.
+      if (isHeld) await Promise.all(topics.map((topic) => change([topic], 1, () => ({ state: "copying" })).catch(ignoreTrouble)));
+      this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
+    }
+  }
+}
+
+function isWhole({ topicId, partitionCount }: NamedTopic, copies: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
+  return copies.get(topicId)?.length === partitionCount;
+}

@@ -1,0 +1,53 @@
+/** Which settings of a source's topic its copy gets. */
+import type { Config } from "../../config/config.ts";
+import { findBatchSizeError } from "../../config/limits.ts";
+import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../../config/topic-settings.ts";
+import { type FormatSource, findTopicFormatError } from "../../metadata/cluster-format.ts";
+
+export interface SourceSetting {
+  readonly name: string;
+  readonly value: string | null;
+  /** False: the topic inherits it from its broker. */
+  readonly isOwn: boolean;
+}
+
+export interface CopiedSettings {
+  readonly configs: ReadonlyMap<string, string>;
+  readonly dropped: readonly { readonly name: string; readonly reason: string }[];
+}
+
+/** These describe the source's brokers and disks. */
+const OF_THE_SOURCE = /^(weir\.|remote\.|local\.retention\.|internal\.)|\.throttled\.replicas$/;
+
+/** The link sets and removes such a setting. The others of a copy are left to clients. */
+export function isCopiedSetting(name: string): boolean {
+  return !OF_THE_SOURCE.test(name) && getTopicSetting(name) !== undefined;
+}
+
+/** An inherited value is copied if this cluster's default differs. */
+export function translateSettings(config: Config, format: FormatSource, settings: readonly SourceSetting[]): CopiedSettings {
+  const wanted = new Map<string, string>();
+  const dropped: { name: string; reason: string }[] = [];
+  for (const { name, value, isOwn } of settings) {
+    const known = getTopicSetting(name);
+    if (known !== undefined && isCopiedSetting(name) && value !== null) {
+      if (isOwn || value !== getBrokerDefault(config, known)) wanted.set(name, value);
+    } else if (isOwn) {
+      dropped.push({ name, reason: known === undefined ? "Weir has no such setting" : "it applies only to the source" });
+    }
+  }
+  const findError = (configs: ReadonlyMap<string, string>) =>
+    findTopicConfigError(config, configs) ??
+    findTopicFormatError(format, configs) ??
+    findBatchSizeError(config.sizeLimits, "max.message.bytes", configs.get("max.message.bytes"));
+  if (findError(wanted) === undefined) return { configs: wanted, dropped };
+  // Some values are wrong only together, so each is checked with those that were accepted.
+  const configs = new Map<string, string>();
+  for (const [name, value] of wanted) {
+    const reason = findError(configs.set(name, value));
+    if (reason === undefined) continue;
+    configs.delete(name);
+    dropped.push({ name, reason });
+  }
+  return { configs, dropped };
+}

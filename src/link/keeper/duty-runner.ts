@@ -1,0 +1,68 @@
+/** Runs one duty for one link, never twice at once, with a client of its own. So a slow duty delays no other. */
+import { keepTrouble } from "../../base/trouble.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { Link } from "../../metadata/links/link-tables.ts";
+import type { DutyReport, KeeperDuty, Sources } from "../link-ports.ts";
+import { toProblem } from "./source-topics.ts";
+
+export interface DutyRunnerOptions {
+  readonly sources: Sources;
+  readonly signal: AbortSignal;
+  getLink(): Link;
+  onReport(): void;
+}
+
+export class DutyRunner {
+  /** Undefined: the first poll has not ended. */
+  report: DutyReport | undefined;
+  readonly #duty: KeeperDuty;
+  readonly #options: DutyRunnerOptions;
+  #source: KafkaClient | undefined;
+  #last: Promise<void> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+
+  constructor(duty: KeeperDuty, options: DutyRunnerOptions) {
+    this.#duty = duty;
+    this.#options = options;
+    options.signal.addEventListener("abort", () => this.#disconnect(), { once: true });
+  }
+
+  /** Throws a Trouble if the link's file cannot be used. */
+  get source(): KafkaClient {
+    this.#source ??= this.#options.sources.open(this.#options.getLink());
+    return this.#source;
+  }
+
+  /** Resolves when a poll that began after this call has ended. */
+  run(): Promise<void> {
+    this.#queued ??= this.#last.then(() => {
+      this.#queued = undefined;
+      return this.#poll();
+    });
+    this.#last = this.#queued;
+    return this.#queued;
+  }
+
+  async #poll(): Promise<void> {
+    const { signal, getLink, onReport } = this.#options;
+    if (signal.aborted) return;
+    let source: KafkaClient | undefined;
+    try {
+      source = this.source;
+      this.report = await this.#duty.poll(getLink(), source, signal);
+    } catch (error) {
+      // What was known stays, so that an outage of the source ends no alert.
+      if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(keepTrouble(error))] };
+      // The next client reads the link's file again.
+      this.#disconnect();
+    }
+    // A duty can connect again after the abort.
+    if (signal.aborted) source?.close();
+    else onReport();
+  }
+
+  #disconnect(): void {
+    this.#source?.close();
+    this.#source = undefined;
+  }
+}

@@ -1,0 +1,114 @@
+/** What the keeper does and knows for one link. */
+import { PeriodicTasks } from "../../base/periodic.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { KeeperDuty } from "../link-ports.ts";
+import type { LinkServices } from "../link-services.ts";
+import { DutyRunner } from "./duty-runner.ts";
+import type { KeeperReport } from "./keeper-call.ts";
+import { listSourceTopics } from "./source-topics.ts";
+import { SOURCE_IN_USE, SourceUseDuty } from "./source-use.ts";
+import { TopicDuty, type TopicDutyOptions } from "./topic-duty.ts";
+
+export interface KeptLinkOptions extends TopicDutyOptions {
+  readonly ports: LinkServices;
+  readonly logger: Logger;
+  readonly onBug: (error: unknown) => void;
+}
+
+const POLL_MS = 5_000;
+/** A caller waits so long for a poll, which then goes on. */
+export const POLL_WAIT_MS = 4_000;
+export const FIND_WAIT_MS = 1_000;
+
+const STARTING: LinkProblem = { code: "link-starting", message: "the first poll of the source has not ended yet" };
+
+export class KeptLink {
+  readonly #options: KeptLinkOptions;
+  readonly #tasks: PeriodicTasks;
+  readonly #topicDuty: TopicDuty;
+  readonly #topics: DutyRunner;
+  readonly #others: readonly DutyRunner[];
+  #link: Link;
+  /** Codes. */
+  #logged: ReadonlySet<string> = new Set();
+
+  constructor(link: Link, options: KeptLinkOptions) {
+    const { metadata, ports } = options;
+    this.#options = options;
+    this.#link = link;
+    this.#tasks = new PeriodicTasks(options);
+    const { signal } = this.#tasks;
+    const getLink = () => LINKS.get(metadata.image, link.name) ?? this.#link;
+    const toRunner = (duty: KeeperDuty) => new DutyRunner(duty, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });
+    this.#topicDuty = new TopicDuty(options);
+    this.#topics = toRunner(this.#topicDuty);
+    this.#others = [new SourceUseDuty(metadata, ports), ...ports.duties].map(toRunner);
+    for (const runner of [this.#topics, ...this.#others]) this.#tasks.nowAndEvery(POLL_MS, () => runner.run());
+  }
+
+  /** False: it is another link, or has another address. */
+  tryFollow(link: Link): boolean {
+    const before = this.#link;
+    if (link.from !== before.from || link.createdAtMs !== before.createdAtMs) return false;
+    this.#link = link;
+    if (link.hasCopiedRights && !before.hasCopiedRights) this.#topics.run().catch(this.#options.onBug);
+    return true;
+  }
+
+  async pollNow(topics: readonly string[]): Promise<void> {
+    const runOthers = () => Promise.all(this.#others.map((runner) => runner.run()));
+    const poll = async () => {
+      if (!this.#link.hasCopiedRights) await runOthers();
+      this.#topicDuty.hurry(topics);
+      await this.#topics.run();
+      runOthers().catch(this.#options.onBug);
+    };
+    await withDeadline(this.#options.clock, POLL_WAIT_MS, poll().catch(this.#options.onBug));
+  }
+
+  /** If the source does not answer, its last listing counts. */
+  async findAtSource(names: readonly string[]): Promise<string[]> {
+    const ask = async () => listSourceTopics(this.#topics.source, names);
+    const isAsked = this.#topics.report?.problems?.every(({ topic }) => topic !== undefined) ?? true;
+    const listed = isAsked ? await withDeadline(this.#options.clock, FIND_WAIT_MS, ask().catch(ignoreTrouble)) : undefined;
+    return names.filter((name) => listed?.has(name) ?? this.#topicDuty.wasListed(name));
+  }
+
+  getReport(): KeeperReport {
+    return { ...this.#joinReports(), unlinked: this.#topicDuty.listUnlinked(this.#link) };
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+
+  #joinReports(): Omit<KeeperReport, "unlinked"> {
+    const reports = [this.#topics.report ?? { problems: [STARTING] }, ...this.#others.flatMap(({ report }) => report ?? [])];
+    // A source that is down fails every duty in the same way.
+    const problems = new Map(reports.flatMap((report) => report.problems ?? []).map((problem) => [problem.message, problem]));
+    return {
+      problems: [...problems.values()],
+      warnings: reports.flatMap((report) => report.warnings ?? []),
+      groups: reports.flatMap((report) => report.groups ?? []),
+    };
+  }
+
+  #log(): void {
+    const { logger } = this.#options;
+    const link = this.#link.name;
+    const { problems, warnings } = this.#joinReports();
+    const notable = [...problems.filter((problem) => problem !== STARTING), ...warnings.filter(({ code }) => code === SOURCE_IN_USE)];
+    const byCode = new Map(notable.map((problem) => [problem.code, problem]));
+    for (const { code, message, remedy } of byCode.values()) {
+      if (!this.#logged.has(code))
+        logger.warn(code === SOURCE_IN_USE ? "link.source-in-use" : "link.problem", message, { link, code, remedy });
+    }
+    for (const code of this.#logged)
+      if (!byCode.has(code)) logger.info("link.problem-ended", "a problem of the link has ended", { link, code });
+    this.#logged = new Set(byCode.keys());
+  }
+}

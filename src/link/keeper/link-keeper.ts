@@ -1,0 +1,133 @@
+/** Keeps the links while this broker is the controller, and answers the other brokers' questions. Without links it has no timer. */
+import { Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
+import { OwnResourceType } from "../../metadata/own-resources.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { Metrics, Series } from "../../telemetry/telemetry.ts";
+import { type AskKeeper, KEEPER_CALL, type KeeperQuestion, type KeeperReport } from "./keeper-call.ts";
+import { KeptLink, type KeptLinkOptions } from "./kept-link.ts";
+import { SOURCE_IN_USE } from "./source-use.ts";
+import { StateWatch } from "./state-watch.ts";
+
+export interface LinkKeeperOptions extends KeptLinkOptions {
+  readonly metrics: Metrics;
+  readonly peers: Pick<PeerNetwork, "request" | "handle">;
+  isController(): boolean;
+}
+
+const STATES = ["waiting", "conflict", "copying", "promoting", "stopped", "promoted", "failed-over"] as const;
+
+export class LinkKeeper {
+  readonly #options: LinkKeeperOptions;
+  readonly #kept = new Map<string, KeptLink>();
+  #states: StateWatch | undefined;
+  /** Those of the image that was followed last. */
+  #tokens: { readonly links: object; readonly topics: object } | undefined;
+  #isRunning = false;
+
+  constructor(options: LinkKeeperOptions) {
+    this.#options = options;
+    const { metadata, peers, metrics } = options;
+    metadata.onChange(() => this.#follow());
+    peers.handle(KEEPER_CALL, (_, question) => this.#answer(question));
+    metrics.observedSeries("weir_link_topics", "Topics of a link in each state. The controller reports it.", ["link", "state"], () =>
+      this.#countTopics(),
+    );
+    metrics.observedSeries(
+      "weir_link_problems",
+      "Problems of a link, and its topics that are stopped or cannot be linked. The controller reports it.",
+      ["link"],
+      () =>
+        this.#measure(({ problems, unlinked }, link) => {
+          const stopped = [...listLinkedTopics(metadata.image, link).values()].filter(({ state }) => state === "stopped");
+          return problems.length + stopped.length + unlinked.filter(({ problem }) => problem !== null).length;
+        }),
+    );
+    metrics.observedSeries(
+      "weir_link_source_in_use",
+      "1 if a client uses a topic at the source after its switch. The controller reports it.",
+      ["link"],
+      () => this.#measure(({ warnings }) => Number(warnings.some(({ code }) => code === SOURCE_IN_USE))),
+    );
+  }
+
+  start(): void {
+    this.#isRunning = true;
+    this.#follow();
+  }
+
+  close(): void {
+    this.#isRunning = false;
+    this.#follow();
+  }
+
+  /** Asks the keeper, on whichever broker it runs. */
+  readonly ask: AskKeeper = (question, deadlineMs) => {
+    const { metadata, peers, config, clock } = this.#options;
+    const { controllerNodeId } = metadata.image;
+    if (controllerNodeId !== config.nodeId) return peers.request(controllerNodeId, KEEPER_CALL, question, deadlineMs);
+    return withDeadline(clock, deadlineMs, this.#answer(question), () => {
+      throw new Trouble({ code: "link-keeper-silent", message: "the controller has not answered in time", retryable: true });
+    });
+  };
+
+  async #answer(question: KeeperQuestion): Promise<KeeperReport> {
+    this.#follow();
+    const kept = this.#kept.get(question.link);
+    if (kept === undefined) {
+      const message = `broker ${this.#options.config.nodeId} does not keep the link at present`;
+      throw new Trouble({ code: "link-keeper-silent", message, retryable: true });
+    }
+    if (question.op === "find")
+      return { problems: [], warnings: [], groups: [], unlinked: [], found: await kept.findAtSource(question.topics) };
+    if (question.op === "poll") await kept.pollNow(question.topics);
+    return kept.getReport();
+  }
+
+  #follow(): void {
+    const { metadata, isController } = this.#options;
+    if (!this.#isRunning || !isController()) {
+      if (this.#tokens !== undefined) this.#resign();
+      return;
+    }
+    const links = metadata.image.getConfigsToken(OwnResourceType.LINK);
+    const topics = metadata.image.getConfigsToken(OwnResourceType.LINKED_TOPIC);
+    const before = this.#tokens;
+    if (before?.links === links && before.topics === topics) return;
+    this.#tokens = { links, topics };
+    if (before?.links !== links) this.#followLinks();
+    this.#states ??= new StateWatch(this.#options);
+    this.#states.follow();
+  }
+
+  #followLinks(): void {
+    const links = new Map(listLinks(this.#options.metadata.image).map((link) => [link.name, link]));
+    for (const [name, kept] of this.#kept) {
+      const link = links.get(name);
+      if (link !== undefined && kept.tryFollow(link)) continue;
+      kept.close();
+      this.#kept.delete(name);
+    }
+    for (const [name, link] of links) if (!this.#kept.has(name)) this.#kept.set(name, new KeptLink(link, this.#options));
+  }
+
+  #resign(): void {
+    for (const kept of this.#kept.values()) kept.close();
+    this.#kept.clear();
+    this.#states?.close();
+    this.#states = undefined;
+    this.#tokens = undefined;
+  }
+
+  #measure(read: (report: KeeperReport, link: string) => number): Series[] {
+    return [...this.#kept].map(([link, kept]) => ({ labels: { link }, value: read(kept.getReport(), link) }));
+  }
+
+  #countTopics(): Series[] {
+    return [...this.#kept].flatMap(([link, kept]) => {
+      const topics = [...listLinkedTopics(this.#options.metadata.image, link).values(), ...kept.getReport().unlinked];
+      return STATES.map((state) => ({ labels: { link, state }, value: topics.filter((topic) => topic.state === state).length }));
+    });
+  }
+}

@@ -1,0 +1,91 @@
+/** Reads the topics of a source, many with one request. Each function rejects with a Trouble. */
+import { Trouble } from "../../base/trouble.ts";
+import { kafkaTrouble } from "../../client/client-troubles.ts";
+import { LATEST } from "../../client/consumer.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
+import {
+  listOffsetsApi,
+  newListOffsetsPartition,
+  newListOffsetsRequest,
+  newListOffsetsTopic,
+} from "../../protocol/messages/list-offsets.ts";
+import type { SourceSetting } from "./copied-settings.ts";
+
+export interface SourceTopic {
+  readonly name: string;
+  /** null: the source has no topic ids. */
+  readonly topicId: string | null;
+  readonly partitions: readonly { readonly partitionIndex: number; readonly leaderId: number }[];
+  readonly replicationFactor: number;
+  readonly highestEpoch: number;
+}
+
+const NO_TOPIC_ID = /^A*$/;
+/** DescribeConfigsResponse.ConfigSource. */
+const SET_FOR_TOPIC = 1;
+
+export function toProblem({ code, message, remedy }: Trouble): LinkProblem {
+  return { code, message, ...(remedy === undefined ? {} : { remedy }) };
+}
+
+/** null: all. A topic that the source answers with an error is left out. */
+export async function listSourceTopics(source: KafkaClient, names: readonly string[] | null): Promise<Map<string, SourceTopic>> {
+  const found = new Map<string, SourceTopic>();
+  for (const { name, topicId, errorCode, partitions } of (await source.metadata(names)).topics) {
+    if (name === null || errorCode !== ErrorCodes.NONE || partitions.length === 0) continue;
+    found.set(name, {
+      name,
+      topicId: NO_TOPIC_ID.test(topicId) ? null : topicId,
+      partitions: partitions.map(({ partitionIndex, leaderId }) => ({ partitionIndex, leaderId })),
+      replicationFactor: Math.max(1, partitions[0]!.replicaNodes.length),
+      highestEpoch: partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
+    });
+  }
+  return found;
+}
+
+/** Each name has an entry. */
+export async function readSourceSettings(
+  source: KafkaClient,
+  names: readonly string[],
+): Promise<Map<string, readonly SourceSetting[] | Trouble>> {
+  const resourceType = ConfigResourceType.TOPIC;
+  const resources = names.map((resourceName) => newDescribeConfigsResource({ resourceType, resourceName, configurationKeys: null }));
+  const { results } = await (await source.any()).request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
+  const byName = new Map(results.map((result) => [result.resourceName, result]));
+  const read = (topic: string): readonly SourceSetting[] | Trouble => {
+    const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, configs = [] } = byName.get(topic) ?? {};
+    if (errorCode === ErrorCodes.NONE)
+      return configs.map(({ name, value, configSource }) => ({ name, value, isOwn: configSource === SET_FOR_TOPIC }));
+    const { message } = kafkaTrouble(errorCode, `the source does not show the settings of ${topic}`);
+    const remedy = "check that the link's user has DESCRIBE_CONFIGS on the topic";
+    return new Trouble({ code: "link-settings-unreadable", message, remedy, retryable: true });
+  };
+  return new Map(names.map((name) => [name, read(name)]));
+}
+
+/** By topic and partition. A partition without a leader is left out. */
+export async function readSourceEnds(source: KafkaClient, topics: readonly SourceTopic[]): Promise<Map<string, Map<number, number>>> {
+  const ends = new Map(topics.map(({ name }) => [name, new Map<number, number>()]));
+  const all = topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ name, ...partition })));
+  for (const [leaderId, led] of Map.groupBy(all, (each) => each.leaderId)) {
+    if (leaderId < 0) continue;
+    const asked = [...Map.groupBy(led, (each) => each.name)].map(([name, partitions]) =>
+      newListOffsetsTopic({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => newListOffsetsPartition({ partitionIndex, timestamp: LATEST })),
+      }),
+    );
+    const answer = await (await source.broker(leaderId)).request(listOffsetsApi, newListOffsetsRequest({ replicaId: -1, topics: asked }));
+    for (const { name, partitions } of answer.topics) {
+      for (const { partitionIndex, errorCode, offset } of partitions) {
+        if (errorCode === ErrorCodes.NONE) ends.get(name)?.set(partitionIndex, Number(offset));
+      }
+    }
+  }
+  return ends;
+}

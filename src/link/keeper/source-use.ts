@@ -1,0 +1,56 @@
+/** The keeper's duty to notice clients that use the source after a switch. The source is not fenced, so they can only be reported. */
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import type { LinkServices } from "../link-services.ts";
+import { listSourceTopics, readSourceEnds } from "./source-topics.ts";
+
+export const SOURCE_IN_USE = "link-source-in-use";
+
+export class SourceUseDuty implements KeeperDuty {
+  readonly #metadata: Pick<ClusterMetadata, "image">;
+  readonly #ports: Pick<LinkServices, "switchedGroups">;
+  /** A failover knows no ends of the source, so the first ones that this keeper sees count. By topic id and partition. */
+  readonly #firstEnds = new Map<string, Map<number, number>>();
+
+  constructor(metadata: Pick<ClusterMetadata, "image">, ports: Pick<LinkServices, "switchedGroups">) {
+    this.#metadata = metadata;
+    this.#ports = ports;
+  }
+
+  async poll(link: Link, source: KafkaClient): Promise<DutyReport> {
+    const { image } = this.#metadata;
+    const switched = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {
+      const name = image.getTopicById(topicId)?.name;
+      const { endOffsets } = entry;
+      return isCopy(entry) || name === undefined ? [] : [{ name, topicId, endOffsets }];
+    });
+    if (switched.length === 0) return {};
+    const listed = await listSourceTopics(
+      source,
+      switched.map(({ name }) => name),
+    );
+    const ends = await readSourceEnds(source, [...listed.values()]);
+    const readers = await this.#ports.switchedGroups?.findReaders(source, [...listed.keys()]);
+    const warnings: LinkProblem[] = [];
+    for (const { name: topic, topicId, endOffsets } of switched) {
+      const first = this.#firstEnds.get(topicId) ?? new Map<number, number>();
+      let written = 0;
+      for (const [partition, end] of ends.get(topic) ?? []) {
+        if (endOffsets === undefined && !first.has(partition)) this.#firstEnds.set(topicId, first.set(partition, end));
+        written += Math.max(0, end - ((endOffsets === undefined ? first.get(partition) : endOffsets[partition]) ?? 0));
+      }
+      if (written > 0) {
+        const message = `${topic} has grown at the source by ${written} since its switch, and those records are not copied`;
+        warnings.push({ code: SOURCE_IN_USE, message, remedy: "restart its producers with this cluster's address", topic });
+      }
+      for (const group of readers?.get(topic) ?? []) {
+        const message = `the group ${group} still reads ${topic} at the source, which gets no new records`;
+        warnings.push({ code: SOURCE_IN_USE, message, remedy: "restart its members with this cluster's address", topic, group });
+      }
+    }
+    return { warnings };
+  }
+}

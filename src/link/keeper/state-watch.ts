@@ -1,0 +1,71 @@
+/** Logs the changes of linked topics' states, and ends a promotion whose broker has not finished it. */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import { LINKED_TOPICS, type LinkedTopic } from "../../metadata/links/link-tables.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+
+export interface StateWatchOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metadata: Pick<ClusterMetadata, "image"> & LinkEditor;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** It counts from when this keeper saw the state, by its own clock. The revision makes a late or early end harmless. */
+const PROMOTION_LIMIT_MS = 10_000;
+const RETRY_MS = 1_000;
+
+export class StateWatch {
+  readonly #options: StateWatchOptions;
+  /** By topic id. Undefined: nothing was seen yet, so nothing counts as a change. */
+  #seen: Map<string, LinkedTopic> | undefined;
+  readonly #timers = new Map<string, TimerHandle>();
+
+  constructor(options: StateWatchOptions) {
+    this.#options = options;
+  }
+
+  follow(): void {
+    const { image } = this.#options.metadata;
+    const seen = new Map<string, LinkedTopic>();
+    for (const topicId of LINKED_TOPICS.resources(image)) {
+      const entry = LINKED_TOPICS.get(image, topicId);
+      if (entry === undefined) continue;
+      seen.set(topicId, entry);
+      if (this.#seen?.get(topicId)?.revision === entry.revision) continue;
+      if (this.#seen !== undefined) this.#log(image.getTopicById(topicId)?.name, entry);
+      this.#timers.get(topicId)?.cancel();
+      this.#timers.delete(topicId);
+      if (entry.state === "promoting") this.#endLater(topicId, entry.revision, PROMOTION_LIMIT_MS);
+    }
+    this.#seen = seen;
+  }
+
+  close(): void {
+    for (const timer of this.#timers.values()) timer.cancel();
+    this.#timers.clear();
+  }
+
+  #log(topic: string | undefined, { link, state, stop }: LinkedTopic): void {
+    const { logger } = this.#options;
+    if (stop === undefined) logger.info("link.topic-state", `a linked topic is ${state}`, { link, topic, state });
+    else logger.warn("link.topic-state", stop.message, { link, topic, state, code: stop.code, remedy: stop.remedy });
+  }
+
+  #endLater(topicId: string, revision: number, delayMs: number): void {
+    const { clock, metadata, onBug } = this.#options;
+    const end = async () => {
+      const edits = [{ topicId, revision, set: { state: "copying" } } as const];
+      const isDecided = await metadata
+        .editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, PROMOTION_LIMIT_MS)
+        .then(() => true, ignoreTrouble);
+      if (this.#timers.get(topicId) !== timer) return;
+      if (isDecided) this.#timers.delete(topicId);
+      else this.#endLater(topicId, revision, RETRY_MS);
+    };
+    const timer = clock.schedule(delayMs, () => void end().catch(onBug));
+    this.#timers.set(topicId, timer);
+  }
+}

@@ -1,0 +1,215 @@
+/** The keeper's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
+import type { Clock } from "../../base/clock.ts";
+import { type Random, randomUuid } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import {
+  DELETED_AFTER_SWITCH,
+  findCopy,
+  LINKED_TOPICS,
+  type Link,
+  listLinkedTopics,
+  TERM_DISTANCE,
+} from "../../metadata/links/link-tables.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
+import type { UnlinkedTopic } from "./keeper-call.ts";
+import { listSourceTopics, readSourceSettings, type SourceTopic, toProblem } from "./source-topics.ts";
+
+export interface TopicDutyOptions {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metadata: ClusterMetadata & LinkEditor;
+  /** Why a client could not create this topic. */
+  findTopicError(topic: NewTopic): string | undefined;
+}
+
+const EDIT_DEADLINE_MS = 10_000;
+/** So many topics are created together. */
+const NEW_TOPICS = 50;
+/** The settings of so many linked topics are compared in one poll. The topics take turns. */
+const COMPARED_TOPICS = 500;
+/** Terms have 31 bits, and must have room to rise. */
+const MAX_SOURCE_EPOCH = 2 ** 30;
+const MAX_PARTITIONS = 100_000;
+
+export class TopicDuty implements KeeperDuty {
+  readonly #options: TopicDutyOptions;
+  /** As the source has listed them last. */
+  #listed = new Map<string, SourceTopic>();
+  /** Why a topic could not be linked. */
+  readonly #refusals = new Map<string, LinkProblem>();
+  readonly #settingWarnings = new Map<string, readonly LinkProblem[]>();
+  readonly #urgent = new Set<string>();
+  #turn = 0;
+
+  constructor(options: TopicDutyOptions) {
+    this.#options = options;
+  }
+
+  wasListed(name: string): boolean {
+    return this.#listed.has(name);
+  }
+
+  /** The next poll compares the settings of these topics out of turn. */
+  hurry(names: readonly string[]): void {
+    for (const name of names) this.#urgent.add(name);
+  }
+
+  listUnlinked(link: Link): UnlinkedTopic[] {
+    const { image } = this.#options.metadata;
+    return [...this.#listed.values()].flatMap(({ name: topic, partitions: { length: partitions } }): UnlinkedTopic[] => {
+      if (!isChosen(link, topic)) return [];
+      const local = image.getTopic(topic);
+      if (local === undefined) {
+        return this.#wasDeleted(link, topic) ? [] : [{ topic, partitions, state: "waiting", problem: this.#refusals.get(topic) ?? null }];
+      }
+      const owner = LINKED_TOPICS.get(image, local.topicId)?.link;
+      return owner === link.name ? [] : [{ topic, partitions, state: "conflict", problem: describeConflict(link, topic, owner) }];
+    });
+  }
+
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
+    const listed = await listSourceTopics(source, null);
+    this.#listed = listed;
+    for (const notes of [this.#refusals, this.#settingWarnings]) for (const name of notes.keys()) if (!listed.has(name)) notes.delete(name);
+    const copies = this.#listCopies(link);
+    const followed = copies.filter((copy) => this.#isFollowed(copy));
+    const problems = signal.aborted ? [] : await this.#grow(followed);
+    await this.#compareSettings(source, followed, signal);
+    const waiting = link.hasCopiedRights ? this.listUnlinked(link).filter(({ state }) => state === "waiting") : [];
+    for (let first = 0; first < waiting.length && !signal.aborted; first += NEW_TOPICS) {
+      const names = waiting.slice(first, first + NEW_TOPICS).map(({ topic }) => topic);
+      const settings = await readSourceSettings(source, names);
+      await Promise.all(names.map((name) => this.#add(link, listed.get(name)!, settings.get(name)!)));
+    }
+    return { problems, warnings: this.#listWarnings(link) };
+  }
+
+  #wasDeleted(link: Link, topic: string): boolean {
+    return DELETED_AFTER_SWITCH.get(this.#options.metadata.image, { link: link.name, topic }) !== undefined;
+  }
+
+  #listCopies(link: Link): TopicView[] {
+    const { image } = this.#options.metadata;
+    return [...listLinkedTopics(image, link.name).keys()].flatMap((id) => (findCopy(image, id) && image.getTopicById(id)) ?? []);
+  }
+
+  /** A topic that the source has created again under the same name is another topic. */
+  #isFollowed({ name, topicId }: TopicView): boolean {
+    const entry = findCopy(this.#options.metadata.image, topicId);
+    const listed = this.#listed.get(name);
+    return entry?.state === "copying" && listed !== undefined && (entry.sourceTopicId ?? listed.topicId) === listed.topicId;
+  }
+
+  async #add(link: Link, listed: SourceTopic, settings: readonly SourceSetting[] | Trouble): Promise<void> {
+    const { name } = listed;
+    const problem = settings instanceof Trouble ? toProblem(settings) : await this.#create(link, listed, settings);
+    if (problem === undefined) this.#refusals.delete(name);
+    else this.#refusals.set(name, problem);
+  }
+
+  async #create(link: Link, listed: SourceTopic, settings: readonly SourceSetting[]): Promise<LinkProblem | undefined> {
+    const { metadata, clock, random, findTopicError } = this.#options;
+    const { name, replicationFactor, highestEpoch, topicId: sourceTopicId } = listed;
+    const topic = { name, partitionCount: listed.partitions.length, replicationFactor, configs: this.#translate(name, settings) };
+    const error = highestEpoch > MAX_SOURCE_EPOCH ? `its leader epoch ${highestEpoch} is too high` : findTopicError(topic);
+    const remedy = "remove the cause, or leave the topic out with --exclude";
+    if (error !== undefined) return { code: "link-topic-invalid", message: `the topic cannot be created here: ${error}`, remedy };
+    const entry = { link: link.name, sourceTopicId, firstTerm: highestEpoch + TERM_DISTANCE };
+    return metadata.editLinks({ op: "add-topic", topicId: randomUuid(random), topic, nowMs: clock.wallMs(), ...entry }, EDIT_DEADLINE_MS);
+  }
+
+  #translate(topic: string, settings: readonly SourceSetting[]): ReadonlyMap<string, string> {
+    const { configs, dropped } = translateSettings(this.#options.config, this.#options.metadata.image, settings);
+    const warnings = dropped.map(({ name, reason }) => ({
+      code: "link-setting-dropped",
+      message: `${name} of ${topic} is not copied: ${reason}`,
+      topic,
+    }));
+    this.#settingWarnings.set(topic, warnings);
+    return configs;
+  }
+
+  async #grow(copies: readonly TopicView[]): Promise<LinkProblem[]> {
+    const growths = copies.flatMap(({ name, topicId, partitionCount }) => {
+      const totalCount = Math.min(this.#listed.get(name)!.partitions.length, MAX_PARTITIONS);
+      return totalCount > partitionCount ? [{ name, topicId, totalCount }] : [];
+    });
+    if (growths.length === 0) return [];
+    const changes = growths.map(({ topicId, totalCount }) => ({ topicId, totalCount }));
+    const outcomes = await this.#options.metadata.createPartitions(changes, EDIT_DEADLINE_MS);
+    return outcomes.flatMap((outcome, index) => {
+      const { name: topic, totalCount } = growths[index]!;
+      if (!("message" in outcome)) return [];
+      return { code: "link-partitions-missing", message: `${topic} cannot grow to ${totalCount} partitions: ${outcome.message}`, topic };
+    });
+  }
+
+  async #compareSettings(source: KafkaClient, copies: readonly TopicView[], signal: AbortSignal): Promise<void> {
+    const { metadata } = this.#options;
+    if (this.#turn >= copies.length) this.#turn = 0;
+    const first = this.#turn;
+    this.#turn += COMPARED_TOPICS;
+    const due = copies.filter(({ name }, index) => this.#urgent.has(name) || (index >= first && index < this.#turn));
+    this.#urgent.clear();
+    for (let start = 0; start < due.length && !signal.aborted; start += COMPARED_TOPICS) {
+      const some = due.slice(start, start + COMPARED_TOPICS);
+      const settings = await readSourceSettings(
+        source,
+        some.map(({ name }) => name),
+      );
+      const changes = some.flatMap(({ name, topicId }) => {
+        const copy = metadata.image.getTopicById(topicId);
+        const sets = copy !== undefined && this.#isFollowed(copy) ? this.#listDifferences(copy, settings.get(name)!) : [];
+        return sets.length === 0 ? [] : [{ resource: { kind: "topic", topicId } as const, sets }];
+      });
+      // A change that conflicts is tried again at the topic's next turn.
+      if (changes.length > 0 && !signal.aborted) await metadata.alterConfigs(changes, EDIT_DEADLINE_MS);
+    }
+  }
+
+  #listDifferences({ name: topic, configs }: TopicView, settings: readonly SourceSetting[] | Trouble) {
+    if (settings instanceof Trouble) {
+      this.#settingWarnings.set(topic, [{ ...toProblem(settings), topic }]);
+      return [];
+    }
+    const wanted = this.#translate(topic, settings);
+    return [...new Set([...configs.keys(), ...wanted.keys()])]
+      .map((name) => ({ name, expected: configs.get(name), value: wanted.get(name) }))
+      .filter(({ name, expected, value }) => expected !== value && isCopiedSetting(name));
+  }
+
+  #listWarnings(link: Link): LinkProblem[] {
+    const warnings = this.#listCopies(link).flatMap(({ name: topic }): readonly LinkProblem[] => {
+      if (this.#listed.has(topic)) return this.#settingWarnings.get(topic) ?? [];
+      const remedy = `the copy stays; \`weir link failover ${link.name} --topic ${topic}\` makes it an ordinary topic`;
+      return [{ code: "link-topic-gone", message: `the source does not list the topic ${topic} any more`, remedy, topic }];
+    });
+    for (const topic of this.#listed.keys()) {
+      if (!this.#wasDeleted(link, topic) || !isChosen(link, topic) || this.#options.metadata.image.getTopic(topic)) continue;
+      const remedy = `to copy it again, add its exact name to the patterns of \`weir link update ${link.name} --topic\``;
+      warnings.push({
+        code: "link-topic-deleted",
+        message: `${topic} was deleted here after its switch, and is not copied again`,
+        remedy,
+        topic,
+      });
+    }
+    return warnings;
+  }
+}
+
+function describeConflict(link: Link, topic: string, otherLink: string | undefined): LinkProblem {
+  const exclude = `leave it out with \`weir link update ${link.name} --exclude ${topic}\``;
+  if (otherLink !== undefined)
+    return { code: "link-name-conflict", message: `the link ${otherLink} has a topic of this name`, remedy: exclude };
+  const remedy = `delete the topic here, make it a copy with \`weir link resync ${link.name} --topic ${topic}\`, or ${exclude}`;
+  return { code: "link-name-conflict", message: "this cluster has an ordinary topic of this name", remedy };
+}
