@@ -1,0 +1,97 @@
+/** What the keeper does with topics and their settings, and the commands that change a link. */
+import { expect, test } from "bun:test";
+import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
+import { deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
+import { LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR, TERM_DISTANCE } from "../../../src/metadata/links/link-tables.ts";
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { createTopicRaw, readMetadata } from "../../support/raw-client.ts";
+import { type Region, TwoRegions } from "./two-regions.ts";
+
+const TWO_POLLS_MS = 11_000;
+
+const listStates = (west: Region, east: Region) => west.readStatus(east).topics.map(({ topic, state }) => `${topic} ${state}`);
+const listWarnings = (west: Region, east: Region) => west.readStatus(east).warnings.map(({ code }) => code);
+
+test("a link follows topics, partitions and settings, and never a deletion", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "orders", 2, { "retention.ms": "5000000", "weir.balance": "false" });
+  for (const name of ["taken", "private"]) east.createTopic(1, name, 1);
+  west.createTopic(1, "taken", 1);
+  expect(() => west.linkFrom(west)).toThrow("its own cluster");
+  west.linkFrom(east, { excludes: ["priv*"] });
+
+  const { topicId, configs } = west.image.getTopic("orders")!;
+  expect([...configs]).toEqual([["retention.ms", "5000000"]]);
+  expect(west.image.getPartition(topicId, 1)!.term).toBeGreaterThanOrEqual(TERM_DISTANCE);
+  expect(LINKED_TOPICS.get(west.image, topicId)!.sourceTopicId).toBe(east.image.getTopic("orders")!.topicId);
+  expect(PRODUCER_ID_FLOOR.get(west.image, null)).toBeWithin(2 ** 44, 2 ** 52);
+  expect(listStates(west, east)).toEqual([expect.stringMatching(/^orders (copying|following)$/), "taken conflict"]);
+  expect(listWarnings(west, east)).toContain("link-setting-dropped");
+  west.linkFrom(east, { excludes: ["priv*"] });
+  expect(() => west.linkFrom(east)).toThrow("exists already, with other options");
+
+  const change = (region: Region, ...changes: [string, string | null][]) =>
+    region.withClient((client) => changeConfigs(client, topicResource("orders"), changes));
+  expect(() => change(west, ["retention.ms", "1"])).toThrow("copies retention.ms");
+  change(west, ["weir.balance", "false"]);
+  change(east, ["retention.ms", null], ["cleanup.policy", "compact"]);
+  east.withClient((client) => growTopic(client, "orders", 3));
+  west.run(TWO_POLLS_MS);
+  expect(Object.fromEntries(west.image.getTopic("orders")!.configs)).toEqual({ "cleanup.policy": "compact", "weir.balance": "false" });
+  expect(west.image.getPartition(topicId, 2)!.term).toBeGreaterThanOrEqual(TERM_DISTANCE);
+
+  const { plan } = west.command({ verb: "update", name: "east", wish: { excludes: ["orders"] }, isDryRun: false });
+  expect(plan.warnings.map(({ code }) => code)).toContain("link-topic-stays");
+  expect(west.image.getTopic("private")).toBeDefined();
+  east.withClient((client) => deleteTopic(client, "orders"));
+  west.run(TWO_POLLS_MS);
+  expect(west.image.getTopic("orders")?.topicId).toBe(topicId);
+  expect(listWarnings(west, east)).toContain("link-topic-gone");
+
+  expect(() => west.command({ verb: "delete", name: "east", deletesTopics: false })).toThrow("still copies 2 topics");
+  expect(west.command({ verb: "delete", name: "east", deletesTopics: true }).topics.map(({ topic }) => topic)).toEqual([
+    "orders",
+    "private",
+  ]);
+  west.run(TWO_POLLS_MS);
+  expect([LINKS.get(west.image, "east"), ...[...west.image.topics()].flatMap(({ name, isInternal }) => (isInternal ? [] : name))]).toEqual([
+    undefined,
+    "taken",
+  ]);
+});
+
+test("a client cannot create a topic that the source has, and can create any other, also while the source is away", () => {
+  const regions = new TwoRegions({ brokers: 2 });
+  const { east, west } = regions;
+  west.linkFrom(east);
+  const other = 3 - west.image.controllerNodeId;
+  const create = (name: string) => west.ask(other, (connection) => createTopicRaw(connection, name)).errorCode;
+  east.createTopic(1, "young", 3);
+  expect(west.image.getTopic("young")).toBeUndefined();
+  expect(create("young")).toBe(ErrorCodes.TOPIC_ALREADY_EXISTS);
+  west.ask(other, (connection) => readMetadata(connection, ["young", "own"], 12, true));
+  west.run(TWO_POLLS_MS);
+  expect([west.image.getTopic("young")?.partitionCount, west.image.getTopic("own")?.partitionCount]).toEqual([3, 1]);
+
+  regions.cut();
+  expect(create("during-outage")).toBe(ErrorCodes.NONE);
+  west.run(30_000);
+  expect(west.readStatus(east).problems.map(({ code }) => code)).toContainEqual(expect.stringMatching(/^source-(slow|unreachable)$/));
+  expect(listStates(west, east)).toEqual(["young copying"]);
+});
+
+test("a topic that is deleted after its switch is copied again only on request", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "t", 1);
+  west.linkFrom(east);
+  const failOver = (pattern: string, acceptsLoss: boolean) =>
+    west.command({ verb: "failover", name: "east", topics: [pattern], acceptsLoss }).topics.map(({ outcome }) => outcome);
+  expect(() => failOver("x*", true)).toThrow("matches x*");
+  expect([failOver("*", false), failOver("*", true), failOver("*", true)]).toEqual([["planned"], ["done"], ["unchanged"]]);
+  west.withClient((client) => deleteTopic(client, "t"));
+  west.run(TWO_POLLS_MS);
+  expect(west.image.getTopic("t")).toBeUndefined();
+  expect(listWarnings(west, east)).toContain("link-topic-deleted");
+  west.command({ verb: "update", name: "east", wish: { topics: ["*", "t"] }, isDryRun: false });
+  expect(west.image.getTopic("t")).toBeDefined();
+});

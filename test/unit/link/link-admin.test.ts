@@ -1,0 +1,108 @@
+/** The parts of `weir link` that need no cluster. */
+import { expect, test } from "bun:test";
+import { hideNames, LINK_SERVICE } from "../../../src/api/own/link-request.ts";
+import { drawProducerIdFloor } from "../../../src/link/admin/link-changes.ts";
+import { checkQuestion } from "../../../src/link/admin/link-questions.ts";
+import { sumProgress } from "../../../src/link/admin/link-status.ts";
+import { translateSettings } from "../../../src/link/keeper/copied-settings.ts";
+import type { PartitionCopy } from "../../../src/link/link-ports.ts";
+import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import type { LinkStatus } from "../../../src/protocol/links/link-reports.ts";
+import { Operation } from "../../../src/security/authorizer.ts";
+import { SCRIPTED_SIZES } from "../../sim/scripted-world.ts";
+import { makeSimConfig } from "../../sim/world/sim-world.ts";
+
+const create = (wish: unknown, name = "old") => ({ verb: "create", name, wish, isDryRun: false });
+
+test.each([
+  [null, "not a verb"],
+  [{ verb: "constructor" }, "not a verb"],
+  [create({}, "../old"), "not a name for a link"],
+  [create({ topics: ["orders-(eu|us)"] }), "is a regular expression"],
+  [create({ topics: [".*"] }), "is a regular expression"],
+  [create({ excludes: ["a b"] }), "can match no topic"],
+  [create({ topics: Array(1001).fill("a") }), "more than 1000 patterns"],
+  [create({ password: "x" }), 'unknown field "password"'],
+  [create({ acls: "all" }), "once, follow or none"],
+  [{ verb: "failover", name: "old", topics: [], acceptsLoss: true }, "no topic is chosen"],
+  [{ verb: "delete", name: "old" }, "deletesTopics must be true or false"],
+])("a wrong question is refused with its cause (%#)", (question, cause) => {
+  expect(() => checkQuestion(question)).toThrow(cause);
+});
+
+test("a change needs ALTER and is audited, and a status needs only DESCRIBE", async () => {
+  const audited: string[] = [];
+  const ask = (operation: number, question: unknown) => {
+    const authorizer = { isEnabled: true, isAllowed: (...asked: unknown[]) => asked[1] === operation };
+    const answer = async ({ verb }: { verb: string }) =>
+      verb === "status" ? { kind: "status", links: [] } : { kind: "topics", topics: [] };
+    const services = { authorizer, links: { commands: { answer } }, logger: { info: (_: string, line: string) => audited.push(line) } };
+    return LINK_SERVICE.answer(services as never, question, { connection: { principal: "User:a", host: "h" } } as never);
+  };
+  const deletion = { verb: "delete", name: "old", deletesTopics: false };
+  expect(await ask(Operation.DESCRIBE, deletion)).toMatchObject({ code: ErrorCodes.CLUSTER_AUTHORIZATION_FAILED });
+  expect(await ask(Operation.READ, { verb: "status", name: null })).toMatchObject({ code: ErrorCodes.CLUSTER_AUTHORIZATION_FAILED });
+  expect(await ask(Operation.DESCRIBE, { verb: "status", name: null })).toMatchObject({ kind: "status" });
+  expect(await ask(Operation.ALTER, deletion)).toMatchObject({ kind: "topics" });
+  expect(audited).toEqual(['"User:a" did link delete: old']);
+});
+
+test("a status names no topic or group that the client may not describe", () => {
+  const status = {
+    problems: [{ code: "slow", message: "secret-3 does not advance." }],
+    warnings: [
+      { code: "gone", message: "secret2 is gone", topic: "secret2" },
+      { code: "kept", message: "open is fine" },
+    ],
+    topics: [{ topic: "open" }, { topic: "secret" }],
+    groups: [
+      { group: "readers", topics: ["open", "secret"] },
+      { group: "secret-group", topics: ["open"] },
+    ],
+  } as unknown as LinkStatus;
+  const isShown = (name: string) => !name.startsWith("secret");
+  const shown = hideNames(status, isShown, isShown);
+  expect(JSON.stringify(shown)).not.toContain("secret");
+  expect(shown).toMatchObject({
+    problems: [{ code: "slow" }],
+    warnings: [{ code: "kept" }],
+    topics: [{ topic: "open" }],
+    groups: [{ group: "readers" }],
+  });
+});
+
+test("inherited settings are copied where the default differs, and what Weir would refuse is dropped", () => {
+  const settings = [
+    { name: "retention.ms", value: "-1", isOwn: false },
+    { name: "cleanup.policy", value: "delete", isOwn: false },
+    { name: "message.format.version", value: "2.4-IV1", isOwn: false },
+    { name: "compression.type", value: "producer", isOwn: true },
+    { name: "segment.bytes", value: "14", isOwn: true },
+    { name: "remote.storage.enable", value: "true", isOwn: true },
+    { name: "vendor.setting", value: "1", isOwn: true },
+  ];
+  const { configs, dropped } = translateSettings(makeSimConfig("host", 9092, 1, SCRIPTED_SIZES), { formatLevel: NEWEST_FORMAT }, settings);
+  expect(Object.fromEntries(configs)).toEqual({ "retention.ms": "-1", "compression.type": "producer" });
+  expect(dropped.map(({ name }) => name)).toEqual(["remote.storage.enable", "vendor.setting", "segment.bytes"]);
+});
+
+test("progress is that of the worst partition, and unknown while one has not reported", () => {
+  const copy = (endOffset: number, lagMs: number) =>
+    ({ logStartOffset: 100, endOffset, sourceEndOffset: 200, lagMs, bytesLeft: 200 - endOffset, bytesPerSecond: 5 }) as PartitionCopy;
+  const copies = [copy(200, 100), copy(150, 9_000)];
+  expect(sumProgress(copies, 2)).toEqual({
+    lagRecords: 50,
+    lagSeconds: 9,
+    copiedShare: 0.75,
+    bytesLeft: 50,
+    bytesPerSecond: 10,
+    secondsLeft: 5,
+  });
+  expect(sumProgress(copies, 3)).toMatchObject({ lagRecords: null, lagSeconds: null, secondsLeft: null });
+});
+
+test("producer ids jump to between 2^44 and 2^52", () => {
+  for (const nextInt of [() => 0, (bound: number) => bound - 1])
+    expect(drawProducerIdFloor({ nextInt } as never)).toBeWithin(2 ** 44, 2 ** 52);
+});
