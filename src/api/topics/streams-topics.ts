@@ -11,7 +11,7 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
-import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic } from "./topic-creation.ts";
+import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
 const CREATION_TIMEOUT_MS = 30_000;
 /** Beyond this the oldest failure is forgotten, and its topic is tried again sooner. */
@@ -76,8 +76,13 @@ export class StreamsTopics {
   async #submit(plans: readonly NewTopic[], pauseMs: number): Promise<void> {
     for (const { name } of plans) this.#creating.add(name);
     try {
-      const outcomes = await this.#services.metadata.createTopics(plans, clampDeadline(CREATION_TIMEOUT_MS));
-      plans.forEach(({ name }, index) => {
+      const reserving = this.#services.links?.commands?.findReserved(plans.map(({ name }) => name));
+      const reserved = reserving && (await reserving);
+      for (const [name, link] of reserved ?? []) this.#fail(name, reservedByLink(name, link), pauseMs);
+      const free = plans.filter(({ name }) => reserved?.has(name) !== true);
+      if (free.length === 0) return;
+      const outcomes = await this.#services.metadata.createTopics(free, clampDeadline(CREATION_TIMEOUT_MS));
+      free.forEach(({ name }, index) => {
         const outcome = outcomes[index];
         if (outcome?.kind === "done" || outcome?.kind === "exists") return;
         this.#fail(name, outcome === undefined ? TIMED_OUT : outcomeError(outcome, name), pauseMs);

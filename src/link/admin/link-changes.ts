@@ -15,6 +15,12 @@ const DELETED_TOGETHER = 500;
 /** A poll that has begun can link further topics during a deletion. */
 const DELETE_ROUNDS = 5;
 
+const FOLLOWING_ENDED: LinkProblem = {
+  code: "link-acls-not-followed",
+  message: "ACLs are not followed while a topic of the link is promoted or failed over",
+  remedy: "repeat --acls follow after `weir link resync` has made those topics copies again",
+};
+
 /** From 2^44 up to 2^52, far from the ids of any other cluster. */
 export function drawProducerIdFloor(random: Random): number {
   return 2 ** 44 + random.nextInt(2 ** 28 - 2 ** 20) * 2 ** 24;
@@ -62,7 +68,8 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   // An address without a cluster id is refused if the link has a file.
   if (wish.from !== undefined) parts.ports.sources.open({ name, from: wish.from }).close();
   const planned = await planChange(parts, wanted, isDryRun);
-  const kept = listTopics(parts.metadata.image, link)
+  const topics = listTopics(parts.metadata.image, link);
+  const kept = topics
     .filter((topic) => isCopy(topic.entry) && !isChosen(wanted, topic.name))
     .map(({ name: topic }): LinkProblem => {
       const remedy = "promote it, and then delete it if it is not needed";
@@ -73,11 +80,13 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
         topic,
       };
     });
-  const plan = { ...planned, warnings: [...planned.warnings, ...kept] };
+  const isRenewed = wish.acls === "follow" && topics.every(({ entry }) => isCopy(entry));
+  const ended = wish.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
+  const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
   // Another mode has rights to copy that the former one may have left out.
   const again = parts.ports.plan !== undefined && wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
-  const renewed = wish.acls === "follow" ? { hasSwitched: false } : {};
+  const renewed = isRenewed ? { hasSwitched: false } : {};
   await edit(parts, { op: "update", name, set: { ...wish, ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
   parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(wish).join(",") });
   await pollNow(parts, name);
@@ -91,10 +100,9 @@ export async function pollNow(parts: AdminParts, link: string, topics: readonly 
   return report;
 }
 
-async function planChange(parts: AdminParts, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
-  const plan = await (parts.ports.plan?.(link, isDryRun) ?? readClusterId(parts, link));
-  if (plan.sourceClusterId !== parts.metadata.image.clusterId) return plan;
-  throw refusal("link-to-itself", "the source is this cluster", "give the address of the other cluster as the source");
+/** The source's client refuses a source that is this cluster. */
+function planChange(parts: AdminParts, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
+  return parts.ports.plan?.(link, isDryRun) ?? readClusterId(parts, link);
 }
 
 async function readClusterId({ ports }: AdminParts, link: PlannedLink): Promise<LinkPlan> {

@@ -75,8 +75,9 @@ export class Promotion {
     const link = this.#link;
     const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#wish.topics, name) ? name : []));
     const report = await pollNow(this.#parts, link.name, names);
+    if (report === undefined) throw refusal("link-keeper-silent", "the controller has not reported on the link", "repeat the command");
     const linked = listTopics(metadata.image, link);
-    const unlinked = (report?.unlinked ?? []).map(({ topic, problem }) => ({ name: topic, problem }));
+    const unlinked = report.unlinked.map(({ topic, problem }) => ({ name: topic, problem }));
     return chooseTopics(link, [...unlinked, ...linked], this.#wish.topics).flatMap((topic) => {
       const { name } = topic;
       if (!("entry" in topic))
