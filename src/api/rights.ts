@@ -43,6 +43,9 @@ const transaction = rightTo(AclResource.TRANSACTIONAL_ID, ErrorCodes.TRANSACTION
 const token = rightTo(AclResource.DELEGATION_TOKEN, ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
 const user = rightTo(AclResource.USER, ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
 
+/** For every command of `weir link` except the status. DescribeCluster only carries them. */
+export const CHANGE_LINKS = cluster(ALTER);
+
 /** By API key. */
 export const RIGHTS = {
   /** Produce. Internal topics hold the coordinators' state: they need ALTER on the cluster too, which Kafka does not ask for. */
@@ -159,7 +162,7 @@ export const RIGHTS = {
   /** UpdateFeatures */
   57: { upTo: 2, all: [cluster(ALTER)] },
   /** DescribeCluster. `reports` also for Weir's own calls that name it (`own/own-calls.ts`). They name only topics with `topic`. */
-  60: { upTo: 2, reports: cluster(DESCRIBE), links: cluster(ALTER), topic: topic(DESCRIBE), group: group(DESCRIBE) },
+  60: { upTo: 2, reports: cluster(DESCRIBE), topic: topic(DESCRIBE), group: group(DESCRIBE) },
   /** DescribeProducers */
   61: { upTo: 0, topic: topic(READ) },
   /** UnregisterBroker */

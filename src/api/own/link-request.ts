@@ -5,7 +5,7 @@ import { toProblem } from "../../link/keeper/source-topics.ts";
 import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { RequestContext } from "../handler.ts";
-import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
+import { CHANGE_LINKS, isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
@@ -16,7 +16,7 @@ export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
   async answer(services, unchecked, context) {
     const commands = services.links?.commands;
     if (commands === undefined) return undefined;
-    const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? RIGHTS[60].reports : RIGHTS[60].links;
+    const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? RIGHTS[60].reports : CHANGE_LINKS;
     if (!isAllowedOnCluster(services, context, right)) return refusalOf(right);
     let question: LinkQuestion;
     try {
