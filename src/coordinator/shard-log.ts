@@ -11,7 +11,8 @@
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
-import { copySlice, type PartitionLog } from "../partition/partition-log.ts";
+import { copySlice } from "../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Reservation } from "../storage/types.ts";
 import { LogSizes } from "./log-sizes.ts";

@@ -11,7 +11,7 @@ import { CODEC_NONE, type StoredBatch, viewOf } from "../partition/batch/batch-l
 import type { CheckedBatch, Decompress } from "../partition/batch/batch-validation.ts";
 import { readMarker } from "../partition/batch/control-batch.ts";
 import { nextRecord, startWalk } from "../partition/batch/record-walk.ts";
-import { forEachBatch } from "../partition/partition-log.ts";
+import { forEachBatch } from "../partition/batch/stored-batches.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
 import {

@@ -37,6 +37,12 @@ export class LeaderEpochs {
     this.#entries.push({ epoch, startOffset });
   }
 
+  /** A stored batch. A copied one may have no epoch or an older one, and may begin below the log start. */
+  noteBatch(epoch: number, baseOffset: number): void {
+    const last = this.#entries.at(-1);
+    if (epoch > (last?.epoch ?? -1)) this.assign(epoch, Math.max(baseOffset, last?.startOffset ?? 0));
+  }
+
   /** Offsets below are gone: the epoch that contains `logStartOffset` now begins there. */
   trimTo(logStartOffset: number): void {
     const first = this.#entries.findLastIndex((entry) => entry.startOffset <= logStartOffset);

@@ -14,12 +14,15 @@
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { getInt64Number } from "../protocol/big-endian.ts";
-import { BASE_TIMESTAMP_AT, BATCH_HEADER_BYTES, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
+import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
-import { addToSequence, patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
+import { addToSequence, patchOffsetAndEpoch, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
+import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
+import type { CopiedBatch } from "./copies/copied-batch.ts";
+import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
 import type { FetchWaiter } from "./fetch-waiter.ts";
 import { Flow, type Flows } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
@@ -55,20 +58,6 @@ export interface VerificationStart {
   readonly supportsEpochBump: boolean;
 }
 
-/**
- * A checkpoint is due when it is small against what was appended since the last one, so that a new owner reads a checkpoint and almost nothing else. One that
- * is large (many producers) is due after this much: it bounds what an opening has to read.
- */
-export const CHECKPOINT_SHARE = 1 / 32;
-export const CHECKPOINT_BATCHES = 1_000;
-export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
-export const CHECKPOINT_NEW_PRODUCERS = 100;
-/**
- * Above the newest checkpoint, log compaction has to keep markers and the headers of removed batches. So small checkpoints of compacted
- * partitions are taken with every upload.
- */
-const SMALL_CHECKPOINT_BYTES = 4_096;
-
 export interface PartitionLogOptions {
   readonly topicId: string;
   readonly partition: number;
@@ -97,15 +86,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly flow: Flow;
 
   readonly #crc32c: Crc32c;
-  readonly #checkpointBatches: number;
+  readonly #pace: CheckpointPace;
   readonly #isVerificationEnabled: () => boolean;
   readonly #isLogAppendTime: () => boolean;
-  readonly #isCompacted: () => boolean;
   readonly #producers = new ProducerState();
   readonly #transactions = new TransactionState();
   readonly #verifications = new Verifications();
   readonly #epochs = new LeaderEpochs();
   #stream: Stream | undefined;
+  #copy: LogCopy | undefined;
   #logStartOffset: number;
   #purgedEndOffset = 0;
   #isServing = false;
@@ -113,10 +102,6 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isHandedOver = false;
   /** Of a partition that came from another broker: until when it expects first batches, in boot time. */
   #guardEndMs: number | undefined;
-  #isCheckpointRequired = false;
-  #batchesSinceCheckpoint = 0;
-  #bytesSinceCheckpoint = 0;
-  #newProducersSinceCheckpoint = 0;
   readonly #unreleased = new UnreleasedBatches();
   /** The last stable offset of the last release, and whether it was below the high watermark then. */
   #toldStableEnd = 0;
@@ -129,10 +114,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.flow = new Flow(options.topicId, options.flows);
     this.#logStartOffset = options.logStartOffset;
     this.#crc32c = options.crc32c;
-    this.#checkpointBatches = options.checkpointBatches ?? CHECKPOINT_BATCHES;
+    this.#pace = new CheckpointPace(options.checkpointBatches ?? CHECKPOINT_BATCHES, options.isCompacted ?? (() => false));
     this.#isVerificationEnabled = options.isVerificationEnabled ?? (() => true);
     this.#isLogAppendTime = options.isLogAppendTime ?? (() => false);
-    this.#isCompacted = options.isCompacted ?? (() => false);
   }
 
   get isServing(): boolean {
@@ -229,7 +213,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** A batch above the checkpoint, found in the stream at opening. `bytes` holds it. */
   replayBatch(batch: StoredBatch, bytes: Uint8Array, nowMs: number): void {
-    if (batch.leaderEpoch >= (this.#epochs.latest ?? 0)) this.#epochs.assign(batch.leaderEpoch, batch.baseOffset);
+    this.#epochs.noteBatch(batch.leaderEpoch, batch.baseOffset);
     const { gapEndOffset } = this.#producers;
     const isMarkerOfGap = gapEndOffset > 0 && batch.baseOffset === gapEndOffset && (batch.attributes & CONTROL_BIT) !== 0;
     if (isMarkerOfGap || isGapBatch(batch)) this.#producers.noteGap(batch.lastOffset + 1);
@@ -242,7 +226,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
     }
-    this.#countTowardsCheckpoint(batch.end - batch.start);
+    this.#pace.countBatch(batch.end - batch.start);
   }
 
   /** Everything replayed so far belongs to the topic that this one was forked from (`forking.ts`). */
@@ -266,7 +250,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.trimTo(this.#logStartOffset);
     this.#toldStableEnd = this.lastStableOffset;
     this.#isStableBehind = this.#toldStableEnd < this.highWatermark;
-    this.#epochs.assign(this.term, this.logEndOffset);
+    if (this.#copy === undefined) this.#epochs.assign(this.term, this.logEndOffset);
     this.#epochs.trimTo(this.#logStartOffset);
     this.#isServing = true;
   }
@@ -280,6 +264,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
+    if (this.#copy !== undefined) return NOT_OWNER;
     const { producerId } = batch;
     if (producerId >= 0) {
       if (this.#isOpenAtGap(producerId)) return NOT_OWNER;
@@ -302,7 +287,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     stream.append({ baseOffset, lastOffset, maxTimestampMs, term, source: bytes, start: 0, end: bytes.length }, reservation);
     this.#unreleased.add(lastOffset + 1, bytes.length);
     this.traffic.countAppend(bytes.length);
-    this.#countTowardsCheckpoint(bytes.length);
+    this.#pace.countBatch(bytes.length);
   }
 
   /** A data batch with a producer id lies at [baseOffset, lastOffset]. */
@@ -311,7 +296,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (batch.baseSequence === NO_SEQUENCE) this.#producers.touch(producerId, producerEpoch, maxTimestampMs, nowMs);
     else {
       const remembered = { firstSequence: batch.baseSequence, lastSequence: batch.lastSequence, lastOffset, maxTimestampMs };
-      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs)) this.#newProducersSinceCheckpoint += 1;
+      if (this.#producers.record(producerId, producerEpoch, remembered, nowMs)) this.#pace.countNewProducer();
     }
     if (!batch.isTransactional) return;
     this.#verifications.clear(producerId);
@@ -319,6 +304,69 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (entry === undefined || entry.transactionFirstOffset !== NO_OFFSET) return;
     entry.transactionFirstOffset = baseOffset;
     this.#transactions.begin(producerId, baseOffset);
+  }
+
+  // --- while the topic is a copy (`copies/log-copy.ts`) ---
+
+  /** Only a link writes to it. */
+  get isCopy(): boolean {
+    return this.#copy !== undefined;
+  }
+
+  /** Before `startServing`. */
+  beginCopy(firstTerm: number): void {
+    const store = this.#storeCopied.bind(this);
+    this.#copy = new LogCopy(this, { crc32c: this.#crc32c, store, settle: (producerId) => this.#settle(producerId) }, firstTerm);
+  }
+
+  /** Clients append from now on. */
+  endCopy(): void {
+    this.#copy = undefined;
+    this.#epochs.assign(this.term, this.logEndOffset);
+    this.#wakeAll();
+  }
+
+  /** `reservation` covers the batch. */
+  appendCopy(batch: CopiedBatch, reservation: Reservation, nowMs: number): CopyOutcome {
+    return this.#findWritableCopy()?.append(batch, reservation, nowMs) ?? "not-owner";
+  }
+
+  /** The source has no batch between the log's end and `offset`. `reservation` covers one entry of BATCH_HEADER_BYTES. */
+  skipCopyTo(offset: number, reservation: Reservation): CopyOutcome {
+    return this.#findWritableCopy()?.skipTo(offset, reservation) ?? "not-owner";
+  }
+
+  noteSourceLogStart(offset: number): void {
+    this.#copy?.noteSourceLogStart(offset);
+  }
+
+  /** Both are of one fetch. Call it after its batches and its log start. */
+  noteSourceEnd(highWatermark: number, lastStableOffset: number): void {
+    this.#findWritableCopy()?.noteSourceEnd(highWatermark, lastStableOffset);
+  }
+
+  #findWritableCopy(): LogCopy | undefined {
+    return this.#isServing && !this.#isFrozen ? this.#copy : undefined;
+  }
+
+  #storeCopied(batch: StoredBatch, source: Uint8Array, reservation: Reservation, nowMs: number): void {
+    const { stream, term } = this;
+    const { start, end, lastOffset } = batch;
+    // Kafka accepts any int64, such as nanoseconds.
+    const maxTimestampMs = Math.max(Number.MIN_SAFE_INTEGER, Math.min(batch.maxTimestampMs, Number.MAX_SAFE_INTEGER));
+    stream.append({ baseOffset: stream.nextOffset, lastOffset, maxTimestampMs, term, source, start, end }, reservation);
+    this.#unreleased.add(lastOffset + 1, end - start);
+    this.traffic.countAppend(end - start);
+    this.flow.countProduced(end - start, batch.recordCount);
+    this.replayBatch(batch, source, nowMs);
+  }
+
+  #settle(producerId: number): void {
+    const entry = this.#producers.get(producerId)!;
+    this.#transactions.end(producerId, entry.transactionFirstOffset, this.logEndOffset - 1, false);
+    entry.transactionFirstOffset = NO_OFFSET;
+    this.requireCheckpoint();
+    this.onReleased();
   }
 
   // --- transactions ---
@@ -373,6 +421,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
    */
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
+    // No transaction of this cluster has records in a copy, and only the source ends the others.
+    if (this.#copy !== undefined) return { kind: "appended", offset: NO_OFFSET };
     const { producerId, producerEpoch } = marker;
     const entry = this.#producers.get(producerId);
     if (marker.onlyFirstOffset === undefined) {
@@ -511,32 +561,17 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     for (const waiter of this.waiters) waiter.wake();
   }
 
-  #countTowardsCheckpoint(sizeBytes: number): void {
-    this.#batchesSinceCheckpoint += 1;
-    this.#bytesSinceCheckpoint += sizeBytes;
-  }
-
   takeCheckpoint(force: boolean): Uint8Array | undefined {
     if (!this.#isServing) return undefined;
     const { entries: epochs } = this.#epochs;
     const sizeBytes = checkpointBytesAtMost(epochs.length, this.#producers.size, this.#transactions.aborted.length);
-    const isDue =
-      sizeBytes <= this.#bytesSinceCheckpoint * CHECKPOINT_SHARE ||
-      this.#batchesSinceCheckpoint >= this.#checkpointBatches ||
-      this.#bytesSinceCheckpoint >= CHECKPOINT_BYTES ||
-      this.#newProducersSinceCheckpoint >= CHECKPOINT_NEW_PRODUCERS;
-    const isWanted = force || isDue || this.#isCheckpointRequired || (sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted());
-    if (!isDue && !(isWanted && this.#batchesSinceCheckpoint > 0)) return undefined;
-    this.#batchesSinceCheckpoint = 0;
-    this.#bytesSinceCheckpoint = 0;
-    this.#newProducersSinceCheckpoint = 0;
-    this.#isCheckpointRequired = false;
+    if (!this.#pace.tryTake(sizeBytes, force)) return undefined;
     return this.encodeState();
   }
 
   /** The next upload of the partition takes a checkpoint. */
   requireCheckpoint(): void {
-    this.#isCheckpointRequired = true;
+    this.#pace.require();
   }
 
   /** A checkpoint at the log's end. */
@@ -546,51 +581,4 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const { aborted } = this.#transactions;
     return encodeCheckpoint({ endOffset, leaderEpochs: epochs, producers: this.#producers.entries(), aborted }, this.#crc32c);
   }
-}
-
-/** Calls `visit` for each batch of `bytes`, which holds whole batches. */
-export function forEachBatch(bytes: Uint8Array, view: DataView, visit: (batch: StoredBatch) => void): void {
-  for (let at = 0; at < bytes.length; ) {
-    const batch = readStoredBatch(view, at);
-    assert(batch.end > at && batch.end <= bytes.length, "a stored batch is cut off");
-    visit(batch);
-    at = batch.end;
-  }
-}
-
-/** Enough for the header of a batch, and for all of a control batch as Kafka and this broker write them. */
-const HEADER_COPY_BYTES = 128;
-
-/**
- * Visits the headers of a slice's batches without copying their records, except those of control batches. `bytes` holds the batch at `batch.start` during the
- * visit. The slice stays the caller's to release. Rejects with a Trouble.
- */
-export async function forEachHeader(slice: RecordsSlice, visit: (batch: StoredBatch, bytes: Uint8Array) => void): Promise<void> {
-  const header = new Uint8Array(HEADER_COPY_BYTES);
-  const view = viewOf(header);
-  for (let at = 0; at < slice.sizeBytes; ) {
-    const length = Math.min(HEADER_COPY_BYTES, slice.sizeBytes - at);
-    if (!slice.tryCopy(at, length, header, 0)) await copyLoaded(slice, at, header.subarray(0, length));
-    const batch = readStoredBatch(view, 0);
-    assert(batch.end >= BATCH_HEADER_BYTES && at + batch.end <= slice.sizeBytes, "a stored batch is cut off");
-    let bytes = header;
-    if ((batch.attributes & CONTROL_BIT) !== 0 && batch.end > length) {
-      bytes = new Uint8Array(batch.end);
-      if (!slice.tryCopy(at, batch.end, bytes, 0)) await copyLoaded(slice, at, bytes);
-    }
-    visit(batch, bytes);
-    at += batch.end;
-  }
-}
-
-async function copyLoaded(slice: RecordsSlice, from: number, target: Uint8Array): Promise<void> {
-  await slice.load();
-  assert(slice.tryCopy(from, target.length, target, 0), "a loaded slice cannot be copied");
-}
-
-/** A private copy of a slice's bytes; the slice stays the caller's to release. Rejects with a Trouble. */
-export async function copySlice(slice: RecordsSlice): Promise<Uint8Array> {
-  const bytes = new Uint8Array(slice.sizeBytes);
-  if (slice.sizeBytes > 0 && !slice.tryCopy(0, bytes.length, bytes, 0)) await copyLoaded(slice, 0, bytes);
-  return bytes;
 }

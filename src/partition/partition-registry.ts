@@ -14,16 +14,18 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
+import { findCopy, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { Arrivals } from "./arrivals.ts";
+import { forEachHeader } from "./batch/stored-batches.ts";
 import { decodeCheckpoint } from "./checkpoint-format.ts";
 import { Flows } from "./flows.ts";
 import { cutCheckpoint } from "./forking.ts";
 import type { Ownership } from "./ownership.ts";
-import { forEachHeader, PartitionLog } from "./partition-log.ts";
+import { PartitionLog } from "./partition-log.ts";
 import type { ProducerEntry } from "./producer-state.ts";
 import type { TopicRulesCache } from "./topic-rules.ts";
 import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
@@ -84,6 +86,7 @@ export class PartitionRegistry {
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
   readonly #tasks: PeriodicTasks;
+  #linksToken: object | undefined;
   #openCount = 0;
   #isClosed = false;
 
@@ -256,8 +259,11 @@ export class PartitionRegistry {
           this.#options.storage.closeStream({ topicId, partition });
           return "not-owner";
         }
+        const copy = findCopy(metadata.image, topicId);
+        if (copy !== undefined) log.beginCopy(copy.firstTerm);
         log.startServing(this.#arrivals.getGuardEndMs(log));
-        if (room !== undefined) this.#abortOrphans(log, orphans, room);
+        if (log.isCopy) room?.release();
+        else if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);
         for (const listener of this.#openedListeners) listener(log);
@@ -453,6 +459,7 @@ export class PartitionRegistry {
 
   /** Log starts and log compaction; what was lost is closed by now. */
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
+    this.#followLinks();
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
       for (const log of this.#logs.get(topicId)?.values() ?? []) {
@@ -462,6 +469,14 @@ export class PartitionRegistry {
         else this.#follow(log, view);
       }
     }
+  }
+
+  #followLinks(): void {
+    const { image } = this.#options.metadata;
+    const token = image.getConfigsToken(LINKED_TOPICS.layout.type);
+    if (token === this.#linksToken) return;
+    this.#linksToken = token;
+    for (const log of this.listOpen()) if (log.isCopy && findCopy(image, log.topicId) === undefined) log.endCopy();
   }
 
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {

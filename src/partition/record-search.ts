@@ -6,7 +6,8 @@ import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../pr
 import { CODEC_NONE, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
 import { type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./batch/record-content.ts";
 import { nextRecord, startWalk } from "./batch/record-walk.ts";
-import { copySlice, forEachBatch, type PartitionLog } from "./partition-log.ts";
+import { copySlice, forEachBatch } from "./batch/stored-batches.ts";
+import type { PartitionLog } from "./partition-log.ts";
 
 export interface FoundRecord {
   readonly offset: number;

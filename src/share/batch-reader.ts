@@ -7,7 +7,8 @@
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
-import { copySlice, forEachBatch, type PartitionLog } from "../partition/partition-log.ts";
+import { copySlice, forEachBatch } from "../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { LoadedMemory, LoadedRun } from "./loaded-memory.ts";
 import { findRangeIndex } from "./sorted-ranges.ts";

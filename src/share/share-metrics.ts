@@ -5,7 +5,8 @@
 import { BoundedMap } from "../base/collections/bounded-map.ts";
 import type { SharePartitionKey } from "../coordinator/share-state-port.ts";
 import { readStoredBatch, viewOf } from "../partition/batch/batch-layout.ts";
-import { copySlice, type PartitionLog } from "../partition/partition-log.ts";
+import { copySlice } from "../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { Series } from "../telemetry/telemetry.ts";
 import type { SharePartition } from "./share-partition.ts";

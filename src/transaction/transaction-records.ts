@@ -9,8 +9,8 @@ import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { viewOf } from "../partition/batch/batch-layout.ts";
 import type { CheckedBatch, Decompress } from "../partition/batch/batch-validation.ts";
+import { forEachBatch } from "../partition/batch/stored-batches.ts";
 import { isGapBatch } from "../partition/offset-gap.ts";
-import { forEachBatch } from "../partition/partition-log.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { decodeRecordKey, decodeRecordValue, encodeRecordKey, encodeRecordValue, recordTypeOf } from "../protocol/coordinator-record.ts";
 import {

@@ -83,8 +83,8 @@ function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): bo
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
     const baseOffset = Number(batchBaseOffset(bytes, at));
     const lastOffset = baseOffset + batchLastOffsetDelta(bytes, at);
-    // A batch that a merge has trimmed to the log start keeps the base offset in its header.
-    const isInPlace = at === 0 ? baseOffset <= offset && offset <= lastOffset : baseOffset >= offset;
+    // A batch that a merge has trimmed to the log start keeps the base offset in its header. A copied batch may begin behind a gap.
+    const isInPlace = at === 0 ? offset <= lastOffset : baseOffset >= offset;
     if (!isInPlace || batchSizeBytes(bytes, at) < BATCH_HEADER_BYTES) return false;
     offset = lastOffset + 1;
     at += batchSizeBytes(bytes, at);

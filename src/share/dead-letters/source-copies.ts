@@ -1,7 +1,8 @@
 /** Reads the keys and values that dead letters copy. It keeps the last batch, because neighbours often fail together. */
 import { Trouble } from "../../base/trouble.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";
-import { copySlice, type PartitionLog } from "../../partition/partition-log.ts";
+import { copySlice } from "../../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import { iterateRecords } from "../../protocol/records.ts";
 import { countCopyBytes, type RecordCopy } from "./letter-records.ts";

@@ -25,7 +25,7 @@ import type {
 import { reportUnreadable } from "../../coordinator/unreadable-records.ts";
 import { viewOf } from "../../partition/batch/batch-layout.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";
-import { forEachBatch } from "../../partition/partition-log.ts";
+import { forEachBatch } from "../../partition/batch/stored-batches.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
 import type { Counter, Logger } from "../../telemetry/telemetry.ts";

@@ -1,7 +1,7 @@
 /** What a fetch answers where offsets have no records. `test/long/gap-clients.test.ts` reads the same logs with the client libraries. */
 import { afterAll, expect } from "bun:test";
 import { type StoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
-import { forEachBatch } from "../../../src/partition/partition-log.ts";
+import { forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { type FetchRequest, fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { CONTROL_BIT } from "../../../src/protocol/record-batch.ts";

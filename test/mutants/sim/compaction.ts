@@ -91,7 +91,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     replace: "stateEnd: Number.MAX_SAFE_INTEGER,",
     also: [
       // There is nothing above it otherwise.
-      { file: "src/partition/partition-log.ts", find: "sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted()", replace: "false" },
+      { file: "src/partition/checkpoint-pace.ts", find: "sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted()", replace: "false" },
     ],
   },
   {

@@ -2,7 +2,8 @@
 import { LogRewrites } from "../../../src/coordinator/log-rewrite.ts";
 import { ShardLog } from "../../../src/coordinator/shard-log.ts";
 import { viewOf } from "../../../src/partition/batch/batch-layout.ts";
-import { forEachBatch, PartitionLog } from "../../../src/partition/partition-log.ts";
+import { forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
+import { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { type FakeBatch, FakeStorage } from "../support/fake-storage.ts";
 import { type ManualClock, settle } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";

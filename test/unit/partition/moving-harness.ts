@@ -8,9 +8,10 @@ import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts"
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
+import { copySlice, forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
 import { HandOver } from "../../../src/partition/hand-over.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
-import { type AppendOutcome, copySlice, forEachBatch, PartitionLog } from "../../../src/partition/partition-log.ts";
+import { type AppendOutcome, PartitionLog } from "../../../src/partition/partition-log.ts";
 import { PartitionRegistry } from "../../../src/partition/partition-registry.ts";
 import { RecoveredOpening } from "../../../src/partition/recovered-opening.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";

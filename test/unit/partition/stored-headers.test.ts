@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import { makeMarker, readMarker } from "../../../src/partition/batch/control-batch.ts";
-import { forEachHeader } from "../../../src/partition/partition-log.ts";
+import { forEachHeader } from "../../../src/partition/batch/stored-batches.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
 
 const marker = { producerId: 7, producerEpoch: 3, isCommit: true, coordinatorEpoch: 41, transactionVersion: 2 } as const;

@@ -5,7 +5,7 @@
  */
 import { expect } from "bun:test";
 import { decodeChange, encodeChange } from "../../../../src/group/consumer/consumer-group-records.ts";
-import { forEachBatch } from "../../../../src/partition/partition-log.ts";
+import { forEachBatch } from "../../../../src/partition/batch/stored-batches.ts";
 import { recordTypeOf } from "../../../../src/protocol/coordinator-record.ts";
 import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../../src/protocol/messages/consumer-group-describe.ts";
 import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";

@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { viewOf } from "../../../../src/partition/batch/batch-layout.ts";
-import { forEachBatch } from "../../../../src/partition/partition-log.ts";
+import { forEachBatch } from "../../../../src/partition/batch/stored-batches.ts";
 import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic } from "../../../../src/protocol/messages/fetch.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { createTopicRaw, deleteTopicRaw, fetchAll, produceValues } from "../../../support/raw-client.ts";

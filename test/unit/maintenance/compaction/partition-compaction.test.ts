@@ -10,7 +10,7 @@ import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
 import type { Compress, Decompress } from "../../../../src/partition/batch/record-content.ts";
-import { forEachBatch } from "../../../../src/partition/partition-log.ts";
+import { forEachBatch } from "../../../../src/partition/batch/stored-batches.ts";
 import type { AbortedTransaction } from "../../../../src/partition/transaction-state.ts";
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { buildBatch, iterateRecords } from "../../../../src/protocol/records.ts";

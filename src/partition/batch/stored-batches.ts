@@ -1,0 +1,52 @@
+/** Walks and copies the batches that storage gives back. */
+import { assert } from "../../base/assert.ts";
+import { BATCH_HEADER_BYTES, CONTROL_BIT } from "../../protocol/record-batch.ts";
+import type { RecordsSlice } from "../../storage/types.ts";
+import { readStoredBatch, type StoredBatch, viewOf } from "./batch-layout.ts";
+
+/** Calls `visit` for each batch of `bytes`, which holds whole batches. */
+export function forEachBatch(bytes: Uint8Array, view: DataView, visit: (batch: StoredBatch) => void): void {
+  for (let at = 0; at < bytes.length; ) {
+    const batch = readStoredBatch(view, at);
+    assert(batch.end > at && batch.end <= bytes.length, "a stored batch is cut off");
+    visit(batch);
+    at = batch.end;
+  }
+}
+
+/** Enough for the header of a batch, and for all of a control batch as Kafka and this broker write them. */
+const HEADER_COPY_BYTES = 128;
+
+/**
+ * Visits the headers of a slice's batches without copying their records, except those of control batches. `bytes` holds the batch at `batch.start` during the
+ * visit. The slice stays the caller's to release. Rejects with a Trouble.
+ */
+export async function forEachHeader(slice: RecordsSlice, visit: (batch: StoredBatch, bytes: Uint8Array) => void): Promise<void> {
+  const header = new Uint8Array(HEADER_COPY_BYTES);
+  const view = viewOf(header);
+  for (let at = 0; at < slice.sizeBytes; ) {
+    const length = Math.min(HEADER_COPY_BYTES, slice.sizeBytes - at);
+    if (!slice.tryCopy(at, length, header, 0)) await copyLoaded(slice, at, header.subarray(0, length));
+    const batch = readStoredBatch(view, 0);
+    assert(batch.end >= BATCH_HEADER_BYTES && at + batch.end <= slice.sizeBytes, "a stored batch is cut off");
+    let bytes = header;
+    if ((batch.attributes & CONTROL_BIT) !== 0 && batch.end > length) {
+      bytes = new Uint8Array(batch.end);
+      if (!slice.tryCopy(at, batch.end, bytes, 0)) await copyLoaded(slice, at, bytes);
+    }
+    visit(batch, bytes);
+    at += batch.end;
+  }
+}
+
+async function copyLoaded(slice: RecordsSlice, from: number, target: Uint8Array): Promise<void> {
+  await slice.load();
+  assert(slice.tryCopy(from, target.length, target, 0), "a loaded slice cannot be copied");
+}
+
+/** A private copy of a slice's bytes; the slice stays the caller's to release. Rejects with a Trouble. */
+export async function copySlice(slice: RecordsSlice): Promise<Uint8Array> {
+  const bytes = new Uint8Array(slice.sizeBytes);
+  if (slice.sizeBytes > 0 && !slice.tryCopy(0, bytes.length, bytes, 0)) await copyLoaded(slice, 0, bytes);
+  return bytes;
+}

@@ -1,0 +1,108 @@
+/**
+ * What a partition log does while its topic is a copy of another cluster's topic.
+ *
+ * A batch keeps its bytes, so also its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart from
+ * their bytes. So an entry begins at the log's end, wherever its batch begins.
+ */
+import type { Crc32c } from "../../base/crc32c.ts";
+import type { Reservation } from "../../storage/types.ts";
+import { readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
+import { type EmptyBatch, makeEmptyBatch } from "../batch/empty-batch.ts";
+import type { OpenTransaction } from "../transaction-ports.ts";
+import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
+
+/** "known": wholly below the log's end. "not-owner": the log is closed, frozen or no copy any more. */
+export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
+
+/** What `PartitionLog` shows of itself. */
+export interface CopiedLog {
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  readonly highWatermark: number;
+  epochOf(offset: number): number | undefined;
+  listOpenTransactions(): readonly OpenTransaction[];
+}
+
+/** What only a copy may do to its log. */
+export interface CopyAccess {
+  readonly crc32c: Crc32c;
+  /** Appends the batch as it is, and notes what it says of producers, transactions and epochs. */
+  store(batch: StoredBatch, bytes: Uint8Array, reservation: Reservation, nowMs: number): void;
+  /** Ends the producer's open transaction as committed, without a marker. */
+  settle(producerId: number): void;
+}
+
+export class LogCopy {
+  readonly #log: CopiedLog;
+  readonly #access: CopyAccess;
+  /** This epoch and those above it are this cluster's. */
+  readonly #firstOwnEpoch: number;
+  /** Behind the last record that was copied since the log was opened. */
+  #recordsEndOffset = 0;
+  #sourceLogStartOffset = 0;
+
+  constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
+    this.#log = log;
+    this.#access = access;
+    // The gap of a failover lies in the epoch below the term.
+    this.#firstOwnEpoch = firstTerm - 1;
+  }
+
+  get sourceLogStartOffset(): number {
+    return this.#sourceLogStartOffset;
+  }
+
+  append(batch: CopiedBatch, reservation: Reservation, nowMs: number): CopyOutcome {
+    const { baseOffset, lastOffset, leaderEpoch } = batch;
+    const { logEndOffset } = this.#log;
+    if (lastOffset < logEndOffset) return "known";
+    if (leaderEpoch >= this.#firstOwnEpoch) {
+      const message = `The source's leader epoch ${leaderEpoch} has reached the epochs of this cluster, which begin at ${this.#firstOwnEpoch}.`;
+      return refuseCopy("epoch-too-high", message, "Run `weir link resync` for the topic.");
+    }
+    // A batch may begin below the end if the source's log start lies inside it.
+    if (baseOffset < logEndOffset && this.#hasRecordsFrom(baseOffset)) {
+      const message = `The source's batch from offset ${baseOffset} to ${lastOffset} overlaps records that were copied before.`;
+      return refuseCopy("source-diverged", message, "Run `weir link resync` for the topic.");
+    }
+    this.#access.store(batch, batch.bytes, reservation, nowMs);
+    if (batch.recordCount > 0) this.#recordsEndOffset = lastOffset + 1;
+    return "appended";
+  }
+
+  #hasRecordsFrom(offset: number): boolean {
+    return offset < this.#recordsEndOffset || this.#log.listOpenTransactions().some(({ firstOffset }) => firstOffset >= offset);
+  }
+
+  /** One empty batch at the last offset covers any distance. It is too short to be taken for the gap of a lost WAL. */
+  skipTo(offset: number, reservation: Reservation): CopyOutcome {
+    const { logEndOffset } = this.#log;
+    if (!Number.isInteger(offset) || offset > MAX_COPIED_OFFSET) return refuseOffset(offset);
+    if (offset <= logEndOffset) return "known";
+    this.#storeEmpty({ baseOffset: offset - 1, offsets: 1, term: this.#log.epochOf(logEndOffset) ?? -1 }, reservation);
+    return "appended";
+  }
+
+  #storeEmpty(batch: EmptyBatch, reservation: Reservation): void {
+    const bytes = makeEmptyBatch(batch, this.#access.crc32c);
+    this.#access.store(readStoredBatch(viewOf(bytes), 0), bytes, reservation, 0);
+  }
+
+  noteSourceLogStart(offset: number): void {
+    if (offset > this.#sourceLogStartOffset && offset <= MAX_COPIED_OFFSET) this.#sourceLogStartOffset = offset;
+  }
+
+  /**
+   * Log compaction at a Weir source removes the marker of a committed transaction before its records. So a transaction counts as committed
+   * if the source has decided it, and the copy has reached the source's end without its marker.
+   */
+  noteSourceEnd(highWatermark: number, lastStableOffset: number): void {
+    const log = this.#log;
+    if (log.logEndOffset < highWatermark) return;
+    for (const { producerId, firstOffset } of log.listOpenTransactions()) {
+      if (firstOffset >= Math.min(lastStableOffset, highWatermark)) continue;
+      // The source's retention may have deleted an abort marker. The records must be gone here too.
+      if (Math.max(firstOffset, log.logStartOffset) >= this.#sourceLogStartOffset) this.#access.settle(producerId);
+    }
+  }
+}
