@@ -20,6 +20,7 @@ import type { LogShard, ShardState } from "../coordinator/shard-set.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { reportUnreadable } from "../coordinator/unreadable-records.ts";
+import { LINKED_GROUPS } from "../metadata/links/link-tables.ts";
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
 import { ClassicGroup } from "./classic/classic-group.ts";
@@ -27,6 +28,7 @@ import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts"
 import { noteMembersExpired, noteRebalanceCompleted, noteRebalanceJoined, noteRebalanceStarted } from "./classic/rebalance-notes.ts";
 import { StoredGroups } from "./classic/stored-groups.ts";
 import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
+import type { GroupPresence } from "./group-gate.ts";
 import { type GroupKinds, serveKinds } from "./group-kinds.ts";
 import {
   buildBatches,
@@ -133,6 +135,13 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   getGroup(groupId: string): AnyGroup | undefined {
     return this.#groups.get(groupId);
+  }
+
+  getPresence(groupId: string): GroupPresence {
+    const group = this.#groups.get(groupId);
+    const hasMembers = group !== undefined && (group.kind === "classic" ? group.roster.size : group.size) > 0;
+    const hasOffsets = this.offsets.ofGroup(groupId).size > 0 || this.pending.hasGroup(groupId);
+    return { hasMembers, isUsed: hasMembers || hasOffsets || group?.kind === "share" };
   }
 
   // --- load ---
@@ -425,6 +434,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const { groupId } = group;
     // What a share group has acknowledged lies elsewhere, and does not expire.
     if (this.#groups.get(groupId) !== group || group.kind === "share") return;
+    // A link writes only the offsets that change, and the group may be in use at the source.
+    if (LINKED_GROUPS.get(this.#options.image(), groupId)?.state === "copying") return;
     const { settings, metrics } = this.#options;
     const isPending = (at: TopicPartition): boolean => this.pending.has(groupId, at);
     const context = { nowMs: this.#options.clock.earliestWallMs(), retentionMs: settings.offsetsRetentionMs, isPending };

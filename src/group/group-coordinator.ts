@@ -18,6 +18,7 @@ import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { NewTopic } from "../metadata/cluster-metadata.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
+import { readSubscription } from "../protocol/consumer-protocol.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
 import type { AnyGroup } from "./any-group.ts";
 import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
@@ -25,6 +26,7 @@ import { PatternMatches } from "./consumer/pattern-matches.ts";
 import { TopicWatch } from "./consumer/topic-watch.ts";
 import { CoordinatorShard } from "./coordinator-shard.ts";
 import { describeGroup } from "./describe-group.ts";
+import type { GroupGate, GroupUse, UsedTopics } from "./group-gate.ts";
 import type { GroupKinds } from "./group-kinds.ts";
 import { declareGroupMetrics, type GroupMetrics } from "./group-metrics.ts";
 import {
@@ -85,6 +87,8 @@ export interface FetchedOffset {
 }
 
 export class GroupCoordinator {
+  /** Set once, when the broker is constructed. */
+  gate: GroupGate | undefined;
   readonly #options: GroupCoordinatorOptions;
   readonly #settings: ShardSettings;
   readonly #metrics: GroupMetrics;
@@ -152,6 +156,20 @@ export class GroupCoordinator {
 
   #shardOf(groupId: string): Promise<CoordinatorShard | GroupError> {
     return this.#shards.shardOf(groupId);
+  }
+
+  /** For a request that changes the group, which must pass the gate first. */
+  #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<CoordinatorShard | GroupError> {
+    const held = this.gate?.tryHold(groupId, use, listTopics);
+    return held === undefined
+      ? this.#shardOf(groupId)
+      : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shardOf(groupId));
+  }
+
+  /** For the gate's own reads and writes. */
+  async withShard<Answer>(groupId: string, work: (shard: CoordinatorShard) => Answer | Promise<Answer>): Promise<Answer | GroupError> {
+    const shard = await this.#shardOf(groupId);
+    return shard instanceof CoordinatorShard ? work(shard) : shard;
   }
 
   #describeTopic(): NewTopic {
@@ -225,16 +243,20 @@ export class GroupCoordinator {
     this.#timers.close();
   }
 
-  /** A request to a group of one of the types in `group-kinds.ts`. */
-  async ask<Answer>(groupId: string, request: (kinds: GroupKinds) => Answer | Promise<Answer>): Promise<Answer | Refusal> {
-    const shard = await this.#shardOf(groupId);
+  /** A request to a group of one of the types in `group-kinds.ts`. One that joins the group or changes its offsets says so in `entry`. */
+  async ask<Answer>(
+    groupId: string,
+    request: (kinds: GroupKinds) => Answer | Promise<Answer>,
+    entry?: { readonly use: GroupUse; readonly topics: UsedTopics },
+  ): Promise<Answer | Refusal> {
+    const shard = await (entry === undefined ? this.#shardOf(groupId) : this.#admit(groupId, entry.use, () => entry.topics));
     return shard instanceof CoordinatorShard ? request(shard.kinds) : { error: shard, message: "" };
   }
 
   // --- membership ---
 
   async join(request: JoinRequest): Promise<JoinAnswer> {
-    const shard = await this.#shardOf(request.groupId);
+    const shard = await this.#admit(request.groupId, "join", () => listSubscribed(request));
     return shard instanceof CoordinatorShard ? shard.join(request) : refuseJoin(request.memberId, shard);
   }
 
@@ -245,7 +267,9 @@ export class GroupCoordinator {
 
   /** A heartbeat of the consumer protocol (KIP-848). */
   async heartbeatConsumer(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
-    const shard = await this.#shardOf(request.groupId);
+    const { groupId, memberEpoch, pattern = "", topics = [] } = request;
+    const listTopics = () => (pattern === "" ? topics : "any");
+    const shard = await (memberEpoch === 0 ? this.#admit(groupId, "heartbeat", listTopics) : this.#shardOf(groupId));
     return shard instanceof CoordinatorShard ? shard.heartbeatConsumer(request) : { error: shard, message: "" };
   }
 
@@ -268,7 +292,7 @@ export class GroupCoordinator {
 
   /** Per offset: undefined when it is durable. `isNewClient`: knows "group-not-found" (OffsetCommit v9). */
   async commit(request: CommitRequest, isNewClient: boolean): Promise<GroupError | readonly (GroupError | undefined)[]> {
-    const shard = await this.#shardOf(request.groupId);
+    const shard = await this.#admitCommit(request);
     return shard instanceof CoordinatorShard ? shard.commit(request, isNewClient) : shard;
   }
 
@@ -295,8 +319,13 @@ export class GroupCoordinator {
 
   /** Offsets that count when the producer's transaction commits; answered when durable. */
   async commitTransactional(request: TransactionalCommitRequest): Promise<TransactionalCommitResult> {
-    const shard = await this.#shardOf(request.groupId);
+    const shard = await this.#admitCommit(request);
     return shard instanceof CoordinatorShard ? shard.commitTransactional(request) : shard;
+  }
+
+  /** A member has passed the gate when it joined. */
+  #admitCommit({ groupId, generation, offsets }: CommitRequest | TransactionalCommitRequest): Promise<CoordinatorShard | GroupError> {
+    return generation >= 0 ? this.#shardOf(groupId) : this.#admit(groupId, "commit", () => offsets.map(({ topic }) => topic));
   }
 
   /** The end of a transaction in a partition of __consumer_offsets. Rejects with a Trouble. */
@@ -306,14 +335,14 @@ export class GroupCoordinator {
   }
 
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<GroupError | readonly (GroupError | undefined)[]> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#admit(groupId, "administration", () => []);
     return shard instanceof CoordinatorShard ? shard.deleteOffsets(groupId, partitions) : shard;
   }
 
   // --- administration ---
 
   async deleteGroup(groupId: string): Promise<GroupError | undefined> {
-    const shard = await this.#shardOf(groupId);
+    const shard = await this.#admit(groupId, "administration", () => []);
     return shard instanceof CoordinatorShard ? shard.deleteGroup(groupId) : shard;
   }
 
@@ -349,6 +378,10 @@ export class GroupCoordinator {
     for (const shard of this.#shards.all()) sum += count(shard);
     return sum;
   }
+}
+
+function listSubscribed({ protocolType, protocols }: JoinRequest): readonly string[] {
+  return protocolType === "consumer" ? protocols.flatMap(({ metadata }) => readSubscription(metadata)?.topics ?? []) : [];
 }
 
 function listGroup(group: AnyGroup): ListedGroup {

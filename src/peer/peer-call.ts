@@ -30,6 +30,7 @@ export const PEER_CALL_KINDS = [
   "dead-letters",
   "registry",
   "link-keeper",
+  "link-groups",
   "check",
   "upload",
 ] as const;

@@ -227,6 +227,10 @@ export const EVENTS = {
   "coordinator.rewritten":
     "The log of a partition of an internal topic was rewritten with its current state, because it was larger than 16 MiB and three times that state. No action is needed. A reader at an older offset goes on at the new log start, and finds everything from there on. An open transaction delays the rewrite; `kafka-transactions.sh find-hanging` finds it.",
   "coordinator.rewrite-failed": "The log of a partition of an internal topic could not be rewritten. It keeps its length.",
+  "link.group-held":
+    "The clients of a group wait, because the group cannot move from the source of a link yet. The message has the reason.",
+  "link.group-moved": "A group of a link has moved to this cluster. Its offsets are no longer copied.",
+  "link.group-returned": "A group that had moved runs at the source of its link again. Its offsets are copied again.",
   "link.created": "A link to another cluster was created.",
   "link.updated": "The options of a link were changed.",
   "link.deleted": "A link was deleted.",

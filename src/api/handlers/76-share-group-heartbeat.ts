@@ -33,17 +33,20 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<ShareGroupHeartbeatR
     const errorMessage = findInvalid(request);
     if (errorMessage !== undefined) return newShareGroupHeartbeatResponse({ errorCode: ErrorCodes.INVALID_REQUEST, errorMessage });
     const { groupId } = request;
-    const answer = await groups.ask(groupId, ({ share }) =>
-      share.heartbeat({
-        groupId,
-        memberId: request.memberId,
-        memberEpoch: request.memberEpoch,
-        rackId: request.rackId ?? undefined,
-        clientId: context.clientId ?? "",
-        clientHost: clientHostOf(context),
-        zone: this.services.clientZones.find(context),
-        topics: request.subscribedTopicNames ?? undefined,
-      }),
+    const answer = await groups.ask(
+      groupId,
+      ({ share }) =>
+        share.heartbeat({
+          groupId,
+          memberId: request.memberId,
+          memberEpoch: request.memberEpoch,
+          rackId: request.rackId ?? undefined,
+          clientId: context.clientId ?? "",
+          clientHost: clientHostOf(context),
+          zone: this.services.clientZones.find(context),
+          topics: request.subscribedTopicNames ?? undefined,
+        }),
+      request.memberEpoch === 0 ? { use: "heartbeat", topics: request.subscribedTopicNames ?? [] } : undefined,
     );
     if (isRefusal(answer)) return newShareGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer;

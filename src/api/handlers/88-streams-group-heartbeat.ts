@@ -44,8 +44,10 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartb
     const error = findStreamsUnserved(services) ?? this.#findRefusal(request, context) ?? findInvalid(request);
     if (error !== undefined) return newStreamsGroupHeartbeatResponse(error);
     const heartbeat = { ...toHeartbeat(request, context), zone: services.clientZones.find(context) };
-    const answer = await services.groups.ask(request.groupId, (kinds) =>
-      kinds.streams.heartbeat(heartbeat, keepsTopologyDescriptions(services)),
+    const answer = await services.groups.ask(
+      request.groupId,
+      (kinds) => kinds.streams.heartbeat(heartbeat, keepsTopologyDescriptions(services)),
+      request.topology === null ? undefined : { use: "heartbeat", topics: [...listNamedTopics(request.topology)] },
     );
     if (isRefusal(answer)) return newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));
     const { memberId, memberEpoch } = request;

@@ -59,7 +59,8 @@ export class AlterShareGroupOffsetsHandler extends BaseHandler<AlterShareGroupOf
       });
       taken.push({ topicName: name, topicId, partitions });
     }
-    const refusal = await this.services.groups.ask(groupId, ({ share }) => share.alterOffsets(groupId, [...starts.values()]));
+    const entry = { use: "administration", topics: taken.map(({ topicName }) => topicName) } as const;
+    const refusal = await this.services.groups.ask(groupId, ({ share }) => share.alterOffsets(groupId, [...starts.values()]), entry);
     return newAlterShareGroupOffsetsResponse(refusal === undefined ? { responses: [...refused, ...taken] } : describeRefusal(refusal));
   }
 }

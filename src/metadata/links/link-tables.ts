@@ -58,6 +58,10 @@ export interface LinkedTopic {
 export interface LinkedGroup {
   readonly link: string;
   readonly state: "copying" | "moved";
+  /** Rises with each resync, so that offsets which were read before it are refused. Absent: 0. */
+  readonly revision?: number;
+  /** After a resync the offsets here may be above the source's, so any of them may be lowered. */
+  readonly mayRewind?: true;
 }
 
 /** Copied batches keep the source's leader epochs, which must stay below the terms of this cluster. */

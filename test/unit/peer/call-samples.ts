@@ -15,6 +15,7 @@ import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
+import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
 import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
 import { type PeerCall, type PeerCallKind, PING } from "../../../src/peer/peer-call.ts";
@@ -119,7 +120,12 @@ const CHANGES: EachKind<Change> = {
         {
           topicId,
           revision: 1,
-          set: { state: "promoted", endOffsets: [20], followingAtMs: 4, stop: { code: "c", message: "m", remedy: "r" } },
+          set: {
+            state: "promoted",
+            endOffsets: [20],
+            followingAtMs: 4,
+            stop: { code: "c", message: "m", remedy: "r" },
+          },
         },
       ],
       nowMs: 5,
@@ -286,6 +292,25 @@ export const CALL_SAMPLES: readonly CallSample[] = [
       groups: [],
       unlinked: [{ topic: "orders", partitions: 3, state: "waiting", problem: null }],
       found: ["orders"],
+    },
+  ),
+  asked(
+    LINK_GROUPS,
+    {
+      link: "old",
+      orders: [
+        {
+          op: "copy",
+          groupId: "g",
+          revision: 0,
+          isShare: false,
+          offsets: [{ topic: "t", partition: 1, offset: 7, leaderEpoch: 2, metadata: "", mayLower: true }],
+        },
+      ],
+    },
+    {
+      results: [{ refusal: "moved", presence: { hasMembers: true, isUsed: true } }],
+      holds: [{ code: "link-group-held", message: "m", remedy: "r", topic: "t", group: "g" }],
     },
   ),
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),

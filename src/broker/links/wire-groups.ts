@@ -1,0 +1,36 @@
+/** Constructs what a broker does for the groups of links: the gate of its coordinator, and the keeper's duty. */
+import { LINK_GROUPS } from "../../link/groups/group-call.ts";
+import { GroupDuty } from "../../link/groups/group-duty.ts";
+import { GroupHolds } from "../../link/groups/group-holds.ts";
+import { OrderSender } from "../../link/groups/group-orders.ts";
+import { SourcePool } from "../../link/groups/source-pool.ts";
+import type { LinkPorts } from "../../link/link-services.ts";
+import { listLinkedGroups, listLinks } from "../../metadata/links/link-tables.ts";
+import type { ServingParts } from "../parts.ts";
+import type { Services } from "../services.ts";
+import type { Coordinators } from "../wire-coordinators.ts";
+
+export function wireGroups(inputs: ServingParts & { readonly coordinators: Coordinators }, ports: LinkPorts, services: Services): void {
+  const { world, config, metadata, peers } = inputs;
+  const { clock, logger, metrics } = world;
+  const { groups } = inputs.coordinators;
+  const getCopies = () => ports.clusterCopies;
+  const pool = services.add("answered", new SourcePool(ports.sources, clock));
+  const holds = new GroupHolds({ clock, logger, metadata, groups, pool, getCopies });
+  groups.gate = holds;
+  peers.handle(LINK_GROUPS, (_, orders) => holds.serve(orders));
+  const sender = new OrderSender({ nodeId: config.nodeId, clock, metadata, groups, peers, serveLocally: (orders) => holds.serve(orders) });
+  const duty = new GroupDuty({ metadata, sender, getCopies });
+  ports.duties.push(duty);
+  ports.switchedGroups = duty;
+  ports.resyncGroups = (link, source, topics) => duty.resync(link, source, topics);
+  metrics.observedSeries("weir_link_groups", "Groups of a link, by state. Every broker reports the same values.", ["link", "state"], () =>
+    listLinks(metadata.image).flatMap(({ name }) => {
+      const entries = [...listLinkedGroups(metadata.image, name).values()];
+      return ["copying", "moved"].map((state) => ({
+        labels: { link: name, state },
+        value: entries.filter((each) => each.state === state).length,
+      }));
+    }),
+  );
+}

@@ -1,0 +1,20 @@
+/** What the coordinator asks before it lets a client use a group that another cluster may still have. `link/groups/` answers. */
+import type { GroupError } from "./group-types.ts";
+
+/** "join" is JoinGroup, and "heartbeat" the first heartbeat of the newer protocols. */
+export type GroupUse = "join" | "heartbeat" | "commit" | "administration";
+
+/** The topics that a request names. "any": it has a pattern. */
+export type UsedTopics = readonly string[] | "any";
+
+export interface GroupGate {
+  /** Undefined: the request goes on at once. Otherwise it waits, and is refused with the error if there is one. */
+  tryHold(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<GroupError | undefined> | undefined;
+}
+
+/** What a coordinator has of a group. */
+export interface GroupPresence {
+  readonly hasMembers: boolean;
+  /** It has members, offsets or the state of a share group. */
+  readonly isUsed: boolean;
+}

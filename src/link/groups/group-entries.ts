@@ -1,0 +1,18 @@
+/** Writes the table of linked groups. */
+import { groupBySize } from "../../base/collections/lists.ts";
+import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
+import { LINKED_GROUPS, LINKS, type LinkedGroup } from "../../metadata/links/link-tables.ts";
+
+export type GroupMetadata = Pick<ClusterMetadata, "image" | "alterConfigs">;
+
+const WRITE_MS = 5_000;
+const ENTRIES_PER_CHANGE = 500;
+
+/** An entry that is no longer as in `seen` stays as it is, so callers read the image afterwards. Rejects with a Trouble. */
+export async function writeEntries(metadata: GroupMetadata, seen: ImageView, entries: readonly (readonly [string, LinkedGroup])[]) {
+  const changes = LINKED_GROUPS.planChanges(
+    seen,
+    entries.filter(([, { link }]) => LINKS.get(metadata.image, link) !== undefined),
+  );
+  for (const some of groupBySize(changes, ENTRIES_PER_CHANGE, () => 1)) await metadata.alterConfigs(some, WRITE_MS);
+}

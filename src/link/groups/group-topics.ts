@@ -1,0 +1,95 @@
+/** What the topics of a link mean for a group: which of its offsets may be copied now, and whether it still depends on the source. */
+import { Trouble } from "../../base/trouble.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import {
+  isCopy,
+  LINKED_GROUPS,
+  LINKED_TOPICS,
+  LINKS,
+  type Link,
+  type LinkedGroup,
+  type LinkedState,
+  listLinkedTopics,
+} from "../../metadata/links/link-tables.ts";
+import { isChosen } from "../../protocol/links/topic-patterns.ts";
+import { type ClusterCopies, FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
+import type { SourceOffset } from "./source-groups.ts";
+
+const REPORT_MS = 2_000;
+const CATCH_UP_MS = 4_000;
+
+/** An entry that was written while its link was being deleted counts as absent. */
+export function findLinkedGroup(image: ImageView, groupId: string): LinkedGroup | undefined {
+  const entry = LINKED_GROUPS.get(image, groupId);
+  return entry !== undefined && LINKS.get(image, entry.link) !== undefined ? entry : undefined;
+}
+
+/** "waiting": the link will create the topic if the source has it. Undefined: it is none of the link's topics. */
+export function getTopicState(image: ImageView, link: Link, name: string): LinkedState | "waiting" | undefined {
+  const topic = image.getTopic(name);
+  if (topic === undefined) return !link.hasSwitched && isChosen(link, name) ? "waiting" : undefined;
+  const entry = LINKED_TOPICS.get(image, topic.topicId);
+  return entry?.link === link.name ? entry.state : undefined;
+}
+
+/** The switch that ends the copying of a group with these topics. */
+export function findSwitch(image: ImageView, link: Link, topics: readonly string[]): "promoted" | "failed-over" | undefined {
+  const states = topics.flatMap((name) => getTopicState(image, link, name) ?? []);
+  if (states.includes("failed-over")) return "failed-over";
+  return states.length > 0 && states.every((state) => state === "promoted") ? "promoted" : undefined;
+}
+
+/** Kafka Streams names the topics that hold an application's state after its group. */
+export function isStreamsTopic(groupId: string, name: string): boolean {
+  return name.startsWith(`${groupId}-`) && /-(changelog|repartition)$/.test(name);
+}
+
+/**
+ * Waits until every topic that is past its backfill has what the source had before this call, and gives their names. Offsets that were
+ * read before then do not run ahead of what their group has written. Rejects with Trouble "link-copy-behind".
+ */
+export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies | undefined): Promise<ReadonlySet<string>> {
+  const active = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {
+    const topic = image.getTopicById(topicId);
+    return topic !== undefined && isCopy(entry) && entry.state !== "stopped" ? [{ topic, entry }] : [];
+  });
+  if (copies === undefined) return new Set();
+  const isInDoubt = active.some(({ entry }) => entry.followingAtMs === undefined);
+  const reported = isInDoubt ? await copies.report(link.name, REPORT_MS) : [];
+  const following = countByTopic(reported.filter(({ lagMs }) => lagMs !== null && lagMs < FOLLOWING_LAG_MS));
+  const topics = active
+    .filter(({ topic, entry }) => entry.followingAtMs !== undefined || following(topic.topicId) >= topic.partitionCount)
+    .map(({ topic }) => topic);
+  const topicIds = topics.map(({ topicId }) => topicId);
+  const caughtUp = countByTopic(topics.length === 0 ? [] : await copies.catchUp(topicIds, CATCH_UP_MS));
+  const behind = topics.find(({ topicId, partitionCount }) => caughtUp(topicId) < partitionCount);
+  if (behind !== undefined) throw copyBehind(behind.name);
+  return new Set(topics.map(({ name }) => name));
+}
+
+export function copyBehind(topic: string): Trouble {
+  return new Trouble({
+    code: "link-copy-behind",
+    message: `the offsets of groups wait for the copy of the topic ${topic}`,
+    remedy: "`weir link status` shows the progress of that topic",
+    retryable: true,
+  });
+}
+
+function countByTopic(copies: readonly PartitionCopy[]): (topicId: string) => number {
+  const byTopic = Map.groupBy(copies, ({ topicId }) => topicId);
+  return (topicId) => byTopic.get(topicId)?.length ?? 0;
+}
+
+/** Those of topics that have caught up or are promoted. Beyond a promoted topic's end at the switch, the two logs have different records. */
+export function pickOffsets(image: ImageView, link: Link, offsets: readonly SourceOffset[], caughtUp: ReadonlySet<string>): SourceOffset[] {
+  return offsets.flatMap((each) => {
+    const topic = image.getTopic(each.topic);
+    const entry = topic === undefined ? undefined : LINKED_TOPICS.get(image, topic.topicId);
+    if (topic === undefined || entry?.link !== link.name || each.partition < 0 || each.partition >= topic.partitionCount) return [];
+    if (entry.state !== "promoted") return isCopy(entry) && caughtUp.has(each.topic) ? [each] : [];
+    const end = entry.endOffsets?.[each.partition];
+    if (end === undefined) return [];
+    return [each.offset <= end ? each : { ...each, offset: end, leaderEpoch: -1 }];
+  });
+}
