@@ -3,6 +3,7 @@ import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
+import type { Forwarder } from "./forward/forwarder.ts";
 import type { ClusterCopies, GroupResync, KeeperDuty, LocalCopies, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
@@ -24,6 +25,8 @@ export interface LinkPorts {
 
   localCopies?: LocalCopies;
   clusterCopies?: ClusterCopies;
+
+  forwarder?: Forwarder;
 
   switchedGroups?: SwitchedGroups;
   /**

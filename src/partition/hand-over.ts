@@ -3,7 +3,7 @@
  * partition changes hands only when nothing of it lies in a WAL alone.
  *
  * 1. Upload what there is while producers go on, until little is left, or uploads do not halve the rest any more.
- * 2. Freeze: appends wait, readers go on.
+ * 2. Freeze: appends wait, readers go on. Before that, batches that were forwarded to the source of a link may finish.
  * 3. Upload the rest, with checkpoints. The change `hand-over` goes with the last commit, in the same slot. From then on readers wait too: this broker may be the
  *    last to hear that it is not the owner any more.
  * 4. The new image closes the logs; producers and long polls that wait are told the new leader.
@@ -90,12 +90,20 @@ interface Batch {
   isAbandoned: boolean;
 }
 
+/** Resolves when the partitions may be frozen, with what to call when the move has ended. Undefined: nothing to wait for. */
+export type BeforeFreeze = (partitions: readonly StreamId[]) => Promise<() => void> | undefined;
+
 export class HandOver {
   readonly #options: HandOverOptions;
   #notes: readonly HandOverNote[] = [];
+  #beforeFreeze: BeforeFreeze | undefined;
 
   constructor(options: HandOverOptions) {
     this.#options = options;
+  }
+
+  beforeFreeze(hold: BeforeFreeze): void {
+    this.#beforeFreeze = hold;
   }
 
   /** The last batches, the newest first. */
@@ -112,11 +120,15 @@ export class HandOver {
     const note = { toNodeId, why, partitions };
     if (cause?.kind !== "renewal") this.#notes = [note, ...this.#notes];
     let result: HandOverResult;
+    let endHold: (() => void) | undefined;
     try {
       await this.#openRecovered(partitions);
       await this.#uploadMost(partitions);
+      const holding = this.#beforeFreeze?.(partitions);
+      if (holding !== undefined) endHold = await holding;
       result = await this.#move(partitions, destination, FREEZE_LIMIT_MS);
     } finally {
+      endHold?.();
       this.#notes = this.#notes.filter((other) => other !== note);
     }
     const fields = { moved: result.moved.length, kept: result.kept.length, pauseMs: result.pauseMs };

@@ -27,7 +27,15 @@ import type { FetchWaiter } from "./fetch-waiter.ts";
 import { Flow, type Flows } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
-import { getLastOffset, NO_OFFSET, NO_SEQUENCE, type ProducedBatch, type ProducerEntry, ProducerState } from "./producer-state.ts";
+import {
+  getLastOffset,
+  getLastSequence,
+  NO_OFFSET,
+  NO_SEQUENCE,
+  type ProducedBatch,
+  type ProducerEntry,
+  ProducerState,
+} from "./producer-state.ts";
 import { Traffic } from "./traffic.ts";
 import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
@@ -169,6 +177,14 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** A batch or marker of it is remembered: which sequence is its next is certain. */
   knowsProducer(producerId: number): boolean {
     return this.#producers.knowsSequence(producerId);
+  }
+
+  /** The log has this batch of an idempotent producer, or a later one of the same epoch. */
+  hasSequenceOf({ producerId, producerEpoch, lastSequence }: CheckedBatch): boolean {
+    const entry = this.#producers.get(producerId);
+    if (entry?.epoch !== producerEpoch || getLastSequence(entry) === NO_SEQUENCE) return false;
+    // Sequences wrap at 2^31.
+    return ((getLastSequence(entry) - lastSequence) & 0x7fffffff) < 2 ** 30;
   }
 
   /** This broker opened the partition as its new owner. */

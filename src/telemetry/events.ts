@@ -238,6 +238,7 @@ export const EVENTS = {
   "link.problem": "A link does not advance, for example because its source is down. `weir link status` shows the cause and the remedy.",
   "link.problem-ended": "The cause of an earlier `link.problem` or `link.source-in-use` is gone.",
   "link.source-in-use": "A client uses a topic at the source after its promotion or failover. What it writes there is not copied.",
+  "link.forward-failed": "A batch for a linked topic could not be forwarded to the source and copied back. Its producer retries.",
   "log.repeated": "A log line repeated too often and was suppressed. The line says how many times.",
   "controller.elected": "This broker is now the controller: it writes the metadata log.",
   "controller.replaced": "Another broker is now the controller.",

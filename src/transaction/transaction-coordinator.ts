@@ -17,6 +17,7 @@ import type { ShardLog } from "../coordinator/shard-log.ts";
 import { ShardSet } from "../coordinator/shard-set.ts";
 import { TimerQueue } from "../coordinator/timer-queue.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import { isEarlyProducerId } from "../metadata/links/early-producer-ids.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import { partitionKey, TRANSACTION_STATES, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
@@ -123,6 +124,7 @@ export class TransactionCoordinator implements TransactionGate {
         rewrites: this.#rewrites,
         maxBatchBytes: () => readMaxBatchBytes(this.#options, TRANSACTIONS_TOPIC),
         serverVersion: () => this.#serverVersion(),
+        isRetired: (producerId) => isEarlyProducerId(metadata.image, producerId),
         allocateProducerId: () => metadata.allocateProducerId(config.getNumber("request.timeout.ms")),
       },
       log,

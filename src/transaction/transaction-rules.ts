@@ -25,6 +25,8 @@ export interface RuleContext {
   readonly nowMs: number;
   /** A fresh producer id, when one was asked for. */
   readonly freshProducerId: number | undefined;
+  /** True: the id is replaced as if its epochs were used up (`metadata/links/early-producer-ids.ts`). */
+  readonly isRetired?: ((producerId: number) => boolean) | undefined;
 }
 
 export type Decision =
@@ -54,7 +56,7 @@ export function decideInit(entry: TransactionEntry, { timeoutMs, expected, serve
   if (state === "PrepareAbort" || state === "PrepareCommit") return refuse("concurrent-transactions");
   if (state === "Ongoing") return decideFence(entry, serverVersion, context);
   const expectedEpoch = expected?.producerEpoch;
-  if (entry.isEpochExhausted && (expectedEpoch === undefined || expectedEpoch === producerEpoch)) {
+  if (needsNewId(entry, context) && (expectedEpoch === undefined || expectedEpoch === producerEpoch)) {
     if (context.freshProducerId === undefined) return NEEDS_PRODUCER_ID;
     const remembersEpoch = expected !== undefined;
     return { kind: "append", next: entry.prepareRotation(context.freshProducerId, timeoutMs, remembersEpoch, context.nowMs) };
@@ -66,9 +68,21 @@ export function decideInit(entry: TransactionEntry, { timeoutMs, expected, serve
 }
 
 /** KIP-360: the id's own, one that was just created, or the one before when its epochs were used up: a repeated request. */
-function isKnownProducer({ producerId, producerEpoch, previousProducerId }: TransactionFields, expected: ProducerIdentity): boolean {
+function isKnownProducer(fields: TransactionFields, expected: ProducerIdentity): boolean {
+  const { producerId, producerEpoch, previousProducerId } = fields;
+  if (wasJustReplaced(fields, expected)) return true;
   if (producerEpoch === NO_EPOCH || expected.producerId === producerId) return true;
   return expected.producerId === previousProducerId && isEpochExhausted(expected.producerEpoch);
+}
+
+function needsNewId(entry: TransactionEntry, { isRetired }: RuleContext): boolean {
+  return entry.isEpochExhausted || isRetired?.(entry.fields.producerId) === true;
+}
+
+/** The last change was this producer's own request, and gave it another id. */
+function wasJustReplaced(fields: TransactionFields, { producerId, producerEpoch }: ProducerIdentity): boolean {
+  const isPrevious = producerId !== fields.producerId && producerId === fields.previousProducerId;
+  return isPrevious && producerEpoch !== NO_EPOCH && producerEpoch === fields.lastProducerEpoch;
 }
 
 /** The coordinator aborts an ongoing transaction, and whoever has it is fenced: another producer came, or its time is up. */
@@ -145,8 +159,9 @@ function decideEndV2(entry: TransactionEntry, request: EndRequest, context: Rule
   if (entry.isPending) return refuse("concurrent-transactions");
   const repeatsOverflow = fields.previousProducerId === request.producerId && producerEpoch === MAX_EPOCH - 1 && fields.producerEpoch === 0;
   const repeatsBump = fields.producerEpoch === producerEpoch + 1;
-  const isRepeated = repeatsBump || repeatsOverflow;
-  if (fields.producerId !== request.producerId && !repeatsOverflow) return refuse("invalid-producer-id-mapping");
+  const repeatsRenewal = repeatsOverflow || (fields.state !== "Empty" && wasJustReplaced(fields, request));
+  const isRepeated = repeatsBump || repeatsRenewal;
+  if (fields.producerId !== request.producerId && !repeatsRenewal) return refuse("invalid-producer-id-mapping");
   const isSameEpoch = producerEpoch === fields.producerEpoch;
   switch (fields.state) {
     case "Ongoing":
@@ -166,9 +181,11 @@ function decideEndV2(entry: TransactionEntry, request: EndRequest, context: Rule
   }
 }
 
-function endNow(entry: TransactionEntry, isCommit: boolean, hasNoPartitions: boolean, { nowMs, freshProducerId }: RuleContext): Decision {
-  if (entry.isEpochExhausted && freshProducerId === undefined) return NEEDS_PRODUCER_ID;
-  const nextProducerId = entry.isEpochExhausted ? (freshProducerId ?? NO_PRODUCER_ID) : NO_PRODUCER_ID;
+function endNow(entry: TransactionEntry, isCommit: boolean, hasNoPartitions: boolean, context: RuleContext): Decision {
+  const { nowMs, freshProducerId } = context;
+  const isRenewed = needsNewId(entry, context);
+  if (isRenewed && freshProducerId === undefined) return NEEDS_PRODUCER_ID;
+  const nextProducerId = isRenewed ? (freshProducerId ?? NO_PRODUCER_ID) : NO_PRODUCER_ID;
   return {
     kind: "append",
     next: entry.prepareEnd({ isCommit, clientVersion: 2, nextProducerId, nowMs, hasNoPartitions, isFence: false }),

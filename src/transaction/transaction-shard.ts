@@ -88,6 +88,7 @@ export interface TransactionShardOptions {
   serverVersion(): TransactionVersion;
   /** A fresh producer id; rejects with a Trouble. */
   allocateProducerId(): Promise<number>;
+  readonly isRetired?: RuleContext["isRetired"];
 }
 
 export type ProducerAnswer = ProducerIdentity | TransactionError;
@@ -272,7 +273,7 @@ export class TransactionShard implements LogShard {
     const { clock, logger } = this.#options;
     let freshProducerId: number | undefined;
     for (;;) {
-      const decided = decide({ nowMs: clock.latestWallMs(), freshProducerId });
+      const decided = decide({ nowMs: clock.latestWallMs(), freshProducerId, isRetired: this.#options.isRetired });
       if (decided.kind !== "needs-producer-id") return decided;
       try {
         freshProducerId = await this.#options.allocateProducerId();

@@ -16,6 +16,7 @@
  * - Bytes that are not a batch: the whole request is refused, as in Kafka.
  * - Internal topics accept records only from the admin client (INVALID_TOPIC_EXCEPTION).
  * - Schemas: the registry's `_schemas` accepts no records (POLICY_VIOLATION). A topic may demand registered schema ids (`produce/schema-demands.ts`).
+ * - Links: a batch for a copy is forwarded to its source, or gets POLICY_VIOLATION (`produce/linked-produce.ts`).
  * - Rights come before existence. What is refused takes no part in the transaction.
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
  *   without its lease appends nothing.
@@ -52,6 +53,7 @@ import type { Reservation } from "../../storage/types.ts";
 import { beginAfter, type PipelinedHandler, type RequestContext } from "../handler.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
 import { FirstBatchGuard } from "../produce/first-batch-guard.ts";
+import { LinkedProduce } from "../produce/linked-produce.ts";
 import {
   answerNotAppended,
   describeRefusal,
@@ -93,6 +95,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly #schemas: SchemaDemands;
   readonly #counts: RecordCounts;
   readonly #waits: ProduceWaits;
+  /** Undefined until the cluster has had a link. */
+  #linked: LinkedProduce | undefined;
 
   constructor(services: ApiServices) {
     this.#services = services;
@@ -118,6 +122,19 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   #begin(request: ProduceRequest, context: RequestContext): Begun {
+    const forwarder = this.#services.links?.forwarder;
+    if (forwarder?.isInUse !== true) return this.#beginNow(request, context);
+    this.#linked ??= new LinkedProduce(this.#services, forwarder, this.#order, this.#counts);
+    const wait = this.#linked.findWait(request, context);
+    return wait === undefined ? this.#beginNow(request, context) : this.#beginHeld(request, context, this.#linked, wait);
+  }
+
+  #beginHeld(request: ProduceRequest, context: RequestContext, linked: LinkedProduce, wait: Promise<unknown>): Begun {
+    const begun = linked.hold(request, context, wait, () => this.#beginNow(request, context));
+    return { admitted: begun.then(({ admitted }) => admitted), answer: begun.then(({ answer }) => answer) };
+  }
+
+  #beginNow(request: ProduceRequest, context: RequestContext): Begun {
     const produce = this.#prepare(request, context);
     const asked = listAsked(produce);
     if (asked.length === 0) return { admitted: undefined, answer: finishProduce(this.#services, produce) };
@@ -153,6 +170,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       context,
       arrivedMs: this.#services.clock.latestWallMs(),
       acks,
+      timeoutMs: request.timeoutMs,
       transactionalId,
       response,
       appends: [],
@@ -227,7 +245,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       return;
     }
     const rules = topicRules.get(topic);
-    const valid = validateFramedBatch(records as Uint8Array, rules, context);
+    const linked = this.#linked?.wasLinked(topic, answer.index, found) === true ? this.#linked : undefined;
+    const batchRules = linked === undefined ? rules : linked.chooseRules(topic, records as Uint8Array, rules, answer);
+    if (batchRules === undefined) return;
+    const valid = validateFramedBatch(records as Uint8Array, batchRules, context);
     const checked = rules.schemas === undefined || valid.kind === "refused" ? valid : this.#schemas.check(valid, rules.schemas);
     if (checked.kind === "refused") {
       const batch = readBatchProducer(records as Uint8Array);
@@ -235,7 +256,13 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       else describeRefusal(answer, checked, found?.logStartOffset ?? image.getPartition(topic.topicId, answer.index)?.logStartOffset ?? -1);
       return;
     }
-    produce.appends.push({ topic, answer, batch: checked, log: found, guard: NO_GUARD });
+    produce.appends.push({
+      topic,
+      answer,
+      batch: linked === undefined ? checked : linked.adopt(topic, checked),
+      log: found,
+      guard: NO_GUARD,
+    });
     produce.bytes += checked.bytes.length;
   }
 
@@ -243,9 +270,11 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
 
   /** The synchronous section: no await between the first append and the last. Releases the reservation. */
   #appendAll(produce: Produce, reservation: Reservation, nowMs: number): void {
+    this.#linked?.send(produce);
     for (const append of produce.appends) {
       const { log, batch, answer, guard } = append;
       if (log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
+      if (batch.linked === "forward") continue;
       const outcome = this.#order.holdsBack(append, log, produce.context) ? NOT_OWNER : log.append(batch, reservation, nowMs, guard);
       if (outcome.kind === "appended") {
         produce.needsDurability = true;

@@ -3,9 +3,11 @@
  *
  * Behaviour: up to v3 a client adds partitions to its transaction; from v4 brokers do so, or only ask whether they are in it, for several transactions at once
  * (KIP-890). When one partition does not exist none is added: the others are OPERATION_NOT_ATTEMPTED. Answered when durable.
+ * A link's copy takes no transactions (POLICY_VIOLATION).
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { findCopy } from "../../metadata/links/link-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AddPartitionsToTxnRequest,
@@ -93,6 +95,7 @@ export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnReq
     const { image } = this.services.metadata;
     const topicId = image.getTopic(topic)?.topicId;
     const isKnown = topicId !== undefined && image.getPartition(topicId, partition) !== undefined;
+    if (isKnown && findCopy(image, topicId) !== undefined) return ErrorCodes.POLICY_VIOLATION;
     return isKnown ? ErrorCodes.NONE : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
   }
 }

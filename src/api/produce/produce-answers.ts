@@ -32,6 +32,7 @@ export interface Produce {
   /** Wall time. */
   readonly arrivedMs: number;
   readonly acks: number;
+  readonly timeoutMs: number;
   readonly transactionalId: string | null;
   readonly response: ProduceResponse;
   readonly appends: PendingAppend[];
@@ -41,6 +42,10 @@ export interface Produce {
   needsDurability: boolean;
   /** Answers that the state of a producer or transaction has decided, and no write. */
   fromMemory: PartitionProduceResponse[] | undefined;
+  /** Resolves when the batches that were forwarded to a link's source have their answers. */
+  forwarding?: Promise<unknown> | undefined;
+  /** It ends the connection instead of the answer. */
+  failure?: Trouble;
 }
 
 export function describeRefusal(answer: PartitionProduceResponse, refusal: BatchRefusal, logStartOffset: number): void {
@@ -113,11 +118,23 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
 
 /** Resolves when the answer may be sent. */
 export function finishProduce(services: ApiServices, produce: Produce): Promise<ProduceResponse | undefined> {
+  if (produce.forwarding !== undefined) return finishForwarded(services, produce, produce.forwarding);
+  if (produce.failure !== undefined) return Promise.reject(produce.failure);
   if (produce.acks === 0) return finishUnacknowledged(produce);
   addEndpoints(services, produce);
   const { fencing } = services;
   if (fencing === undefined || produce.fromMemory === undefined) return whenDurable(services, produce);
   return confirm(services, produce, fencing, produce.fromMemory);
+}
+
+async function finishForwarded(
+  services: ApiServices,
+  produce: Produce,
+  forwarding: Promise<unknown>,
+): Promise<ProduceResponse | undefined> {
+  await forwarding;
+  produce.forwarding = undefined;
+  return finishProduce(services, produce);
 }
 
 async function confirm(

@@ -12,8 +12,8 @@ import type { BatchCheck, DoubtedId } from "../../registry/validation/batch-chec
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { ApiServices } from "../services.ts";
 
-/** With `doubted`, the batch must not be appended before `confirm` has passed it. */
-export type ProducedBatch = CheckedBatch & { readonly doubted?: readonly DoubtedId[] };
+/** With `doubted`, the batch must not be appended before `confirm` has passed it. `linked`: see `linked-produce.ts`. */
+export type ProducedBatch = CheckedBatch & { readonly doubted?: readonly DoubtedId[]; readonly linked?: "append" | "forward" };
 
 const REASONS = ["no-id", "not-registered", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];

@@ -4,6 +4,7 @@ import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import {
   DELETED_AFTER_SWITCH,
+  EARLY_PRODUCER_IDS,
   findCopy,
   isCopy,
   LINKED_GROUPS,
@@ -72,6 +73,7 @@ function createLink(editor: DraftEditor, { link, producerIdFloor }: Edit<"create
   if (PRODUCER_ID_FLOOR.get(draft, null) === undefined) {
     const firstId = draft.counters.nextProducerId;
     if (producerIdFloor > firstId) editor.add({ type: "producer-id-block", firstId, count: producerIdFloor - firstId, nodeId });
+    editor.add(EARLY_PRODUCER_IDS.record(null, firstId));
     editor.add(PRODUCER_ID_FLOOR.record(null, draft.counters.nextProducerId));
   }
   editor.add(LINKS.record(link.name, link));

@@ -105,6 +105,14 @@ export const DELETED_AFTER_SWITCH = new MetadataTable<{ readonly link: string; r
   codec: PRESENT,
 });
 
+/** How many producer ids the cluster had assigned before that jump. See `early-producer-ids.ts`. */
+export const EARLY_PRODUCER_IDS = new MetadataTable<null, number>({
+  type: OwnResourceType.LINK,
+  resource: () => "",
+  name: () => "early-producer-ids",
+  codec: NUMBER,
+});
+
 /** Only the link writes to such a topic. */
 export function isCopy(entry: LinkedTopic | undefined): entry is LinkedTopic {
   return entry !== undefined && entry.state !== "promoted" && entry.state !== "failed-over";

@@ -61,6 +61,11 @@ export function patchTimestamp(batch: Uint8Array, maxTimestampMs: number, isLogA
   setInt32(batch, CRC_AT, crc32c(batch, ATTRIBUTES_AT, batch.length));
 }
 
+export function patchProducerId(batch: Uint8Array, producerId: number, crc32c: Crc32c): void {
+  setInt64Number(batch, PRODUCER_ID_AT, producerId);
+  setInt32(batch, CRC_AT, crc32c(batch, ATTRIBUTES_AT, batch.length));
+}
+
 /** Header fields of a stored batch, for rebuilding state and for walking answers. */
 export interface StoredBatch {
   readonly start: number;

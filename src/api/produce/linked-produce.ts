@@ -1,0 +1,279 @@
+/**
+ * For Produce: topics that are or were linked. A batch for a copy is checked as usual, and is then forwarded instead of appended.
+ *
+ * - Holds: a request waits whole, before its checks, and later requests of its connection wait behind it. So what was held during a promotion
+ *   is appended or forwarded in order.
+ * - Codes: NOT_ENOUGH_REPLICAS if the batch was not written, and REQUEST_TIMED_OUT if it may have been. All clients retry both at this broker.
+ *   The source's own code is passed on only if it is about the batch.
+ * - Order: once a batch has failed so, its connection writes nothing more to that partition, and ends. If the batch was not even forwarded,
+ *   the connection ends only when the partition could be written again, because other topics share it.
+ * - Producer ids: see `metadata/links/early-producer-ids.ts`.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { Forward, Forwarder } from "../../link/forward/forwarder.ts";
+import { type ForwardOutcome, isFailure, notWritten } from "../../link/forward/source-answers.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
+import { findCopy, LINKS, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { patchProducerId } from "../../partition/batch/batch-layout.ts";
+import { type BatchRules, readBatchProducer } from "../../partition/batch/batch-validation.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { PartitionProduceData, PartitionProduceResponse, ProduceRequest } from "../../protocol/messages/produce.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
+import { clampDeadline } from "../answers.ts";
+import type { ConnectionView, RequestContext } from "../handler.ts";
+import { findProducedTopic } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+import type { RecordCounts } from "../topics/record-counts.ts";
+import type { FirstBatchGuard } from "./first-batch-guard.ts";
+import type { PendingAppend, Produce } from "./produce-answers.ts";
+import type { ProducedBatch } from "./schema-demands.ts";
+
+/** A promotion takes 10 s at most. */
+const HOLD_MS = 12_000;
+/** A partition that has just been opened follows after its first fetch. For so long, its batches wait for that. */
+const FOLLOWING_WAIT_MS = 1_000;
+const POLL_MS = 20;
+/** Batches that were in flight behind a failed one have arrived by then. */
+const FAILURE_REMEMBERED_MS = 30_000;
+/** Nobody waits for an answer with acks=0, so the client's timeout says nothing. */
+const UNACKNOWLEDGED_MS = 30_000;
+/** With any real offset, and with -1, Java's transactional producer retries the batch instead of aborting. */
+const NO_RETRY_LOG_START = -2n;
+
+/** What one connection has sent to one partition. */
+interface Line {
+  unanswered: number;
+  /** Resolves when the newest forwarded batch has its outcome. */
+  last: Promise<unknown>;
+  /** By the monotonic clock. */
+  failedMs: number;
+}
+
+export class LinkedProduce {
+  readonly #services: ApiServices;
+  readonly #forwarder: Forwarder;
+  readonly #order: FirstBatchGuard;
+  readonly #counts: RecordCounts;
+  readonly #lines = new WeakMap<ConnectionView, Map<StreamKey, Line>>();
+  readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
+
+  constructor(services: ApiServices, forwarder: Forwarder, order: FirstBatchGuard, counts: RecordCounts) {
+    this.#services = services;
+    this.#forwarder = forwarder;
+    this.#order = order;
+    this.#counts = counts;
+  }
+
+  /** The term stays high when the link is deleted. */
+  wasLinked({ topicId }: TopicView, partition: number, log: PartitionLog | undefined): boolean {
+    return ((log ?? this.#services.metadata.image.getPartition(topicId, partition))?.term ?? 0) >= TERM_DISTANCE;
+  }
+
+  // --- holds ---
+
+  /** `first` is from `findWait`. Calls `begin` when nothing more is to wait for, or when the request has waited long enough. */
+  async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
+    const { clock } = this.#services;
+    const untilMs = clock.monotonicMs() + Math.min(timeoutOf(request), HOLD_MS);
+    for (let wait: Promise<unknown> | undefined = first; wait !== undefined; wait = this.findWait(request, context)) {
+      await withDeadline(clock, Math.max(0, untilMs - clock.monotonicMs()), wait);
+      if (clock.monotonicMs() >= untilMs || isAbandoned(request, context)) break;
+    }
+    return begin();
+  }
+
+  /** Undefined: the request can begin now. */
+  findWait({ topicData }: ProduceRequest, context: RequestContext): Promise<unknown> | undefined {
+    for (const data of topicData) {
+      const topic = findProducedTopic(this.#services.metadata.image, data, context.apiVersion);
+      if (topic === undefined) continue;
+      for (const partition of data.partitionData) {
+        const wait = this.#findPartitionWait(topic, partition, context);
+        if (wait !== undefined) return wait;
+      }
+    }
+    return undefined;
+  }
+
+  #findPartitionWait(topic: TopicView, { index, records }: PartitionProduceData, context: RequestContext): Promise<unknown> | undefined {
+    const { metadata, partitions, clock } = this.#services;
+    const log = partitions.find(topic.topicId, index);
+    if (typeof log === "string" || !this.wasLinked(topic, index, log)) return undefined;
+    const id = { topicId: topic.topicId, partition: index };
+    const entry = findCopy(metadata.image, topic.topicId);
+    const line = this.#lines.get(context.connection)?.get(streamKey(id));
+    const earlier = line !== undefined && line.unanswered > 0 ? line.last : undefined;
+    if (entry === undefined) return earlier;
+    if (entry.state === "promoting" || this.#forwarder.isMoving(id)) return this.#forwarder.awaitChange();
+    if (entry.state === "stopped" || LINKS.get(metadata.image, entry.link)?.forwards !== true) return undefined;
+    // The copy opens its partitions by itself.
+    if (log === undefined) return clock.sleep(POLL_MS);
+    if (!this.#forwarder.isFollowing(id)) {
+      const sinceMs = this.#behindSinceMs.getOrInsert(log, clock.monotonicMs());
+      return clock.monotonicMs() - sinceMs < FOLLOWING_WAIT_MS ? clock.sleep(POLL_MS) : undefined;
+    }
+    this.#behindSinceMs.delete(log);
+    if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
+    if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
+    // The source takes any sequence as a producer's first, so the second batch waits for the outcome of the first.
+    const { producerId } = readBatchProducer(records);
+    return producerId < 0 || log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId) ? undefined : earlier;
+  }
+
+  // --- checks ---
+
+  /** Undefined: the batch is refused. The source compresses and stamps what is forwarded. */
+  chooseRules(topic: TopicView, records: Uint8Array, rules: BatchRules, answer: PartitionProduceResponse): BatchRules | undefined {
+    const { image } = this.#services.metadata;
+    const { producerId, isTransactional } = readBatchProducer(records);
+    const refusal = findLinkRefusal(this.#services, topic, isTransactional);
+    if (refusal !== undefined) return refuse(answer, ErrorCodes.POLICY_VIOLATION, refusal);
+    if (isTransactional && findSubstituteId(image, producerId) !== undefined) {
+      answer.logStartOffset = NO_RETRY_LOG_START;
+      const message = `The producer id is older than the link of ${topic.name}. Abort the transaction, and the producer gets a new id.`;
+      return refuse(answer, ErrorCodes.UNKNOWN_PRODUCER_ID, message);
+    }
+    if (findCopy(image, topic.topicId) === undefined) return rules;
+    const anyTime = { timestampBeforeMaxMs: Number.MAX_SAFE_INTEGER, timestampAfterMaxMs: Number.MAX_SAFE_INTEGER };
+    return { ...rules, targetCodec: undefined, isLogAppendTime: false, ...(rules.isLogAppendTime && anyTime) };
+  }
+
+  /** Marks a batch that has passed its checks, and replaces its producer id if a source may have assigned the same. */
+  adopt(topic: TopicView, batch: ProducedBatch): ProducedBatch {
+    const { metadata, crc32c } = this.#services;
+    const producerId = findSubstituteId(metadata.image, batch.producerId) ?? batch.producerId;
+    if (producerId !== batch.producerId) patchProducerId(batch.bytes, producerId, crc32c);
+    return { ...batch, producerId, linked: findCopy(metadata.image, topic.topicId) === undefined ? "append" : "forward" };
+  }
+
+  // --- forwarding ---
+
+  /** Forwards or refuses. What remains without an error and is marked "append" is for the caller. */
+  send(produce: Produce): void {
+    if (produce.appends.some(isLinked)) this.#send(produce);
+  }
+
+  #send(produce: Produce): void {
+    const { context } = produce;
+    const sent: { append: PendingAppend; line: Line; forward: Forward }[] = [];
+    for (const append of produce.appends) {
+      const { batch, log, answer } = append;
+      if (batch.linked === undefined || log === undefined || answer.errorCode !== ErrorCodes.NONE) continue;
+      const forward = this.#decide(produce, append, log);
+      if (forward !== undefined) sent.push({ append, line: this.#getLine(context.connection, log), forward });
+    }
+    if (sent.length === 0) return;
+    const forwards = sent.map(({ forward }) => forward);
+    const outcomes = this.#forwarder.forward(forwards, context.connection.closed, timeoutOf(produce));
+    const answers = sent.map(({ append, line, forward }, index) => {
+      line.unanswered++;
+      const answered = outcomes[index]!.then((outcome) => this.#answer(produce, append, forward.log, outcome));
+      const last = Promise.all([line.last, answered]).then(() => void line.unanswered--);
+      line.last = last;
+      return last;
+    });
+    produce.forwarding = Promise.all(answers);
+  }
+
+  #decide(produce: Produce, append: PendingAppend, log: PartitionLog): Forward | undefined {
+    const { metadata, clock, partitions } = this.#services;
+    const { topic, batch, answer } = append;
+    const { context } = produce;
+    const entry = findCopy(metadata.image, topic.topicId);
+    const link = entry && LINKS.get(metadata.image, entry.link);
+    if (batch.linked === "append" && this.#lines.get(context.connection)?.has(streamKey(log)) !== true) return undefined;
+    const line = this.#getLine(context.connection, log);
+    const hasFailed = (): boolean => clock.monotonicMs() - line.failedMs < FAILURE_REMEMBERED_MS;
+    const onFailure = (): void => {
+      line.failedMs = clock.monotonicMs();
+    };
+    const retry = (reason: string): undefined => {
+      onFailure();
+      if (entry !== undefined) this.#forwarder.countRefusal(entry.link, topic.name, notWritten(reason));
+      return refuse(answer, ErrorCodes.NOT_ENOUGH_REPLICAS, describeFailure(topic, reason));
+    };
+    if (!partitions.isCurrent(log) || log.isFrozen) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
+    if (batch.linked === "forward") {
+      if (entry?.state !== "copying" || link?.forwards !== true || this.#forwarder.isMoving(log))
+        return retry("it is being switched or moved");
+      if (!this.#forwarder.isFollowing(log)) return retry(`the copy is behind its source. \`weir link status ${link.name}\` shows why`);
+      if (this.#forwarder.isFull) return retry("too many batches wait for the source");
+    } else if (line.unanswered > 0) return retry("an earlier batch waits for the source");
+    if (hasFailed()) {
+      this.#end(produce);
+      return retry("an earlier batch of this connection has failed");
+    }
+    if (entry === undefined || link === undefined) return undefined;
+    if (this.#order.holdsBack(append, log, context)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
+    return { link, entry, topicName: topic.name, log, batch, isWanted: () => !hasFailed() && !isAbandoned(produce, context), onFailure };
+  }
+
+  #getLine(connection: ConnectionView, id: StreamId): Line {
+    const lines = this.#lines.getOrInsertComputed(connection, () => new Map());
+    return lines.getOrInsertComputed(streamKey(id), () => ({ unanswered: 0, last: Promise.resolve(), failedMs: Number.NEGATIVE_INFINITY }));
+  }
+
+  #answer(produce: Produce, append: PendingAppend, log: PartitionLog, outcome: ForwardOutcome): void {
+    const { topic, batch, answer } = append;
+    if (isFailure(outcome)) {
+      const code = outcome.kind === "unknown" ? ErrorCodes.REQUEST_TIMED_OUT : ErrorCodes.NOT_ENOUGH_REPLICAS;
+      refuse(answer, code, describeFailure(topic, outcome.message));
+      this.#order.noteRefused([append]);
+      this.#end(produce);
+    } else if (outcome.kind === "refused") {
+      const { errorCode, errorMessage, recordErrors, logStartOffset } = outcome.answer;
+      Object.assign(answer, { errorCode, errorMessage, recordErrors, logStartOffset });
+      this.#order.noteRejected(append);
+    } else if (outcome.kind === "duplicate") answer.errorCode = ErrorCodes.DUPLICATE_SEQUENCE_NUMBER;
+    else {
+      answer.baseOffset = BigInt(outcome.baseOffset);
+      answer.logAppendTimeMs = outcome.logAppendTimeMs;
+      answer.logStartOffset = BigInt(log.logStartOffset);
+      this.#order.noteAppended(append);
+      this.#counts.countProduced(produce.context, topic, batch.bytes.length, batch.hasKeys);
+    }
+  }
+
+  /** The client gets its answers first. A relay can only be told by the end of its lane, and then closes the client's connection. */
+  #end(produce: Produce): void {
+    const { connection } = produce.context;
+    if (connection.endAfter !== undefined) connection.endAfter(0);
+    else {
+      const message = "Closing the connection: a batch for a linked topic has failed, and later ones must not overtake it.";
+      produce.failure = new Trouble({ code: "link-forward-failed", message, retryable: true });
+    }
+  }
+}
+
+/** Why a client may not write to the topic. Undefined: it is no copy, or the batch can be forwarded. */
+export function findLinkRefusal({ metadata }: ApiServices, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
+  const entry = findCopy(metadata.image, topicId);
+  if (entry === undefined) return undefined;
+  const { link, state } = entry;
+  const [copy, promote] = [`The topic ${name} is a copy that the link ${link} writes`, `\`weir link promote ${link} --topic ${name}\``];
+  if (state === "stopped") return `${copy}, and the copy has stopped. \`weir link status ${link}\` shows the reason and the remedy.`;
+  if (isTransactional) return `${copy}, and transactions are not forwarded. Stop this application, run ${promote}, and start it again.`;
+  if (LINKS.get(metadata.image, link)?.forwards === true) return undefined;
+  return `${copy}. Produce to its source, or run \`weir link update ${link} --forward\` or ${promote}.`;
+}
+
+function refuse(answer: PartitionProduceResponse, errorCode: number, message: string | null): undefined {
+  answer.errorCode = errorCode;
+  answer.errorMessage = message;
+  return undefined;
+}
+
+const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
+
+const describeFailure = ({ name }: TopicView, reason: string): string => `The linked topic ${name} cannot take the batch now: ${reason}.`;
+
+const timeoutOf = ({ acks, timeoutMs }: Pick<Produce, "acks" | "timeoutMs">): number =>
+  acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(timeoutMs);
+
+/** The client retries on another connection. A producer with acks=0 does not. */
+const isAbandoned = ({ acks }: { readonly acks: number }, { connection }: RequestContext): boolean =>
+  acks !== 0 && connection.closed.aborted;

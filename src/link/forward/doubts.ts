@@ -1,0 +1,53 @@
+/**
+ * Forwarded batches that may still appear at the source. A topic with one is not promoted, because the source would then get a batch beyond
+ * the end that was copied, and its producer would repeat it here.
+ */
+import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
+import type { StreamId } from "../../storage/types.ts";
+
+/** By then the source has handled or dropped what a closed connection has left there. */
+export const DOUBT_MS = 15_000;
+
+const ANSWERED = "answered";
+const WITHOUT_ID = "plain";
+
+export class Doubts {
+  /** By topic id, and then by partition and by what ends the doubt early. The values are monotonic times, in rising order. */
+  readonly #topics = new Map<string, Map<string, number>>();
+
+  /** `isInTransit`: the source has not answered. Otherwise it has the batch in its log or never will. */
+  note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
+    for (const other of this.#topics.keys()) this.has(other, nowMs);
+    const doubts = this.#topics.getOrInsertComputed(topicId, () => new Map());
+    const key = `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`;
+    doubts.delete(key);
+    doubts.set(key, nowMs + DOUBT_MS);
+  }
+
+  /**
+   * The source has committed this batch. If it has appended it after a doubted one, that is committed too. If this is the retry of an
+   * idempotent batch, the source would drop the original.
+   */
+  noteWritten({ topicId, partition }: StreamId, batch: BatchProducer, sentMs: number, isNew: boolean): void {
+    const doubts = this.#topics.get(topicId);
+    if (doubts === undefined) return;
+    const answered = `${partition} ${ANSWERED}`;
+    if (isNew && sentMs >= (doubts.get(answered) ?? 0) - DOUBT_MS) doubts.delete(answered);
+    if (batch.producerId >= 0) doubts.delete(`${partition} ${nameOf(batch)}`);
+  }
+
+  has(topicId: string, nowMs: number): boolean {
+    const doubts = this.#topics.get(topicId);
+    if (doubts === undefined) return false;
+    for (const [key, untilMs] of doubts) {
+      if (untilMs > nowMs) return true;
+      doubts.delete(key);
+    }
+    this.#topics.delete(topicId);
+    return false;
+  }
+}
+
+function nameOf({ producerId, producerEpoch, baseSequence }: BatchProducer): string {
+  return producerId < 0 ? WITHOUT_ID : `${producerId} ${producerEpoch} ${baseSequence}`;
+}

@@ -1,0 +1,204 @@
+/**
+ * Sends produced batches of copies to their source, and reports one as written only when the copy has it durably. So no promotion, takeover
+ * or failover loses an acknowledged batch.
+ *
+ * Neighbours: `api/produce/linked-produce.ts` decides what is forwarded, held or refused. `source-routes.ts` has the connections.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { isCopy, LINKED_TOPICS, LINKS, type Link, type LinkedTopic, PRODUCER_ID_FLOOR } from "../../metadata/links/link-tables.ts";
+import type { CheckedBatch } from "../../partition/batch/batch-validation.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { LocalCopies } from "../link-ports.ts";
+import { Doubts } from "./doubts.ts";
+import { ForwardMetrics } from "./forward-metrics.ts";
+import { type ForwardFailure, type ForwardOutcome, isFailure, unknown } from "./source-answers.ts";
+import type { ChannelBatch } from "./source-channel.ts";
+import { SourceRoutes, type SourceRoutesOptions } from "./source-routes.ts";
+
+export interface ForwarderOptions extends SourceRoutesOptions {
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
+  /** Absent: this broker copies nothing, so no partition follows. */
+  readonly copies: LocalCopies | undefined;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly logger: Logger;
+}
+
+export interface Forward {
+  readonly link: Link;
+  readonly entry: LinkedTopic;
+  readonly topicName: string;
+  readonly log: PartitionLog;
+  /** Its bytes are not used once the outcome is known. */
+  readonly batch: CheckedBatch;
+  /** Asked just before it is sent. */
+  isWanted(): boolean;
+  /** Called as soon as it has failed, before a later batch is sent. */
+  onFailure(): void;
+}
+
+/** Of batches that wait for the source or the copy. A request that finds less in use may exceed it. */
+export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
+export const MOVE_WAIT_MS = 1_000;
+/** A promotion ends after 10 s. */
+const PROMOTION_WAIT_MS = 10_000;
+
+export class Forwarder {
+  /** The cluster has or had a link. Otherwise Produce asks nothing here. */
+  isInUse = false;
+  readonly #options: ForwarderOptions;
+  readonly #routes: SourceRoutes;
+  readonly #metrics: ForwardMetrics;
+  readonly #doubts = new Doubts();
+  /** By topic id: what the source has not answered, or the producer has not been told. */
+  readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
+  readonly #moving = new Set<StreamKey>();
+  #change: PromiseWithResolvers<void> | undefined;
+  #bytes = 0;
+
+  constructor(options: ForwarderOptions) {
+    const { metadata, copies } = options;
+    this.#options = options;
+    this.#routes = new SourceRoutes(options);
+    this.#metrics = new ForwardMetrics(options, (name) => LINKS.get(metadata.image, name) !== undefined);
+    const follow = (): void => {
+      this.isInUse ||= PRODUCER_ID_FLOOR.get(metadata.image, null) !== undefined;
+      this.#tellChange();
+    };
+    metadata.onChange(follow);
+    follow();
+    copies?.beforePromotion((topicId) => this.#settle(topicId));
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= MAX_FORWARDED_BYTES;
+  }
+
+  isFollowing(id: StreamId): boolean {
+    return this.#options.copies?.isFollowing(id) === true;
+  }
+
+  isMoving(id: StreamId): boolean {
+    return this.#moving.size > 0 && this.#moving.has(streamKey(id));
+  }
+
+  /** Resolves at the next image, and at the end of a move. */
+  awaitChange(): Promise<void> {
+    this.#change ??= Promise.withResolvers();
+    return this.#change.promise;
+  }
+
+  /** The batches of one request, of partitions that follow. `closed` stands for the client's connection. No outcome rejects. */
+  forward(forwards: readonly Forward[], closed: AbortSignal, timeoutMs: number): Promise<ForwardOutcome>[] {
+    const begun = forwards.map((forward) => this.#begin(forward, timeoutMs));
+    for (const [link, ofLink] of Map.groupBy(begun, ({ link }) => link)) {
+      const batches = ofLink.map(({ batch }) => batch);
+      this.#routes.send(link, closed, batches);
+    }
+    return begun.map(({ outcome }) => outcome);
+  }
+
+  /** For a batch that could not be forwarded at all. */
+  countRefusal(link: string, topicName: string, failure: ForwardFailure): void {
+    this.#metrics.count(link, topicName, failure, 0, 0);
+  }
+
+  /**
+   * Holds new batches of these partitions until the function that it resolves with is called, and waits a short time for the forwarded ones.
+   * A producer without idempotence would repeat those at the next owner. Undefined: none of the partitions is a copy.
+   */
+  holdForMove(partitions: readonly StreamId[]): Promise<() => void> | undefined {
+    const { metadata, clock } = this.#options;
+    const copies = this.isInUse ? partitions.filter(({ topicId }) => isCopy(LINKED_TOPICS.get(metadata.image, topicId))) : [];
+    if (copies.length === 0) return undefined;
+    for (const id of copies) this.#moving.add(streamKey(id));
+    const work = copies.flatMap(({ topicId, partition }) =>
+      [...(this.#unfinished.get(topicId) ?? [])].flatMap(([done, of]) => (of === partition ? [done] : [])),
+    );
+    return withDeadline(clock, MOVE_WAIT_MS, Promise.all(work)).then(() => () => {
+      for (const id of copies) this.#moving.delete(streamKey(id));
+      this.#tellChange();
+    });
+  }
+
+  close(): void {
+    this.#routes.close();
+  }
+
+  #tellChange(): void {
+    this.#change?.resolve();
+    this.#change = undefined;
+  }
+
+  /** The topic is "promoting", so nothing new is forwarded. */
+  async #settle(topicId: string): Promise<boolean> {
+    const { clock } = this.#options;
+    const work = this.#unfinished.get(topicId);
+    if (work !== undefined) await withDeadline(clock, PROMOTION_WAIT_MS, Promise.all(work.keys()));
+    return !this.#unfinished.has(topicId) && !this.#doubts.has(topicId, clock.monotonicMs());
+  }
+
+  #begin(forward: Forward, timeoutMs: number): { link: Link; batch: ChannelBatch; outcome: Promise<ForwardOutcome> } {
+    const { clock, copies } = this.#options;
+    const { link, entry, topicName, log, batch } = forward;
+    const [begunMs, endBefore, sizeBytes] = [clock.monotonicMs(), log.logEndOffset, batch.bytes.length];
+    const answered = Promise.withResolvers<ForwardOutcome>();
+    let isOver = false;
+    const settle = (said: ForwardOutcome, isInTransit = false): void => {
+      if (said.kind === "unknown") this.#doubts.note(log, batch, isInTransit, clock.monotonicMs());
+      if (said.kind === "written") {
+        this.#doubts.noteWritten(log, batch, begunMs, said.baseOffset >= endBefore);
+        copies?.noteForwarded(log, said.baseOffset, said.baseOffset + batch.recordCount);
+      }
+      if (isFailure(said) && !isOver) forward.onFailure();
+      answered.resolve(said);
+    };
+    const leftMs = (): number => Math.max(1, begunMs + timeoutMs - clock.monotonicMs());
+    const outcome = withDeadline(clock, timeoutMs, answered.promise, () => unknown(`the source has not answered within ${timeoutMs} ms`))
+      .then((said) => this.#awaitCopy(forward, said, endBefore, leftMs()))
+      .then((result) => {
+        isOver = true;
+        if (isFailure(result)) forward.onFailure();
+        this.#metrics.count(link.name, topicName, result, sizeBytes, clock.monotonicMs() - begunMs);
+        return result;
+      });
+    this.#track(log, sizeBytes, Promise.all([answered.promise, outcome]));
+    const takeBytes = (): Uint8Array | undefined => (isOver || !forward.isWanted() || !this.#isCopy(log) ? undefined : batch.bytes);
+    const place = { topicName, sourceTopicId: entry.sourceTopicId, partition: log.partition };
+    return { link, batch: { ...place, recordCount: batch.recordCount, takeBytes, settle }, outcome };
+  }
+
+  #isCopy({ topicId }: StreamId): boolean {
+    return isCopy(LINKED_TOPICS.get(this.#options.metadata.image, topicId));
+  }
+
+  #track({ topicId, partition }: StreamId, sizeBytes: number, work: Promise<unknown>): void {
+    const ofTopic = this.#unfinished.getOrInsertComputed(topicId, () => new Map());
+    const done: Promise<void> = work.catch(this.#options.onBug).then(() => {
+      this.#bytes -= sizeBytes;
+      ofTopic.delete(done);
+      if (ofTopic.size === 0) this.#unfinished.delete(topicId);
+    });
+    this.#bytes += sizeBytes;
+    ofTopic.set(done, partition);
+  }
+
+  /** `endBefore`: the copy's end when the batch was forwarded. */
+  async #awaitCopy({ log, batch }: Forward, said: ForwardOutcome, endBefore: number, leftMs: number): Promise<ForwardOutcome> {
+    if (said.kind !== "written" && said.kind !== "duplicate") return said;
+    // A source that has lost records, or has a new topic, assigns offsets at which the copy has other records.
+    const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
+    if (isOld && !log.hasSequenceOf(batch)) return unknown("the source names a place for the batch at which the copy does not have it");
+    const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;
+    if ((await this.#options.copies?.awaitCopied(log, endOffset, leftMs)) !== true)
+      return unknown("the source has the batch, and the copy does not yet");
+    const entry = LINKED_TOPICS.get(this.#options.metadata.image, log.topicId);
+    // After a switch the log also grows by its own records and by a failover's gap.
+    const isCopied = entry?.state === "promoted" ? endOffset <= (entry.endOffsets?.[log.partition] ?? 0) : isCopy(entry);
+    return isCopied ? said : unknown("the topic was switched before the batch was copied");
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * The ways to the sources: the leaders of each link, and a channel for each client connection and source broker.
+ *
+ * The batches of a client connection are routed in order. While one is unanswered, later ones of its partition take the same channel, also
+ * if the partition has another leader by then.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
+import { keepTrouble } from "../../base/trouble.ts";
+import { formatPlace, type Place } from "../../client/client-connection.ts";
+import type { Link } from "../../metadata/links/link-tables.ts";
+import type { Sources } from "../link-ports.ts";
+import { isFailure, notWritten } from "./source-answers.ts";
+import { type ChannelBatch, SourceChannel } from "./source-channel.ts";
+import { SourceLeaders } from "./source-leaders.ts";
+
+export interface SourceRoutesOptions {
+  readonly sources: Sources;
+  readonly clock: Clock;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** Of one broker, to all sources. */
+export const MAX_CHANNELS = 2_000;
+export const IDLE_MS = 30_000;
+const SWEEP_MS = 1_000;
+
+interface Lane {
+  turn: Promise<void>;
+  /** Requests that are being routed. */
+  routing: number;
+  readonly channels: Map<string, SourceChannel>;
+  readonly pins: Map<string, { readonly channel: SourceChannel; count: number }>;
+}
+
+interface Source {
+  readonly leaders: SourceLeaders;
+  /** By the signal of the client's connection. */
+  readonly lanes: Map<AbortSignal, Lane>;
+  usedMs: number;
+}
+
+export class SourceRoutes {
+  readonly #options: SourceRoutesOptions;
+  readonly #tasks: PeriodicTasks;
+  readonly #sweeping: PeriodicTask;
+  /** By name and address. One that `weir link update` has replaced stays until it is idle. */
+  readonly #sources = new Map<string, Source>();
+  #channelCount = 0;
+
+  constructor(options: SourceRoutesOptions) {
+    this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    this.#sweeping = this.#tasks.every(
+      () => (this.#sources.size === 0 ? undefined : SWEEP_MS),
+      () => this.#sweep(IDLE_MS),
+    );
+  }
+
+  get channelCount(): number {
+    return this.#channelCount;
+  }
+
+  /** Settles each batch. `closed` stands for the client's connection. */
+  send(link: Link, closed: AbortSignal, batches: readonly ChannelBatch[]): void {
+    const source = this.#findSource(link);
+    if (typeof source === "string") {
+      for (const batch of batches) batch.settle(notWritten(source));
+      return;
+    }
+    source.usedMs = this.#options.clock.monotonicMs();
+    const lane = source.lanes.getOrInsertComputed(closed, newLane);
+    lane.routing++;
+    const finding = Promise.all(
+      batches.map(({ topicName, sourceTopicId, partition }) =>
+        source.leaders.find(topicName, sourceTopicId, partition).catch((error: unknown) => keepTrouble(error).message),
+      ),
+    );
+    lane.turn = Promise.all([finding, lane.turn])
+      .then(([places]) => {
+        this.#route(source, lane, batches, places);
+        lane.routing--;
+      })
+      .catch(this.#options.onBug);
+  }
+
+  close(): void {
+    this.#tasks.close();
+    for (const { leaders, lanes } of this.#sources.values()) {
+      leaders.close();
+      for (const { channels } of lanes.values()) for (const channel of channels.values()) channel.close();
+    }
+    this.#sources.clear();
+  }
+
+  #findSource(link: Link): Source | string {
+    const { sources, clock } = this.#options;
+    if (this.#tasks.isClosed) return "the broker is stopping";
+    const key = `${link.name} ${link.sourceClusterId} ${link.from}`;
+    try {
+      const open = (): Source => ({ leaders: new SourceLeaders(sources.open(link), clock), lanes: new Map(), usedMs: 0 });
+      const source = this.#sources.getOrInsertComputed(key, open);
+      this.#sweeping.wake();
+      return source;
+    } catch (error) {
+      return keepTrouble(error).message;
+    }
+  }
+
+  #route(source: Source, lane: Lane, batches: readonly ChannelBatch[], places: readonly (Place | string)[]): void {
+    const { clock, onBug } = this.#options;
+    const requests = new Map<SourceChannel, Map<string, ChannelBatch>>();
+    const send = (channel: SourceChannel, request: Map<string, ChannelBatch>): void =>
+      void channel.send([...request.values()]).catch(onBug);
+    for (const [index, batch] of batches.entries()) {
+      const key = `${batch.topicName}/${batch.partition}`;
+      const channel = lane.pins.get(key)?.channel ?? this.#findChannel(source, lane, places[index]!);
+      if (typeof channel === "string") {
+        source.leaders.forget(batch.topicName);
+        batch.settle(notWritten(channel));
+        continue;
+      }
+      channel.usedMs = clock.monotonicMs();
+      const request = requests.getOrInsertComputed(channel, () => new Map());
+      // Of two batches of a partition in one request, Kafka keeps only one.
+      if (request.has(key)) {
+        send(channel, request);
+        request.clear();
+      }
+      request.set(key, pin(source, lane, key, channel, batch));
+    }
+    for (const [channel, request] of requests) send(channel, request);
+  }
+
+  #findChannel({ leaders }: Source, { channels }: Lane, place: Place | string): SourceChannel | string {
+    if (typeof place === "string") return place;
+    if (this.#tasks.isClosed) return "the broker is stopping";
+    const known = channels.get(formatPlace(place));
+    if (known?.hasEnded === false) return known;
+    if (known === undefined) {
+      if (this.#channelCount >= MAX_CHANNELS) this.#sweep(SWEEP_MS);
+      if (this.#channelCount >= MAX_CHANNELS) return `this broker forwards on ${MAX_CHANNELS} connections already`;
+      this.#channelCount++;
+    }
+    const channel = new SourceChannel(leaders.connect(place));
+    channels.set(formatPlace(place), channel);
+    return channel;
+  }
+
+  /** A channel stays until the source has answered, because a promotion must know the outcome. */
+  #sweep(idleMs: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [name, { leaders, lanes, usedMs }] of this.#sources) {
+      for (const [closed, { channels, routing }] of lanes) {
+        if (routing > 0) continue;
+        for (const [place, channel] of channels) {
+          if (!channel.isIdle || (!closed.aborted && nowMs - channel.usedMs < idleMs)) continue;
+          channel.close();
+          channels.delete(place);
+          this.#channelCount--;
+        }
+        if (channels.size === 0) lanes.delete(closed);
+      }
+      if (lanes.size > 0 || nowMs - usedMs < IDLE_MS) continue;
+      leaders.close();
+      this.#sources.delete(name);
+    }
+  }
+}
+
+const newLane = (): Lane => ({ turn: Promise.resolve(), routing: 0, channels: new Map(), pins: new Map() });
+
+function pin({ leaders }: Source, { pins }: Lane, key: string, channel: SourceChannel, batch: ChannelBatch): ChannelBatch {
+  const pinned = pins.getOrInsertComputed(key, () => ({ channel, count: 0 }));
+  pinned.count++;
+  return {
+    ...batch,
+    settle: (outcome, isInTransit) => {
+      if (--pinned.count === 0) pins.delete(key);
+      if (isFailure(outcome)) leaders.forget(batch.topicName);
+      batch.settle(outcome, isInTransit);
+    },
+  };
+}

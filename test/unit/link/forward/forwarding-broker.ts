@@ -1,0 +1,210 @@
+/** A broker over fakes with the copy "t" and the ordinary topic "own". The test answers for the source, and copies by hand. */
+import type { ConnectionView } from "../../../../src/api/handler.ts";
+import { ProduceHandler } from "../../../../src/api/handlers/00-produce.ts";
+import { POISON_BYTE } from "../../../../src/base/buffer-pool.ts";
+import type { Trouble } from "../../../../src/base/trouble.ts";
+import type { ClientConnection, Place } from "../../../../src/client/client-connection.ts";
+import { connectionTrouble } from "../../../../src/client/client-troubles.ts";
+import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
+import { Forwarder } from "../../../../src/link/forward/forwarder.ts";
+import type { LocalCopies } from "../../../../src/link/link-ports.ts";
+import {
+  EARLY_PRODUCER_IDS,
+  LINKED_TOPICS,
+  LINKS,
+  type Link,
+  type LinkedTopic,
+  PRODUCER_ID_FLOOR,
+  TERM_DISTANCE,
+} from "../../../../src/metadata/links/link-tables.ts";
+import type { MetadataTable } from "../../../../src/metadata/tables/metadata-table.ts";
+import { patchOffsetAndEpoch, readStoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
+import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
+import {
+  newPartitionProduceData,
+  newPartitionProduceResponse,
+  newProduceRequest,
+  newProduceResponse,
+  newTopicProduceData,
+  newTopicProduceResponse,
+  type PartitionProduceResponse,
+  type ProduceRequest,
+  type ProduceResponse,
+} from "../../../../src/protocol/messages/produce.ts";
+import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
+import { ApiHarness } from "../../support/api-harness.ts";
+import { onBug } from "../../support/on-bug.ts";
+import { NO_METRICS } from "../../support/recording-telemetry.ts";
+
+export const FLOOR = 2 ** 45;
+/** The cluster has assigned the ids below it before its first link. */
+export const EARLY_IDS = 1_000;
+
+export interface SourceRequest {
+  readonly port: number;
+  readonly acks: number;
+  readonly batches: readonly Uint8Array[];
+  answer(fields: Partial<PartitionProduceResponse>): Promise<void>;
+  drop(): Promise<void>;
+}
+
+export interface Sent {
+  /** Undefined until the producer is answered. */
+  answers?: PartitionProduceResponse[];
+  error?: unknown;
+}
+
+export class ForwardingBroker extends ApiHarness {
+  readonly topicId: string;
+  readonly forwarder: Forwarder;
+  readonly requests: SourceRequest[] = [];
+  readonly connections: { isOpen: boolean }[] = [];
+  leaderPort = 1;
+  isFollowing = true;
+  loginTrouble: Trouble | undefined;
+  settle: (topicId: string) => Promise<boolean> = () => Promise.reject(new Error("nothing was registered"));
+  log!: PartitionLog;
+  readonly #handler: ProduceHandler;
+  readonly #waiting = new Set<() => void>();
+  #admitted: Promise<unknown> = Promise.resolve();
+
+  static async start(configs: Record<string, string> = {}): Promise<ForwardingBroker> {
+    const broker = new ForwardingBroker(configs);
+    broker.log = (await broker.partitions.open(broker.topicId, 0)) as PartitionLog;
+    return broker;
+  }
+
+  private constructor(configs: Record<string, string>) {
+    super();
+    const { metadata, clock, logger } = this;
+    metadata.addTopic("own");
+    this.topicId = metadata.addTopic("t", 1, configs).topicId;
+    this.#set(PRODUCER_ID_FLOOR, null, FLOOR);
+    this.#set(EARLY_PRODUCER_IDS, null, EARLY_IDS);
+    this.setLink({});
+    this.setTopic({});
+    metadata.setPartition(this.topicId, 0, { term: TERM_DISTANCE });
+    const copies: LocalCopies = {
+      isFollowing: () => this.isFollowing,
+      noteForwarded: () => {},
+      awaitCopied: (_id, endOffset, deadlineMs) =>
+        new Promise((resolve) => {
+          const check = (): void => void (this.log.highWatermark >= endOffset && resolve(true));
+          this.#waiting.add(check);
+          clock.schedule(deadlineMs, () => resolve(false));
+          check();
+        }),
+      beforePromotion: (settle) => {
+        this.settle = settle;
+      },
+    };
+    const sources = { open: () => this.#makeClient() };
+    this.forwarder = new Forwarder({ metadata, clock, logger, onBug, metrics: NO_METRICS, sources, copies });
+    this.#handler = new ProduceHandler({ ...this.services, links: { sources, duties: [], forwarder: this.forwarder } });
+  }
+
+  setLink(fields: Partial<Link>): void {
+    const link = { name: "old", from: "source:1", sourceClusterId: "s", topics: [], excludes: [], forwards: true, acls: "none" } as const;
+    this.#set(LINKS, "old", { ...link, createdAtMs: 0, hasCopiedRights: true, hasSwitched: false, ...fields });
+  }
+
+  /** Undefined: the link was deleted. */
+  setTopic(fields: Partial<LinkedTopic> | undefined): void {
+    const entry = { link: "old", state: "copying", revision: 0, changedAtMs: 0, sourceTopicId: null, firstTerm: TERM_DISTANCE } as const;
+    this.#set(LINKED_TOPICS, this.topicId, fields && { ...entry, ...fields });
+  }
+
+  /** As the server does it: in the order of admission, and the frame is reused after the answer. */
+  async produce(batches: Record<string, Uint8Array>, fields: Partial<ProduceRequest> = {}, connection: ConnectionView = this.connection) {
+    const topicData = Object.entries(batches).map(([name, bytes]) =>
+      newTopicProduceData({ name, partitionData: [newPartitionProduceData({ index: 0, records: Uint8Array.from(bytes) })] }),
+    );
+    const request = newProduceRequest({ acks: -1, timeoutMs: 30_000, transactionalId: null, topicData, ...fields });
+    const sent: Sent = {};
+    this.#admitted = this.#admitted.then(() => {
+      const { admitted, answer } = this.#handler.begin(request, { ...this.context(9), connection });
+      answer
+        .then((response) => (sent.answers = response?.responses.flatMap((topic) => topic.partitionResponses) ?? []))
+        .catch((error: unknown) => (sent.error = error))
+        .finally(() => topicData.map(({ partitionData }) => (partitionData[0]!.records as Uint8Array).fill(POISON_BYTE)));
+      return admitted;
+    });
+    await this.runPromises();
+    return sent;
+  }
+
+  /** The chains of a forwarded batch are longer than those that the clock waits for. */
+  runPromises(): Promise<void> {
+    return new Promise((resolve) => setImmediate(resolve));
+  }
+
+  async advance(byMs: number): Promise<void> {
+    await this.clock.advance(byMs);
+    await this.runPromises();
+  }
+
+  /** The copy receives a batch at its end. */
+  async copy(batch: Uint8Array): Promise<void> {
+    const { log, storage } = this;
+    const source = Uint8Array.from(batch);
+    patchOffsetAndEpoch(source, log.logEndOffset, 0);
+    const stored = readStoredBatch(viewOf(source), 0);
+    const reservation = storage.tryReserve(source.length, 1)!;
+    log.stream.append({ ...stored, term: log.term, source }, reservation);
+    log.replayBatch(stored, source, this.clock.wallMs());
+    reservation.release();
+    storage.release();
+    for (const check of this.#waiting) check();
+    await this.runPromises();
+  }
+
+  #set<Key, Value>({ layout }: MetadataTable<Key, Value>, key: Key, value: Value | undefined): void {
+    const resource = `${layout.type}:${layout.resource(key)}`;
+    const texts = new Map(this.metadata.configs.get(resource));
+    if (value === undefined) texts.delete(layout.name(key));
+    else texts.set(layout.name(key), layout.codec.format(value));
+    this.metadata.configs.set(resource, texts);
+    this.metadata.notify(this.topicId);
+  }
+
+  #makeClient(): KafkaClient {
+    const metadata = async () => ({
+      brokers: [{ nodeId: 1, host: "source", port: this.leaderPort }],
+      topics: [{ name: "t", errorCode: 0, topicId: ZERO_UUID, partitions: [{ partitionIndex: 0, leaderId: 1 }] }],
+    });
+    return {
+      metadata,
+      close: () => {},
+      options: { openConnection: async (place: Place) => this.#connect(place) },
+    } as unknown as KafkaClient;
+  }
+
+  #connect({ port }: Place): ClientConnection {
+    if (this.loginTrouble !== undefined) throw this.loginTrouble;
+    const request = (_api: unknown, { acks, topicData }: ProduceRequest) =>
+      new Promise<ProduceResponse>((resolve, reject) => {
+        const batches = topicData.flatMap(({ partitionData }) =>
+          partitionData.map(({ records }) => Uint8Array.from(records as Uint8Array)),
+        );
+        const answer = (fields: Partial<PartitionProduceResponse>): Promise<void> => {
+          const topic = newTopicProduceResponse({ name: "t", partitionResponses: [newPartitionProduceResponse(fields)] });
+          resolve(newProduceResponse({ responses: [topic] }));
+          return this.runPromises();
+        };
+        const drop = (): Promise<void> => {
+          connection.close();
+          reject(connectionTrouble("source", "the broker closed the connection"));
+          return this.runPromises();
+        };
+        this.requests.push({ port, acks, batches, answer, drop });
+      });
+    const connection = {
+      isOpen: true,
+      request,
+      pickVersion: () => 7,
+      close: (): void => void Object.assign(connection, { isOpen: false }),
+    };
+    this.connections.push(connection);
+    return connection as unknown as ClientConnection;
+  }
+}

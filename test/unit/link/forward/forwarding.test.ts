@@ -1,0 +1,259 @@
+import { describe, expect, test } from "bun:test";
+import { Trouble } from "../../../../src/base/trouble.ts";
+import { DOUBT_MS } from "../../../../src/link/forward/doubts.ts";
+import { MOVE_WAIT_MS } from "../../../../src/link/forward/forwarder.ts";
+import { IDLE_MS } from "../../../../src/link/forward/source-routes.ts";
+import { readBatchProducer } from "../../../../src/partition/batch/batch-validation.ts";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { addPartitionsToTxnApi, newAddPartitionsToTxnRequest } from "../../../../src/protocol/messages/add-partitions-to-txn.ts";
+import { ATTRIBUTES_AT, CRC_AT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
+import { makeBatch } from "../../support/record-batches.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
+import { EARLY_IDS, FLOOR, ForwardingBroker, type Sent } from "./forwarding-broker.ts";
+
+const { NONE, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT, POLICY_VIOLATION } = ErrorCodes;
+
+const plain = (value = "v") => makeBatch({ records: [{ value }] });
+const numbered = (baseSequence: number, id = FLOOR) => makeBatch({ producerId: BigInt(id), producerEpoch: 0, baseSequence });
+const transactional = (id: number) =>
+  makeBatch({ producerId: BigInt(id), producerEpoch: 0, baseSequence: 0, attributes: TRANSACTIONAL_BIT });
+const codeOf = ({ answers }: Sent) => answers?.[0]?.errorCode;
+const offsetOf = ({ answers }: Sent) => Number(answers?.[0]?.baseOffset);
+const reconnect = ({ connection }: ForwardingBroker) => ({ ...connection, closed: new AbortController().signal });
+
+describe("a forwarded batch", () => {
+  test("keeps the client's bytes, and is acknowledged only when the copy has it", async () => {
+    const broker = await ForwardingBroker.start({ "message.timestamp.type": "LogAppendTime" });
+    const sent = await broker.produce({ t: plain(), own: plain() }, { acks: 1 });
+    expect(broker.requests).toMatchObject([{ acks: -1, batches: [Uint8Array.from(plain())] }]);
+    await broker.requests[0]!.answer({ baseOffset: 1n, logAppendTimeMs: 77n });
+    await broker.copy(plain("of another producer"));
+    expect(sent.answers).toBeUndefined();
+    await broker.copy(plain());
+    expect(sent.answers).toMatchObject([
+      { errorCode: NONE, baseOffset: 1n, logAppendTimeMs: 77n },
+      { errorCode: NONE, baseOffset: 0n },
+    ]);
+  });
+
+  test("is refused with the remedy without --forward, for a stopped copy and in a transaction", async () => {
+    const broker = await ForwardingBroker.start();
+    const refusal = (text: string) => [{ errorCode: POLICY_VIOLATION, errorMessage: expect.stringContaining(text) }];
+    const inTransaction = await broker.produce({ t: transactional(FLOOR) }, { transactionalId: "x" });
+    expect(inTransaction.answers).toMatchObject(refusal("weir link promote old --topic t"));
+    const addition = newAddPartitionsToTxnRequest({ v3AndBelowTransactionalId: "x", v3AndBelowTopics: [{ name: "t", partitions: [0] }] });
+    const added = await broker.callOverWire(addPartitionsToTxnApi, 3, addition);
+    expect(added.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode).toBe(POLICY_VIOLATION);
+    broker.setLink({ forwards: false });
+    expect((await broker.produce({ t: plain() })).answers).toMatchObject(refusal("weir link update old --forward"));
+    broker.setTopic({ state: "stopped" });
+    expect((await broker.produce({ t: plain() })).answers).toMatchObject(refusal("weir link status old"));
+    expect([broker.requests.length, broker.log.logEndOffset]).toEqual([0, 0]);
+  });
+
+  test.each([
+    ["MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"],
+    ["OUT_OF_ORDER_SEQUENCE_NUMBER", "OUT_OF_ORDER_SEQUENCE_NUMBER"],
+    ["TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS"],
+    ["NOT_ENOUGH_REPLICAS_AFTER_APPEND", "REQUEST_TIMED_OUT"],
+    ["UNKNOWN_SERVER_ERROR", "REQUEST_TIMED_OUT"],
+    ["DUPLICATE_SEQUENCE_NUMBER", "REQUEST_TIMED_OUT"],
+  ] as const)("gets the source's %s as %s", async (said, told) => {
+    const broker = await ForwardingBroker.start();
+    const sent = await broker.produce({ t: numbered(0) });
+    await broker.requests[0]!.answer({ errorCode: ErrorCodes[said] });
+    expect(codeOf(sent)).toBe(ErrorCodes[told]);
+  });
+
+  test("is retried if the link cannot log in", async () => {
+    const broker = await ForwardingBroker.start();
+    broker.loginTrouble = new Trouble({ code: "sasl-authentication-failed", message: "wrong password", retryable: false });
+    expect(codeOf(await broker.produce({ t: plain() }))).toBe(NOT_ENOUGH_REPLICAS);
+    expect(broker.logger.names()).toContain("link.forward-failed");
+  });
+
+  test("goes to the new leader after the source has refused it", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: plain() });
+    broker.leaderPort = 2;
+    await broker.requests[0]!.answer({ errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER });
+    await broker.advance(100);
+    await broker.produce({ t: plain() }, {}, reconnect(broker));
+    expect(broker.requests.map(({ port }) => port)).toEqual([1, 2]);
+  });
+
+  test.each([0n, -1n, 2n ** 62n])("is not acknowledged at the offset %p, where the copy cannot have it", async (baseOffset) => {
+    const broker = await ForwardingBroker.start();
+    await broker.copy(plain("old"));
+    const sent = await broker.produce({ t: plain() });
+    await broker.requests[0]!.answer({ baseOffset });
+    expect(codeOf(sent)).toBe(REQUEST_TIMED_OUT);
+  });
+
+  test("is acknowledged as a duplicate if the copy has it already", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.copy(numbered(0));
+    const sent = await broker.produce({ t: numbered(0) });
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    expect([codeOf(sent), offsetOf(sent)]).toEqual([NONE, 0]);
+  });
+
+  test("with acks=0 is sent although the client has gone, and its failure closes the connection", async () => {
+    const broker = await ForwardingBroker.start();
+    broker.closing.abort();
+    const sent = await broker.produce({ t: plain() }, { acks: 0 });
+    await broker.requests[0]!.drop();
+    expect(sent.error).toMatchObject({ code: "produce-unacknowledged-error" });
+  });
+
+  test("has one pipelined connection for each client, which ends with it or when idle", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: plain() });
+    await broker.produce({ t: plain() });
+    await broker.produce({ t: plain() }, {}, reconnect(broker));
+    expect([broker.requests.length, broker.connections.length]).toEqual([3, 2]);
+    for (const [index, request] of broker.requests.entries()) {
+      await request.answer({ baseOffset: BigInt(index) });
+      await broker.copy(plain());
+    }
+    broker.closing.abort();
+    await broker.advance(1_000);
+    expect(broker.connections.map(({ isOpen }) => isOpen)).toEqual([false, true]);
+    await broker.advance(IDLE_MS);
+    expect(broker.connections.map(({ isOpen }) => isOpen)).toEqual([false, false]);
+  });
+});
+
+describe("no batch overtakes a failed one of its connection", () => {
+  test("a new producer's second batch waits for the first, and is refused after its failure", async () => {
+    const broker = await ForwardingBroker.start();
+    const [first, second] = [await broker.produce({ t: numbered(0) }), await broker.produce({ t: numbered(1) })];
+    await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
+    expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS, 1]);
+    expect(broker.connectionEnds).toContain(0);
+  });
+
+  test("a copy that is behind refuses, and the connection ends only when it follows again", async () => {
+    const broker = await ForwardingBroker.start();
+    broker.isFollowing = false;
+    const first = await broker.produce({ t: plain(), own: plain() });
+    await broker.advance(1_100);
+    expect(first.answers).toMatchObject([{ errorCode: NOT_ENOUGH_REPLICAS }, { errorCode: NONE }]);
+    expect(broker.connectionEnds).toEqual([]);
+    broker.isFollowing = true;
+    expect(codeOf(await broker.produce({ t: plain() }))).toBe(NOT_ENOUGH_REPLICAS);
+    expect([broker.connectionEnds, broker.requests]).toEqual([[0], []]);
+  });
+
+  test("a relay's lane ends", async () => {
+    const broker = await ForwardingBroker.start();
+    const { endAfter: _, ...lane } = broker.connection;
+    const sent = await broker.produce({ t: plain() }, {}, lane);
+    await broker.requests[0]!.drop();
+    expect(sent.error).toMatchObject({ code: "link-forward-failed" });
+  });
+});
+
+describe("a switch", () => {
+  test("finishes forwarded batches, and appends held ones in order with their sequences", async () => {
+    const broker = await ForwardingBroker.start();
+    const sent = [await broker.produce({ t: numbered(0) })];
+    broker.setTopic({ state: "promoting" });
+    sent.push(await broker.produce({ t: numbered(1) }), await broker.produce({ t: numbered(2) }));
+    const settled = broker.settle(broker.topicId);
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    expect(Bun.peek.status(settled)).toBe("pending");
+    await broker.copy(numbered(0));
+    expect([await settled, sent[1]!.answers]).toEqual([true, undefined]);
+    broker.setTopic({ state: "promoted", endOffsets: [1] });
+    await broker.runPromises();
+    expect([sent.map(offsetOf), broker.requests.length]).toEqual([[0, 1, 2], 1]);
+  });
+
+  test("that is given up forwards the held batches", async () => {
+    const broker = await ForwardingBroker.start();
+    broker.setTopic({ state: "promoting" });
+    await broker.produce({ t: plain("a") });
+    await broker.produce({ t: plain("b") });
+    await broker.advance(10_000);
+    expect(broker.requests).toEqual([]);
+    broker.setTopic({ state: "copying" });
+    await broker.runPromises();
+    expect(broker.requests.flatMap(({ batches }) => batches)).toEqual([plain("a"), plain("b")].map((bytes) => Uint8Array.from(bytes)));
+  });
+
+  test("is not made while a batch may still arrive at the source", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: plain() });
+    await broker.requests[0]!.drop();
+    expect(await broker.settle(broker.topicId)).toBe(false);
+    await broker.advance(DOUBT_MS);
+    expect(await broker.settle(broker.topicId)).toBe(true);
+  });
+
+  test("need not wait once the source has the retry of an idempotent batch", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: numbered(0) });
+    await broker.requests[0]!.drop();
+    await broker.produce({ t: numbered(0) }, {}, reconnect(broker));
+    await broker.requests[1]!.answer({ baseOffset: 0n });
+    await broker.copy(numbered(0));
+    expect(await broker.settle(broker.topicId)).toBe(true);
+  });
+
+  test("by failover acknowledges nothing that was not copied, and nothing behind it", async () => {
+    const broker = await ForwardingBroker.start();
+    const first = await broker.produce({ t: plain() });
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    broker.setTopic({ state: "failed-over" });
+    const second = await broker.produce({ t: plain() });
+    await broker.copy(plain("the log grows without the source"));
+    expect([codeOf(first), codeOf(second)]).toEqual([REQUEST_TIMED_OUT, NOT_ENOUGH_REPLICAS]);
+  });
+});
+
+describe("a move", () => {
+  test("waits for forwarded batches, and holds new ones", async () => {
+    const broker = await ForwardingBroker.start();
+    const first = await broker.produce({ t: plain() });
+    const holding = broker.forwarder.holdForMove([broker.log])!;
+    const second = await broker.produce({ t: plain() });
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    expect(Bun.peek.status(holding)).toBe("pending");
+    await broker.copy(plain());
+    const endHold = await holding;
+    broker.metadata.setPartition(broker.topicId, 0, { ownerNodeId: 2, term: broker.log.term + 1 });
+    endHold();
+    await broker.runPromises();
+    expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NONE, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 1]);
+  });
+
+  test("does not wait for a silent source longer than a second", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: plain() });
+    const holding = broker.forwarder.holdForMove([broker.log])!;
+    await broker.advance(MOVE_WAIT_MS);
+    expect(Bun.peek.status(holding)).toBe("fulfilled");
+  });
+});
+
+describe("a producer id that both clusters have assigned", () => {
+  test("is replaced in forwarded batches, and other ids pass", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.produce({ t: numbered(0, 7) });
+    await broker.produce({ t: numbered(0, EARLY_IDS) }, {}, reconnect(broker));
+    const [replaced, kept] = broker.requests.map(({ batches }) => batches[0]!);
+    expect(readBatchProducer(replaced!).producerId).toBe(FLOOR - 8);
+    expect(new DataView(replaced!.buffer).getUint32(CRC_AT)).toBe(tableCrc32c(replaced!, ATTRIBUTES_AT, replaced!.length));
+    expect(kept).toEqual(Uint8Array.from(numbered(0, EARLY_IDS)));
+  });
+
+  test("makes no new batch a duplicate, also after the link was deleted", async () => {
+    const broker = await ForwardingBroker.start();
+    await broker.copy(numbered(0, 7));
+    broker.setTopic(undefined);
+    const [sent, retried] = [await broker.produce({ t: numbered(0, 7) }), await broker.produce({ t: numbered(0, 7) })];
+    expect([offsetOf(sent), offsetOf(retried), broker.log.logEndOffset]).toEqual([1, 1, 2]);
+    expect(codeOf(await broker.produce({ t: transactional(7) }, { transactionalId: "x" }))).toBe(ErrorCodes.UNKNOWN_PRODUCER_ID);
+  });
+});
