@@ -16,6 +16,9 @@ const DECISIVE = [
   "retention.ms",
 ];
 
+/** Tiered storage, the throttling of replicas, and what belongs to one Weir cluster. */
+const OF_ONE_CLUSTER = /^(?:weir|remote|local|internal)\.|\.throttled\.replicas$/;
+
 const normal = (value: string | null): string => (value ?? "").replaceAll(" ", "").split(",").sort().join(",");
 
 const isSame = (left: string | null, right: string | null): boolean =>
@@ -28,7 +31,7 @@ export function compareSettings(
 ): Record<"differences" | "notes", Finding[]> {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];
   for (const { name, value, source: origin } of source) {
-    if (name.startsWith("weir.") || (origin !== "topic" && !DECISIVE.includes(name))) continue;
+    if (OF_ONE_CLUSTER.test(name) || (origin !== "topic" && !DECISIVE.includes(name))) continue;
     const here = copy.find((each) => each.name === name);
     if (here === undefined) notes.push({ code: "setting-dropped", topic, message: `${name} is set only at the source` });
     else if (!isSame(value, here.value))

@@ -20,11 +20,7 @@ export function refusal(code: string, message: string, remedy: string): Trouble 
 }
 
 export function noTopicMatches(link: string, patterns: readonly string[]): Trouble {
-  return refusal(
-    "no-topic-matches",
-    `link ${link} has no topic that matches ${patterns.join(" or ")}`,
-    "`weir link status` shows its topics",
-  );
+  return refusal("link-no-match", `link ${link} has no topic that matches ${patterns.join(" or ")}`, "`weir link status` shows its topics");
 }
 
 /** Rejects with a Trouble unless the source's address leads to the cluster that the link copies. */

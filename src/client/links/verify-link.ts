@@ -54,7 +54,7 @@ type Range = Omit<LogComparison, "views" | "codecs" | "onProgress">;
 
 const TOPICS_AT_ONCE = 16;
 const PARTITIONS_AT_ONCE = 6;
-/** For each partition that is being compared, about 40 MB. */
+/** For each partition that is being compared. More keys take more passes. */
 const MAX_MISSING_KEYS = 500_000;
 
 /** Rejects with a Trouble if it cannot begin. */

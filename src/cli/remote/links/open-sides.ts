@@ -27,7 +27,7 @@ export async function withSides<Value>(
   const { name, fromConfig } = wish;
   const readStatus = async (): Promise<LinkStatus> => {
     const [status] = (await client.retrying(() => askLinks(client, { verb: "status", name }))).links;
-    if (status === undefined) throw refusal("unknown-link", `there is no link ${name}`, "`weir link status` shows the links");
+    if (status === undefined) throw refusal("link-unknown", `there is no link ${name}`, "`weir link status` shows the links");
     return status;
   };
   const { from } = await readStatus();

@@ -37,7 +37,7 @@ export async function awaitFollowing(session: BrokerSession, name: string | null
     const links = await readLinks(session.client, name);
     if (links.length === 0) {
       const remedy = "`weir link create` creates one";
-      throw new Trouble({ code: "unknown-link", message: "there is no link to wait for", remedy, retryable: false });
+      throw new Trouble({ code: "link-unknown", message: "there is no link to wait for", remedy, retryable: false });
     }
     const stuck = links.flatMap(({ topics }) => topics.filter(isStuck));
     const nowMs = clock.monotonicMs();

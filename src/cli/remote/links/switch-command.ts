@@ -44,7 +44,7 @@ export async function switchTopics({ client, output, print }: BrokerSession, que
   for (const { topic, problem } of refused) reportFailure(problem ?? { code: "refused", message: `${question.verb} was refused` }, topic);
   if (question.verb !== "delete" && topics.length === 0) {
     const message = `link ${question.name} has no topic to ${question.verb} that matches ${question.topics.join(" or ")}`;
-    throw new Trouble({ code: "no-topic-matches", message, remedy: "`weir link status` shows its topics", retryable: false });
+    throw new Trouble({ code: "link-no-match", message, remedy: "`weir link status` shows its topics", retryable: false });
   }
   if (question.verb === "failover" && !question.acceptsLoss) throw lossNotAccepted("the source is lost");
   if (refused.length > 0) return 1;

@@ -199,6 +199,8 @@ describe("around the records", () => {
     const sides = new ScriptedSides(LOG);
     Object.assign(sides.source, { topics: ["orders", "new", "__consumer_offsets"], emptyPartitions: 1, acls: ["one", "two"] });
     sides.source.settings["delete.retention.ms"] = "5";
+    sides.source.settings["remote.storage.enable"] = "true";
+    sides.copy.settings["remote.storage.enable"] = "false";
     sides.copy.acls = ["two", "three"];
     expect(await failures(sides)).toEqual(["acl-missing", "topic-not-linked", "partition-count-differs", "setting-differs"]);
     sides.status = makeStatus([{}], { acls: "none", excludePatterns: ["new"] });
@@ -207,7 +209,7 @@ describe("around the records", () => {
 
   test("another cluster at the source's address is refused, and so is a pattern without topics", async () => {
     const sides = new ScriptedSides(LOG);
-    await expect(verifyLink(sides, { topics: ["x*"] })).rejects.toMatchObject({ code: "no-topic-matches" });
+    await expect(verifyLink(sides, { topics: ["x*"] })).rejects.toMatchObject({ code: "link-no-match" });
     sides.source.clusterId = "copy";
     await expect(verify(sides)).rejects.toMatchObject({ code: "wrong-source" });
   });
