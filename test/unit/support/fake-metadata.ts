@@ -93,6 +93,12 @@ export class FakeMetadata implements ClusterMetadata {
     return onReadOn === undefined ? undefined : Promise.resolve().then(() => onReadOn() !== false);
   }
 
+  /** Replaces all entries of a resource. */
+  replaceConfigs(resource: string, texts: Map<string, string>): void {
+    this.configs.set(resource, texts);
+    this.#configsToken = {};
+  }
+
   notify(topicId: string): void {
     this.#mostPartitions.set(topicId, Math.max(this.#mostPartitions.get(topicId) ?? 0, this.partitions.get(topicId)?.length ?? 0));
     this.#slot += 1;

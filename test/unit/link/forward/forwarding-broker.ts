@@ -163,7 +163,7 @@ export class ForwardingBroker extends ApiHarness {
     const texts = new Map(this.metadata.configs.get(resource));
     if (value === undefined) texts.delete(layout.name(key));
     else texts.set(layout.name(key), layout.codec.format(value));
-    this.metadata.configs.set(resource, texts);
+    this.metadata.replaceConfigs(resource, texts);
     this.metadata.notify(this.topicId);
   }
 
