@@ -41,4 +41,6 @@ export const OwnResourceType = {
   LINKED_TOPIC: 219,
   /** By group id: the groups whose offsets a link copies (`links/link-tables.ts`). */
   LINKED_GROUP: 220,
+  /** By link and resource: the ACLs and quotas that a link has added (`links/linked-rights.ts`). */
+  LINKED_RIGHT: 225,
 } as const;

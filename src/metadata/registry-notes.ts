@@ -13,11 +13,12 @@ export function isRegistryTopic({ name, configs }: Pick<TopicView, "name" | "con
 }
 
 /**
- * Both only rise.
+ * The first two only rise.
  * - reserved-id: no higher schema id was assigned. It outlives the deletion of a schema and the loss of a WAL.
  * - purges: counts permanent deletions. What a broker has cached of the registry is void when it changes.
+ * - ids-to-skip: set by the failover of a link. The next id lies so many above the highest one, and clears the note.
  */
-export type RegistryNote = "reserved-id" | "purges";
+export type RegistryNote = "reserved-id" | "purges" | "ids-to-skip";
 
 export const REGISTRY_NOTES = new MetadataTable<RegistryNote, number>({
   type: OwnResourceType.SCHEMA_REGISTRY,

@@ -33,6 +33,7 @@ export const PEER_CALL_KINDS = [
   "link-groups",
   "check",
   "upload",
+  "link-reach",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

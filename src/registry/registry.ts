@@ -3,6 +3,8 @@
  *
  * Neighbours: `cluster/forwarding.ts` takes a request to the owner of `_schemas`, and `cluster/owner.ts` answers it there.
  */
+import { findCopy } from "../metadata/links/link-tables.ts";
+import { SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { Forwarding } from "./cluster/forwarding.ts";
@@ -11,13 +13,17 @@ import { type Caller, REGISTRY_CALL } from "./cluster/registry-call.ts";
 import type { RegistryOptions } from "./registry-options.ts";
 
 export interface RegistryPort {
-  /** Answers within 20 s, and rejects only for a bug. A status from 500 on, and 429, mean that a later try may succeed. */
+  /** Answers within 20 s, apart from a wait for a link. Rejects only for a bug. A status from 500 on, and 429, mean that a later try may succeed. */
   ask(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer>;
 }
 
 const DISABLED = "the schema registry is off, because this broker has schema.registry.enable=false";
+const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
+const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
 
 export class Registry implements RegistryPort {
+  /** Set by the links. Resolves with true when the copy of `_schemas` has all that its source had at the call. */
+  catchUpCopy: ((topicId: string) => Promise<boolean>) | undefined;
   readonly #options: RegistryOptions;
   /** By the first digit of the status. */
   readonly #requests: ReadonlyMap<number, Counter>;
@@ -41,7 +47,9 @@ export class Registry implements RegistryPort {
 
   async ask(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer> {
     if (!this.#options.config.getBoolean("schema.registry.enable")) return answerError(RegistryErrorCodes.FORBIDDEN, DISABLED);
-    const answer = await this.#load().forwarding.ask(request, caller);
+    let answer = await this.#load().forwarding.ask(request, caller);
+    if (answer.status === 404 && request.method === "GET" && BY_ID.test(request.target))
+      answer = (await this.#askAfterCopy(request, caller)) ?? answer;
     this.#requests.get(Math.floor(answer.status / 100))?.add(1);
     return answer;
   }
@@ -51,6 +59,16 @@ export class Registry implements RegistryPort {
     this.#isClosed = true;
     this.#parts?.owner.close();
     this.#parts?.forwarding.close();
+  }
+
+  /** A link may copy a record before its schema. Undefined: `_schemas` is not being copied. */
+  async #askAfterCopy(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
+    const { metadata } = this.#options;
+    const topicId = metadata.image.getTopic(SCHEMAS_TOPIC)?.topicId ?? "";
+    const isCopied = (): boolean => (findCopy(metadata.image, topicId)?.state ?? "stopped") !== "stopped";
+    if (this.catchUpCopy === undefined || !isCopied()) return undefined;
+    if (!(await this.catchUpCopy(topicId)) && isCopied()) return answerError(RegistryErrorCodes.TIMEOUT, COPY_BEHIND);
+    return this.#load().forwarding.ask(request, caller);
   }
 
   #load(): { readonly owner: Owner; readonly forwarding: Forwarding } {

@@ -109,6 +109,7 @@ export const EVENTS = {
   "authorizer.differs":
     "Living brokers of the cluster differ in whether and how they check ACLs. Expected during a rolling restart that changes the authorizer; otherwise give all brokers the same settings.",
   "authorizer.agrees": "All living brokers check ACLs alike again.",
+  "link.rights-copied": "A link has set or removed ACLs and quotas as its source has them.",
   "quota.altered": "Client quotas were changed. The line names whom they are for.",
   "quota.alter-failed": "Client quotas could not be changed, because the metadata log could not be written in time.",
   "feature.updated": "A client raised or lowered the finalized level of a feature.",

@@ -10,7 +10,7 @@ import type { Security } from "../wire-security.ts";
 import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
 import { wireKeeper } from "./wire-keeper.ts";
-import { wireSources } from "./wire-source.ts";
+import { wireRights, wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
   readonly cluster: Cluster;
@@ -34,6 +34,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   wireGroups(inputs, ports, services);
 
   // The rights and the plan.
+  wireRights(inputs, sources, ports);
 
   // The way back from a failover.
 

@@ -16,8 +16,10 @@ import {
   PRODUCER_ID_FLOOR,
   toDeletedResource,
 } from "../../metadata/links/link-tables.ts";
+import { isResourceOfLink, LINKED_RIGHTS } from "../../metadata/links/linked-rights.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
+import { adoptSchemas } from "./adopt-schemas.ts";
 
 type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
 
@@ -97,6 +99,7 @@ function deleteLink(editor: DraftEditor, name: string): ChangeOutcome {
   for (const topicId of topics.keys()) LINKED_TOPICS.remove(editor, topicId);
   for (const groupId of listLinkedGroups(draft, name).keys()) LINKED_GROUPS.remove(editor, groupId);
   for (const record of DELETED_AFTER_SWITCH.listRemovals(draft, (resource) => resource === toDeletedResource(name))) editor.add(record);
+  for (const record of LINKED_RIGHTS.listRemovals(draft, (resource) => isResourceOfLink(resource, name))) editor.add(record);
   LINKS.remove(editor, name);
   return DONE;
 }
@@ -123,6 +126,7 @@ function changeTopics(editor: DraftEditor, { edits, nowMs }: Edit<"change-topics
   for (const { topicId, set } of edits) {
     const entry = applyEdit(LINKED_TOPICS.get(draft, topicId)!, set, nowMs);
     editor.add(LINKED_TOPICS.record(topicId, entry));
+    if (set.state === "promoted" || set.state === "failed-over") adoptSchemas(editor, topicId, set.state);
     const { link: name } = entry;
     if (!isCopy(entry) && LINKS.get(draft, name)?.hasSwitched === false) updateLink(editor, { name, set: { hasSwitched: true } });
   }

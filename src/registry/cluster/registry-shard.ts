@@ -13,6 +13,7 @@ import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from ".
 import { orSetAside, replayRecords, type SetAside } from "../../coordinator/replay-records.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { LogShard, ShardState } from "../../coordinator/shard-set.ts";
+import { findCopy } from "../../metadata/links/link-tables.ts";
 import { getRegistryNote, isRegistryTopic, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";
@@ -34,6 +35,7 @@ const GONE = `${SCHEMAS_TOPIC} is no longer on this broker`;
 const FOREIGN =
   `The topic ${SCHEMAS_TOPIC} belongs to another schema registry, so Weir only reads it. ` +
   "Make this change at that registry, or stop it and run `weir schema adopt`.";
+const LINKED = `A link copies the topic ${SCHEMAS_TOPIC}, so Weir only reads it. Make this change at the source, or promote the topic.`;
 const EMPTY =
   `The topic ${SCHEMAS_TOPIC} was not created by Weir's registry, so Weir only reads it. It is empty, and a client that has asked for it may ` +
   `have created it. If no other registry uses it, run \`weir topic delete ${SCHEMAS_TOPIC}\`.`;
@@ -175,6 +177,8 @@ export class RegistryShard implements LogShard {
       // Another broker may have adopted the topic a moment ago.
       if (!this.#isOwn) await this.#options.metadata.readOn();
       if (!this.isServing) throw notNow(GONE);
+      if (findCopy(this.#options.metadata.image, this.#log.log.topicId) !== undefined)
+        throw new RegistryError("OPERATION_NOT_PERMITTED", LINKED);
       if (!this.#isOwn) throw new RegistryError("OPERATION_NOT_PERMITTED", this.#durableEnd === 0 ? EMPTY : FOREIGN);
       if (this.#log.log.highWatermark < this.#log.log.logEndOffset) await this.#options.storage.whenDurable();
       await this.#catchUp();

@@ -27,11 +27,12 @@ export class SchemaIds {
   /** One call at a time. `highestId`: of the topic. */
   async assign(highestId: number): Promise<number> {
     const noted = getRegistryNote(this.#metadata.image, "reserved-id");
-    const id = Math.max(highestId, noted === this.#reservedId ? this.#lastId : noted) + 1;
+    const skipped = getRegistryNote(this.#metadata.image, "ids-to-skip");
+    const id = skipped + Math.max(highestId, noted === this.#reservedId ? this.#lastId : noted) + 1;
     if (id > MAX_INT32) throw new RegistryError("OPERATION_NOT_PERMITTED", `All schema ids up to ${MAX_INT32} are assigned.`);
     if (id > noted) {
       const reservedId = Math.min(MAX_INT32, id + Math.min(MAX_RESERVED, Math.floor(this.#assignedCount * RESERVED_SHARE)));
-      await this.#note([["reserved-id", reservedId]]);
+      await this.#note([["reserved-id", reservedId], ...(skipped > 0 ? [["ids-to-skip", 0] as const] : [])]);
       this.#reservedId = reservedId;
     }
     this.#lastId = id;

@@ -17,6 +17,7 @@ import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
 import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
+import { REACH_CALL } from "../../../src/link/plan/reach-check.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
 import { type PeerCall, type PeerCallKind, PING } from "../../../src/peer/peer-call.ts";
 import { REGISTRY_CALL } from "../../../src/registry/cluster/registry-call.ts";
@@ -315,4 +316,9 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   ),
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),
   asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),
+  asked(
+    REACH_CALL,
+    { name: "old", from: null, sourceClusterId: "c" },
+    { warnings: [], obstacles: [{ code: "source-slow", message: "m", remedy: "r", topic: "t", group: "g" }] },
+  ),
 ];

@@ -1,0 +1,104 @@
+/** What `create` and `update` would do, and what stands in their way. It changes nothing on either side. */
+
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { readListings } from "../../client/admin/groups/group-listing.ts";
+import { keyOf } from "../../client/admin/groups/group-view.ts";
+import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
+import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";
+import type { PlannedLink } from "../link-services.ts";
+import { listSome } from "../rights/source-rights.ts";
+import type { LinkSources } from "../source/link-sources.ts";
+import { troubleAsProblem } from "../source/source-troubles.ts";
+import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
+import type { Findings } from "./findings.ts";
+import { estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
+import { planRights, type RightsPlanOptions } from "./plan-rights.ts";
+
+export interface PlanOptions extends RightsPlanOptions {
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly sources: Pick<LinkSources, "open" | "refuseFromBesideFile">;
+  readonly translate: Translate;
+  /** Has every broker connect to the source. */
+  checkReach(link: PlannedLink): Promise<Findings>;
+  /** Of all brokers together. Infinity: there is no limit. */
+  getBytesPerSecondLimit(): number;
+}
+
+/** Rejects with a Trouble if the source cannot be asked. Only a dry run makes the checks that take time. */
+export async function planLink(options: PlanOptions, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
+  const { sources, metadata } = options;
+  if (link.from !== null && link.from !== LINKS.get(metadata.image, link.name)?.from) sources.refuseFromBesideFile(link.name);
+  const source = sources.open(link);
+  try {
+    return await makePlan(options, link, source, isDryRun);
+  } finally {
+    source.close();
+  }
+}
+
+async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaClient, isDryRun: boolean): Promise<LinkPlan> {
+  const [warnings, obstacles]: [LinkProblem[], LinkProblem[]] = [[], []];
+  const take = (found: Findings | undefined): void => {
+    warnings.push(...(found?.warnings ?? []));
+    obstacles.push(...(found?.obstacles ?? []));
+  };
+  const noteMissing = (error: unknown): undefined => {
+    const { message, ...problem } = troubleAsProblem(keepTrouble(error));
+    if (!warnings.some(({ code }) => code === problem.code)) warnings.push({ ...problem, message: `the plan is incomplete: ${message}` });
+  };
+  const { clusterId, topics: listed } = await source.metadata(null);
+  if (!clusterId) throw new Trouble({ code: "source-without-cluster-id", message: "the source names no cluster id", retryable: false });
+  const chosen = listed
+    .flatMap(({ name, errorCode }) => (name && errorCode === ErrorCodes.NONE && isChosen(link, name) ? [name] : []))
+    .sort();
+  const conflicts = new Set(chosen.filter((name) => isTaken(options, link, name)));
+  take({ warnings: warnOfChoice(link, chosen, [...conflicts]) });
+  const wanted = chosen.filter((name) => !conflicts.has(name)).map((topic) => ({ topic, partition: 0 }));
+  const bounds = await readBounds(source, wanted, noteMissing);
+  const topics = [...bounds.topics.values()];
+  const rights = await planRights(options, link, source, isDryRun);
+  take(rights);
+  const listings = await readListings(source, noteMissing);
+  const groups = listings.map(({ groupId }) => groupId).sort();
+  const sizes = await readSizes(source, topics).catch(noteMissing);
+  const planned = topics.map(({ name: topic, partitions }) => {
+    const keys = partitions.map(({ partition }) => keyOf({ topic, partition }));
+    const records = keys.reduce((sum, key) => sum + Math.max(0, Number((bounds.ends.get(key) ?? 0n) - (bounds.starts.get(key) ?? 0n))), 0);
+    return { topic, partitions: partitions.length, records, sizeBytes: sizes?.get(topic) ?? null };
+  });
+  let estimatedSeconds: number | null = null;
+  if (isDryRun) {
+    take(await options.checkReach({ ...link, sourceClusterId: clusterId }));
+    take(await checkAccess(source, link, topics, options.translate).catch(noteMissing));
+    take(await checkGroupAccess(source, listings).catch(noteMissing));
+    take(await checkTransactions(source).catch(noteMissing));
+    const sample = await measureRead(source, bounds).catch(noteMissing);
+    estimatedSeconds = estimateSeconds(planned, sample, options.getBytesPerSecondLimit());
+  }
+  const { aclCount, quotaCount } = rights;
+  return { sourceClusterId: clusterId, topics: planned, groups, aclCount, quotaCount, estimatedSeconds, warnings, obstacles };
+}
+
+function isTaken({ metadata: { image } }: PlanOptions, link: PlannedLink, name: string): boolean {
+  const topic = image.getTopic(name);
+  return topic !== undefined && LINKED_TOPICS.get(image, topic.topicId)?.link !== link.name;
+}
+
+function warnOfChoice(link: PlannedLink, chosen: readonly string[], conflicts: readonly string[]): LinkProblem[] {
+  const warnings: LinkProblem[] = [];
+  const idle = (link.topics.length === 0 ? ["*"] : link.topics).filter((pattern) => !chosen.some((name) => matchesPattern(pattern, name)));
+  if (idle.length > 0) {
+    const remedy = "check the patterns, and that the link has DESCRIBE on the source's topics";
+    warnings.push({ code: "no-topic-matches", message: `no topic of the source matches ${listSome(idle)} yet`, remedy });
+  }
+  if (conflicts.length > 0) {
+    const message = `this cluster has other topics with these names, so they are not copied: ${listSome(conflicts)}`;
+    warnings.push({ code: "name-conflict", message, remedy: "delete them here, exclude them, or use weir link resync" });
+  }
+  return warnings;
+}

@@ -1,0 +1,74 @@
+/** What the copy of ACLs and quotas would do to this cluster and its users. */
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { AuthorizerSettings } from "../../config/security/authorizer-settings.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { type Acl, EVERY_USER, Permission } from "../../security/acl.ts";
+import { AclResource, Operation } from "../../security/authorizer.ts";
+import type { PlannedLink } from "../link-services.ts";
+import { findAclObstacle, itemsOf, listSome, readSourceAcls, readSourceQuotas, warnOfLeftRights } from "../rights/source-rights.ts";
+import type { Findings } from "./findings.ts";
+
+export interface RightsPlanOptions {
+  /** Undefined: this cluster has no authorizer. */
+  readonly authorizerSettings: AuthorizerSettings | undefined;
+  hasUser(name: string): boolean;
+}
+
+export interface RightsPlan extends Findings {
+  readonly aclCount: number;
+  readonly quotaCount: number;
+}
+
+/** Rejects with a Trouble. */
+export async function planRights(
+  options: RightsPlanOptions,
+  link: PlannedLink,
+  source: KafkaClient,
+  isDryRun: boolean,
+): Promise<RightsPlan> {
+  const { authorizerSettings: settings } = options;
+  const listing = link.acls === "none" ? "absent" : await readSourceAcls(source);
+  const quotas = await readSourceQuotas(source);
+  const acls = itemsOf(listing);
+  const obstacle = findAclObstacle(listing, settings !== undefined);
+  const warnings = warnOfLeftRights(listing, quotas);
+  if (settings !== undefined) warnings.push(...warnOfLockOut(acls, settings));
+  if (acls.length > 0 && link.topics.length + link.excludes.length > 0) {
+    const message = "all ACLs of the source are copied, also those of topics that the link does not choose";
+    warnings.push({ code: "acls-of-other-topics", message, remedy: "to set the ACLs yourself, use --acls none" });
+  }
+  if (isDryRun) warnings.push(...warnOfMissingUsers(acls, options));
+  return { aclCount: acls.length, quotaCount: itemsOf(quotas).length, warnings, obstacles: obstacle === undefined ? [] : [obstacle] };
+}
+
+/** A DENY takes a right away. So does the first ACL of a resource, if resources without ACLs are open. */
+function warnOfLockOut(acls: readonly Acl[], { superUsers, isAllowedWithoutAcl }: AuthorizerSettings): LinkProblem[] {
+  const ofCluster = acls.filter(({ resourceType }) => resourceType === AclResource.CLUSTER);
+  const governing: readonly number[] = [Operation.ALL, Operation.ALTER, Operation.DESCRIBE];
+  const denied = ofCluster.filter(({ permission, operation }) => permission === Permission.DENY && governing.includes(operation));
+  const closesCluster = isAllowedWithoutAcl && ofCluster.length > 0;
+  if (denied.length === 0 && !closesCluster) return [];
+  const who = closesCluster ? "everybody whom no ACL allows it" : listSome([...new Set(denied.map(({ principal }) => principal))]);
+  const supers = superUsers.size === 0 ? "This cluster has no super user" : `The super users are ${listSome([...superUsers])}`;
+  return [
+    {
+      code: "acls-may-lock-out",
+      message: `with the source's ACLs, ${who} can no longer change this cluster, its ACLs or its links. ${supers}`,
+      remedy: "add your principal to super.users before the link is created, or use --acls none",
+    },
+  ];
+}
+
+function warnOfMissingUsers(acls: readonly Acl[], { hasUser }: RightsPlanOptions): LinkProblem[] {
+  const principals = new Set(acls.filter(({ permission }) => permission === Permission.ALLOW).map(({ principal }) => principal));
+  const isUser = (principal: string): boolean => principal.startsWith("User:") && ![EVERY_USER, "User:ANONYMOUS"].includes(principal);
+  const missing = [...principals].filter((principal) => isUser(principal) && !hasUser(principal.slice("User:".length))).sort();
+  if (missing.length === 0) return [];
+  return [
+    {
+      code: "principals-without-user",
+      message: `passwords cannot be copied, and these principals have no user here: ${listSome(missing)}`,
+      remedy: "create them with weir user, unless they log in with a certificate or a token",
+    },
+  ];
+}

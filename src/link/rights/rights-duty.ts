@@ -1,0 +1,132 @@
+/**
+ * Copies the source's ACLs and quotas, before the link's first topic and for as long as it follows them. It copies all of them, also for a
+ * link that chooses few topics: groups and transactional ids belong to no topic, and a later choice must not find a topic unprotected.
+ *
+ * What this cluster has set itself is never changed. A right and the note that the link has added it are written in one call.
+ */
+import { Trouble } from "../../base/trouble.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ClusterMetadata, ConfigChange } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
+import { LINKED_RIGHTS, listLinkedRights, type Right, type RightKey } from "../../metadata/links/linked-rights.ts";
+import { OwnResourceType } from "../../metadata/own-resources.ts";
+import { MetadataTable, type TableLayout, TEXT } from "../../metadata/tables/metadata-table.ts";
+import { Permission } from "../../security/acl.ts";
+import { ACLS, parseEntry } from "../../security/acl-store.ts";
+import type { Authorizer } from "../../security/authorizer.ts";
+import { QUOTAS } from "../../security/quota-entity.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { findAclObstacle, itemsOf, readSourceAcls, readSourceQuotas, warnOfLeftRights } from "./source-rights.ts";
+
+export interface RightsDutyOptions {
+  readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs"> & LinkEditor;
+  readonly authorizer: Pick<Authorizer, "isEnabled">;
+  readonly logger: Logger;
+}
+
+/** An undefined value removes the right. `isNoteOnly`: somebody else has changed the right, so the link only forgets it. */
+interface Edit {
+  readonly key: RightKey;
+  readonly value: string | undefined;
+  readonly isNoteOnly?: boolean;
+}
+
+const WRITE_WITHIN_MS = 10_000;
+const EDITS_PER_WRITE = 500;
+
+const idOf = ({ type, resource, name }: RightKey): string => JSON.stringify([type, resource, name]);
+
+function toRight<Key, Value>({ type, resource, name, codec }: TableLayout<Key, Value>, key: Key, value: Value): Right {
+  return { type, resource: resource(key), name: name(key), value: codec.format(value) };
+}
+
+function tableOf(type: number): MetadataTable<RightKey, string> {
+  return new MetadataTable({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
+}
+
+/** It allows what was refused before. */
+function isWidening({ key, value }: Edit): boolean {
+  return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
+}
+
+export class RightsDuty implements KeeperDuty {
+  readonly #options: RightsDutyOptions;
+
+  constructor(options: RightsDutyOptions) {
+    this.#options = options;
+  }
+
+  async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
+    const { metadata, authorizer, logger } = this.#options;
+    if (!this.#isDue(link)) return {};
+    const acls = link.acls === "none" ? "absent" : await readSourceAcls(source);
+    const obstacle = findAclObstacle(acls, authorizer.isEnabled);
+    if (obstacle !== undefined) return { problems: [obstacle] };
+    const quotas = await readSourceQuotas(source);
+    const wanted = [
+      ...itemsOf(acls).map((acl) => toRight(ACLS.layout, acl, true)),
+      ...itemsOf(quotas).map(({ entity, key, value }) => toRight(QUOTAS.layout, [entity, key], value)),
+    ];
+    // What cannot be listed is not known to be removed.
+    const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
+    const added = link.acls === "follow" ? [...listLinkedRights(metadata.image, link.name)].filter(isListed) : [];
+    const edits = this.#planEdits(wanted, added).sort((left, right) => Number(isWidening(left)) - Number(isWidening(right)));
+    for (let at = 0; at < edits.length; at += EDITS_PER_WRITE) {
+      if (signal.aborted || !this.#isDue(link)) return {};
+      await this.#write(link, edits.slice(at, at + EDITS_PER_WRITE));
+    }
+    if (edits.length > 0) {
+      const removed = edits.filter(({ value }) => value === undefined).length;
+      logger.info("link.rights-copied", "ACLs and quotas were copied", { link: link.name, set: edits.length - removed, removed });
+    }
+    const warnings = warnOfLeftRights(acls, quotas);
+    if (link.hasCopiedRights || !this.#isDue(link)) return { warnings };
+    const refusal = await metadata.editLinks({ op: "update", name: link.name, set: { hasCopiedRights: true } }, WRITE_WITHIN_MS);
+    return { warnings, problems: refusal === undefined ? [] : [refusal] };
+  }
+
+  /** By the newest image, because a switch or an update may come while the source is being read. */
+  #isDue({ name, acls, createdAtMs }: Link): boolean {
+    const link = LINKS.get(this.#options.metadata.image, name);
+    if (link?.createdAtMs !== createdAtMs || link.acls !== acls) return false;
+    return !link.hasCopiedRights || (acls === "follow" && !link.hasSwitched);
+  }
+
+  #planEdits(wanted: readonly Right[], added: readonly Right[]): Edit[] {
+    const { image } = this.#options.metadata;
+    const getPresent = ({ type, resource, name }: RightKey): string | undefined => image.getConfigs(type, resource)?.get(name);
+    const missing = new Map(wanted.map((right) => [idOf(right), right]));
+    const edits: Edit[] = [];
+    for (const key of added) {
+      const [value, present] = [missing.get(idOf(key))?.value, getPresent(key)];
+      if (present === undefined && value !== undefined) continue;
+      if (present !== key.value) edits.push({ key, value: undefined, isNoteOnly: true });
+      else if (value !== present) edits.push({ key, value });
+    }
+    for (const key of missing.values()) if (getPresent(key) === undefined) edits.push({ key, value: key.value });
+    return edits;
+  }
+
+  async #write({ name }: Link, edits: readonly Edit[]): Promise<void> {
+    const { metadata } = this.#options;
+    const { image } = metadata;
+    const ofRights = Map.groupBy(
+      edits.filter(({ isNoteOnly }) => isNoteOnly !== true),
+      ({ key }) => key.type,
+    );
+    const changes: ConfigChange[] = LINKED_RIGHTS.planChanges(
+      image,
+      edits.map(({ key, value }) => [[name, key], value]),
+    );
+    for (const [type, ofType] of ofRights) {
+      const pairs = ofType.map(({ key, value }) => [key, value] as const);
+      changes.push(...tableOf(type).planChanges(image, pairs));
+    }
+    const outcomes = changes.length === 0 ? [] : await metadata.alterConfigs(changes, WRITE_WITHIN_MS);
+    const failure = outcomes.find((outcome) => outcome !== "done");
+    if (failure === undefined) return;
+    throw new Trouble({ code: "rights-not-copied", message: `some ACLs or quotas were not written yet (${failure})`, retryable: true });
+  }
+}

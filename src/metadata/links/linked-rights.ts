@@ -1,0 +1,33 @@
+/** The ACLs and quotas that a link has added. A link that follows its source changes and removes only these. */
+import { OwnResourceType } from "../own-resources.ts";
+import { MetadataTable, type ResourceSource, TEXT } from "../tables/metadata-table.ts";
+
+/** Where the metadata log stores one ACL or one quota. */
+export interface RightKey {
+  readonly type: number;
+  readonly resource: string;
+  readonly name: string;
+}
+
+export interface Right extends RightKey {
+  readonly value: string;
+}
+
+/** The value is the one that the link has written. */
+export const LINKED_RIGHTS = new MetadataTable<readonly [link: string, right: RightKey], string>({
+  type: OwnResourceType.LINKED_RIGHT,
+  resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),
+  name: ([, { name }]) => name,
+  codec: TEXT,
+});
+
+export function isResourceOfLink(stored: string, link: string): boolean {
+  return stored.startsWith(`[${JSON.stringify(link)},`);
+}
+
+export function* listLinkedRights(source: ResourceSource, link: string): Generator<Right> {
+  for (const stored of LINKED_RIGHTS.resources(source).filter((each) => isResourceOfLink(each, link))) {
+    const [, type, resource] = JSON.parse(stored) as [string, number, string];
+    for (const [name, value] of LINKED_RIGHTS.getTexts(source, stored)) yield { type, resource, name, value };
+  }
+}

@@ -1,0 +1,74 @@
+/** MSK's IAM login, against a stand-in that computes the signature again with the AWS SDK's signer. Not run on the real service. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { S3Client } from "@aws-sdk/client-s3";
+import { SourceRig, troubleOf } from "./fake-source.ts";
+
+const KEYS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret/key", sessionToken: "a+session/token=(1)" };
+const VARIABLES = {
+  AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
+  AWS_SESSION_TOKEN: KEYS.sessionToken,
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_PROFILE: undefined,
+};
+const HOST = "b-1.demo.c2.kafka.eu-west-1.amazonaws.com";
+const IAM = "sasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required";
+const FILES = [
+  `${IAM};\nsasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler`,
+  "sasl.mechanism=OAUTHBEARER\nsasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;\n" +
+    "sasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler",
+];
+
+const before = Object.fromEntries(Object.keys(VARIABLES).map((name) => [name, process.env[name]]));
+function setVariables(values: Record<string, string | undefined>): void {
+  for (const [name, value] of Object.entries(values)) {
+    if (value === undefined) delete process.env[name];
+    else process.env[name] = value;
+  }
+}
+beforeAll(() => setVariables(VARIABLES));
+afterAll(() => setVariables(before));
+
+function open(rig: SourceRig, host: string, login: string) {
+  rig.files.set("/links/msk.properties", `bootstrap.servers=${host}\nsecurity.protocol=SASL_SSL\n${login}`);
+  return rig.sources.open({ name: "msk", from: null });
+}
+
+async function expectSigned(login: string | undefined, region: string, wallMs: number): Promise<void> {
+  const url = new URL(Buffer.from(/auth=Bearer ([\w-]+)/.exec(login ?? "")?.[1] ?? "", "base64url").toString());
+  const hostname = `kafka.${region}.amazonaws.com`;
+  const request = {
+    method: "GET",
+    protocol: "https:",
+    hostname,
+    path: "/",
+    headers: { host: hostname },
+    query: { Action: "kafka-cluster:Connect" },
+  };
+  const signer = await new S3Client({ region, credentials: KEYS }).config.signer();
+  const options = { signingDate: new Date(wallMs), expiresIn: 900, signingService: "kafka-cluster", signingRegion: region };
+  const { query } = await (signer as unknown as { presign(request: object, options: object): Promise<{ query: object }> }).presign(
+    request,
+    options,
+  );
+  expect([url.host, Object.fromEntries(url.searchParams)]).toEqual([hostname, { ...query, "User-Agent": "weir" }]);
+}
+
+test.each(FILES)("each login has a newly signed token for the region of the brokers (%#)", async (file) => {
+  const rig = new SourceRig();
+  const client = open(rig, HOST, file);
+  for (const login of [0, 1]) {
+    await client.any();
+    await expectSigned(rig.at(HOST).logins[login], "eu-west-1", rig.clock.wallMs());
+    rig.endConnections();
+    await rig.clock.advance(3_600_000);
+  }
+});
+
+test("another host name needs the region, and a role in the JAAS entry is not ignored", async () => {
+  const rig = new SourceRig();
+  expect((await troubleOf(() => open(rig, "kafka", `${IAM};`))).message).toContain("needs a region");
+  expect((await troubleOf(() => open(rig, HOST, `${IAM} awsRoleArn="arn";`))).message).toContain("awsRoleArn");
+  await open(rig, "kafka", `${IAM};\nsasl.aws.region=us-east-2`).any();
+  await expectSigned(rig.at("kafka").logins[0], "us-east-2", rig.clock.wallMs());
+});

@@ -1,0 +1,117 @@
+/** The copy of ACLs and quotas, into a real metadata log. */
+import { expect, test } from "bun:test";
+import { planRights } from "../../../../src/link/plan/plan-rights.ts";
+import { RightsDuty } from "../../../../src/link/rights/rights-duty.ts";
+import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
+import { type AclMode, LINKS } from "../../../../src/metadata/links/link-tables.ts";
+import { listLinkedRights } from "../../../../src/metadata/links/linked-rights.ts";
+import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
+import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
+import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
+import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
+import { QUOTAS } from "../../../../src/security/quota-entity.ts";
+import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { SourceRig } from "./fake-source.ts";
+
+const LINK = { name: "old", from: "kafka", sourceClusterId: "source", topics: [], excludes: [], forwards: false };
+
+const reads = (user: string): Acl => ({
+  ...{ resourceType: AclResource.TOPIC, patternType: PatternType.LITERAL, resourceName: "t", host: "*" },
+  ...{ principal: `User:${user}`, operation: Operation.READ, permission: Permission.ALLOW },
+});
+const rateOf = (user: string) => [new Map([["user", user] as const]), "producer_byte_rate"] as const;
+
+async function setUp(acls: AclMode, isEnabled = true) {
+  const rig = new SourceRig();
+  const { clock } = rig;
+  const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
+  const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
+  await drive(clock, metadata.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
+  const duty = new RightsDuty({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  const getLink = () => LINKS.get(metadata.image, "old")!;
+  return {
+    ...{ clock, metadata, getLink, source: rig.at("kafka") },
+    poll: () => drive(clock, duty.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
+    update: (set: Partial<LinkSettings>) => drive(clock, metadata.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
+    listUsers: () => Array.from(readAcls(metadata.image), ({ principal }) => principal.slice(5)).sort(),
+  };
+}
+
+test("follow changes and removes only what the link has added", async () => {
+  const { clock, metadata, source, poll, listUsers } = await setUp("follow");
+  const own = [...ACLS.planChanges(metadata.image, [[reads("own"), true]]), ...QUOTAS.planChanges(metadata.image, [[rateOf("own"), 5]])];
+  await drive(clock, metadata.alterConfigs(own, DEADLINE_MS));
+  const listRates = () => ["a", "b", "own"].map((user) => QUOTAS.get(metadata.image, rateOf(user)));
+  Object.assign(source, { acls: ["a", "b", "own"].map(reads), quotas: { a: 1, b: 2, own: 3 } });
+  await poll();
+  expect([listUsers(), listRates()]).toEqual([
+    ["a", "b", "own"],
+    [1, 2, 5],
+  ]);
+  Object.assign(source, { acls: [reads("b")], quotas: { b: 9 } });
+  await poll();
+  expect([listUsers(), listRates()]).toEqual([
+    ["b", "own"],
+    [undefined, 9, 5],
+  ]);
+  await drive(clock, metadata.editLinks({ op: "delete", name: "old" }, DEADLINE_MS));
+  expect([listUsers(), [...listLinkedRights(metadata.image, "old")]]).toEqual([["b", "own"], []]);
+});
+
+test("follow ends at the first switch until it is renewed, and once copies once", async () => {
+  const { source, poll, update, listUsers } = await setUp("follow");
+  source.acls = [reads("a")];
+  await poll();
+  source.acls = [reads("b")];
+  for (const set of [{ hasSwitched: true }, { hasSwitched: false, acls: "once" as const }]) {
+    await update(set);
+    await poll();
+    expect(listUsers()).toEqual(["a"]);
+  }
+  await update({ acls: "follow" });
+  await poll();
+  expect(listUsers()).toEqual(["b"]);
+});
+
+test("no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
+  const { source, poll, update, getLink, listUsers } = await setUp("once", false);
+  source.acls = [reads("a")];
+  expect((await poll()).problems?.[0]?.code).toBe("acls-not-enforced");
+  source.aclError = ErrorCodes.CLUSTER_AUTHORIZATION_FAILED;
+  expect([(await poll()).problems?.[0]?.code, getLink().hasCopiedRights]).toEqual(["source-acls-unreadable", false]);
+  await update({ acls: "none" });
+  await poll();
+  expect([getLink().hasCopiedRights, listUsers()]).toEqual([true, []]);
+});
+
+test("a source without an authorizer and without quotas has no rights to copy", async () => {
+  const { source, poll, getLink } = await setUp("once", false);
+  Object.assign(source, { aclError: ErrorCodes.SECURITY_DISABLED, quotas: undefined });
+  expect([await poll(), getLink().hasCopiedRights]).toEqual([{ problems: [], warnings: [] }, true]);
+});
+
+test("a right that this cluster could not read again is not stored", async () => {
+  const { source, poll, listUsers } = await setUp("once");
+  const bad = [{ resourceName: "" }, { host: "" }, { principal: "" }, { operation: -3 }].map((part) => ({ ...reads("bad"), ...part }));
+  Object.assign(source, { acls: [reads("a"), ...bad], quotas: { a: Number.NaN } });
+  expect([(await poll()).warnings?.[0]?.code, listUsers()]).toEqual(["rights-dropped", ["a"]]);
+});
+
+test("the plan refuses to open a protected source, and warns of a lock-out and of missing users", async () => {
+  const rig = new SourceRig();
+  rig.at("kafka").acls = [reads("known"), { ...reads("admin"), resourceType: AclResource.CLUSTER, resourceName: "kafka-cluster" }];
+  const plan = async (acls: AclMode, isAllowedWithoutAcl?: boolean) => {
+    const authorizerSettings =
+      isAllowedWithoutAcl === undefined ? undefined : { superUsers: new Set<string>(), isAllowedWithoutAcl, isLogOnly: false };
+    const options = { authorizerSettings, hasUser: (name: string) => name === "known" };
+    const { obstacles = [], warnings = [] } = await planRights(options, { ...LINK, acls }, rig.sources.open(LINK), true);
+    expect(warnings.map(({ message }) => message).join()).not.toContain("known");
+    return [obstacles, warnings].map((problems) => problems.map(({ code }) => code).join());
+  };
+  expect(await plan("once")).toEqual(["acls-not-enforced", "principals-without-user"]);
+  expect(await plan("none")).toEqual(["", ""]);
+  expect(await plan("once", false)).toEqual(["", "principals-without-user"]);
+  expect(await plan("once", true)).toEqual(["", "acls-may-lock-out,principals-without-user"]);
+});
