@@ -7,7 +7,7 @@ import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { GroupGate, GroupUse, UsedTopics } from "../../group/group-gate.ts";
 import type { GroupError } from "../../group/group-types.ts";
-import { isCopy, LINKS, type Link, listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
+import { isCopy, LINKED_TOPICS, LINKS, type Link, listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
 import type { GroupOrder, GroupOrders, GroupResults, OrderResult } from "./group-call.ts";
 import { GroupMover, type GroupMoverOptions, MEMBERS_AT_SOURCE } from "./group-mover.ts";
 import { findLinkedGroup, getTopicState } from "./group-topics.ts";
@@ -26,6 +26,8 @@ const UNDECIDED = new Trouble({ code: "link-group-undecided", message: "its move
 interface Outcome {
   readonly link: string;
   readonly atMs: number;
+  /** The token of the linked topics when the attempt began. */
+  readonly topics: object;
   /** Undefined: the source has no such group. */
   readonly hold: Trouble | undefined;
 }
@@ -34,7 +36,7 @@ export class GroupHolds implements GroupGate {
   readonly #options: GroupMoverOptions;
   readonly #mover: GroupMover;
   readonly #getLinks = LINKS.derive(listLinks);
-  readonly #attempts = new Map<string, Promise<Trouble | undefined>>();
+  readonly #attempts = new Map<string, { readonly topics: object; readonly outcome: Promise<Trouble | undefined> }>();
   /** By group id, oldest first. */
   readonly #outcomes = new Map<string, Outcome>();
 
@@ -89,30 +91,37 @@ export class GroupHolds implements GroupGate {
     const { clock, metadata } = this.#options;
     const last = this.#outcomes.get(groupId);
     const ageMs = clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    if (last?.hold !== undefined && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
+    // After a switch nobody waits for an earlier attempt, whose source may never answer.
+    const token = LINKED_TOPICS.getToken(metadata.image);
+    const running = this.#attempts.get(groupId);
+    if (last?.hold !== undefined && last.topics === token && ageMs < HELD_REUSE_MS) return Promise.resolve(last.hold);
     const isAbsent = last?.hold === undefined && ageMs < REMEMBER_MS && findLinkedGroup(metadata.image, groupId) === undefined;
     if (isAbsent) return Promise.resolve(undefined);
-    return this.#attempts.getOrInsertComputed(groupId, () =>
-      this.#run(groupId, links, topics).finally(() => this.#attempts.delete(groupId)),
-    );
+    if (running?.topics === token) return running.outcome;
+    const outcome = this.#run(groupId, links, topics).finally(() => {
+      if (this.#attempts.get(groupId)?.outcome === outcome) this.#attempts.delete(groupId);
+    });
+    this.#attempts.set(groupId, { topics: token, outcome });
+    return outcome;
   }
 
   async #run(groupId: string, links: readonly Link[], topics: readonly string[]): Promise<Trouble | undefined> {
     const getEntry = () => findLinkedGroup(this.#options.metadata.image, groupId);
+    const token = LINKED_TOPICS.getToken(this.#options.metadata.image);
     for (const link of links) {
       try {
         if (getEntry() === undefined && !(await this.#mover.discover(link, groupId))) continue;
         if (getEntry()?.link === link.name) await this.#mover.move(link, groupId, topics);
       } catch (error) {
-        return this.#note(groupId, link.name, keepTrouble(error));
+        return this.#note(groupId, link.name, token, keepTrouble(error));
       }
       this.#outcomes.delete(groupId);
       return getEntry()?.state === "moved" ? undefined : UNDECIDED;
     }
-    return getEntry()?.state === "copying" ? UNDECIDED : this.#note(groupId, "", undefined);
+    return getEntry()?.state === "copying" ? UNDECIDED : this.#note(groupId, "", token, undefined);
   }
 
-  #note(groupId: string, link: string, hold: Trouble | undefined): Trouble | undefined {
+  #note(groupId: string, link: string, topics: object, hold: Trouble | undefined): Trouble | undefined {
     const { clock, logger } = this.#options;
     const atMs = clock.monotonicMs();
     if (hold !== undefined && this.#outcomes.get(groupId)?.hold?.code !== hold.code) {
@@ -125,7 +134,7 @@ export class GroupHolds implements GroupGate {
       if (atMs - outcome.atMs < REMEMBER_MS) break;
       this.#outcomes.delete(key);
     }
-    this.#outcomes.set(groupId, { link, atMs, hold });
+    this.#outcomes.set(groupId, { link, atMs, topics, hold });
     return hold;
   }
 

@@ -92,7 +92,7 @@ export class GroupMover {
     return true;
   }
 
-  /** `used`: topics that the group is known to read. One call at a time for a group. Rejects with a Trouble that says why it must wait. */
+  /** `used`: topics that the group is known to read. Rejects with a Trouble that says why it must wait. */
   async move(link: Link, groupId: string, used: readonly string[]): Promise<void> {
     const { clock, metadata, groups, pool } = this.#options;
     const entry = findLinkedGroup(metadata.image, groupId);
@@ -137,6 +137,7 @@ export class GroupMover {
   async #finish(groupId: string, entry: LinkedGroup, isShare: boolean, offsets: readonly SourceOffset[], cause: string): Promise<void> {
     const { metadata, groups, logger } = this.#options;
     const isUnchanged = (): boolean => JSON.stringify(findLinkedGroup(metadata.image, groupId)) === JSON.stringify(entry);
+    if (this.#moving.has(groupId)) return;
     this.#moving.add(groupId);
     try {
       const refusal = await groups.withShard(groupId, (shard) => {
