@@ -15,7 +15,7 @@ export function wireKeeper({ config, world, metadata, peers }: ServingParts, por
     const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, () => false);
     return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
   };
-  const keeper = new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError, isController: () => metadata.isController });
+  const keeper = new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError });
   ports.commands = new LinkAdmin({ ...common, askKeeper: keeper.ask });
   return keeper;
 }

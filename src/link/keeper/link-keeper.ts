@@ -1,6 +1,8 @@
 /** Keeps the links while this broker is the controller, and answers the other brokers' questions. Without links it has no timer. */
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
 import { OwnResourceType } from "../../metadata/own-resources.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -13,10 +15,15 @@ import { StateWatch } from "./state-watch.ts";
 export interface LinkKeeperOptions extends KeptLinkOptions {
   readonly metrics: Metrics;
   readonly peers: Pick<PeerNetwork, "request" | "handle">;
-  isController(): boolean;
 }
 
 const STATES = ["waiting", "conflict", "copying", "promoting", "stopped", "promoted", "failed-over"] as const;
+
+/** After a takeover the controller can be a broker that has left, until the next change. The lowest running node id then stands in. */
+function findKeeper(image: ImageView): number {
+  const running = image.brokers().flatMap((broker) => (isRunning(broker) ? broker.nodeId : []));
+  return running.length === 0 || running.includes(image.controllerNodeId) ? image.controllerNodeId : Math.min(...running);
+}
 
 export class LinkKeeper {
   readonly #options: LinkKeeperOptions;
@@ -65,8 +72,8 @@ export class LinkKeeper {
   /** Asks the keeper, on whichever broker it runs. */
   readonly ask: AskKeeper = (question, deadlineMs) => {
     const { metadata, peers, config, clock } = this.#options;
-    const { controllerNodeId } = metadata.image;
-    if (controllerNodeId !== config.nodeId) return peers.request(controllerNodeId, KEEPER_CALL, question, deadlineMs);
+    const nodeId = findKeeper(metadata.image);
+    if (nodeId !== config.nodeId) return peers.request(nodeId, KEEPER_CALL, question, deadlineMs);
     return withDeadline(clock, deadlineMs, this.#answer(question), () => {
       throw new Trouble({ code: "link-keeper-silent", message: "the controller has not answered in time", retryable: true });
     });
@@ -86,8 +93,8 @@ export class LinkKeeper {
   }
 
   #follow(): void {
-    const { metadata, isController } = this.#options;
-    if (!this.#isRunning || !isController()) {
+    const { metadata, config } = this.#options;
+    if (!this.#isRunning || findKeeper(metadata.image) !== config.nodeId) {
       if (this.#tokens !== undefined) this.#resign();
       return;
     }

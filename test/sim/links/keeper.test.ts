@@ -95,3 +95,13 @@ test("a topic that is deleted after its switch is copied again only on request",
   west.command({ verb: "update", name: "east", wish: { topics: ["*", "t"] }, isDryRun: false });
   expect(west.image.getTopic("t")).toBeDefined();
 });
+
+test("a link is kept after the controller's broker was taken over", () => {
+  const { east, west } = new TwoRegions({ brokers: 2 });
+  west.linkFrom(east);
+  west.kill(west.image.controllerNodeId);
+  west.run(TWO_POLLS_MS);
+  east.createTopic(1, "t", 1);
+  west.run(TWO_POLLS_MS);
+  expect(west.image.getTopic("t")).toBeDefined();
+});
