@@ -179,6 +179,7 @@ export class Evaluation implements DraftEditor {
     return editLinks(this, edit, {
       nodeId: asker.nodeId,
       create: (topicId, topic) => this.#createTopic({ kind: "create-topic", topicId, topic, retention }, asker),
+      delete: (topicId) => this.#deleteTopic(topicId, undefined),
     });
   }
 

@@ -477,6 +477,11 @@ export class PartitionRegistry {
     if (token === this.#linksToken) return;
     this.#linksToken = token;
     for (const log of this.listOpen()) if (log.isCopy && findCopy(image, log.topicId) === undefined) log.endCopy();
+    // A resync stops an ordinary topic.
+    for (const log of this.listOpen()) {
+      const copy = log.isCopy ? undefined : findCopy(image, log.topicId);
+      if (copy !== undefined) log.beginCopy(copy.firstTerm);
+    }
   }
 
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {

@@ -34,6 +34,7 @@ export const PEER_CALL_KINDS = [
   "check",
   "upload",
   "link-reach",
+  "resync",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

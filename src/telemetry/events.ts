@@ -234,6 +234,8 @@ export const EVENTS = {
   "link.group-returned": "A group that had moved runs at the source of its link again. Its offsets are copied again.",
   "link.created": "A link to another cluster was created.",
   "link.updated": "The options of a link were changed.",
+  "link.resynced": "A topic is a copy again. The line names the fork that keeps its former records.",
+  "link.resync-failed": "The resync of a topic was refused or has not finished. The topic returns to its former state.",
   "link.deleted": "A link was deleted.",
   "link.topic-state": "A topic was linked, or has changed its state. The controller logs it. For a stopped topic the line has the cause.",
   "link.problem": "A link does not advance, for example because its source is down. `weir link status` shows the cause and the remedy.",

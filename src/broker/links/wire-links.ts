@@ -10,6 +10,7 @@ import type { Security } from "../wire-security.ts";
 import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
 import { wireKeeper } from "./wire-keeper.ts";
+import { wireResync } from "./wire-resync.ts";
 import { wireRights, wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
@@ -37,6 +38,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   wireRights(inputs, sources, ports);
 
   // The way back from a failover.
+  wireResync(inputs, ports);
 
   // The keeper and the commands.
   services.add("handed-over", wireKeeper(inputs, ports));

@@ -20,6 +20,7 @@ import { isResourceOfLink, LINKED_RIGHTS } from "../../metadata/links/linked-rig
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
 import { adoptSchemas } from "./adopt-schemas.ts";
+import { beginResync, cancelResync, finishResync } from "./resync-rules.ts";
 
 type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
 
@@ -27,6 +28,7 @@ type Edit<Op extends LinkEdit["op"]> = Extract<LinkEdit, { readonly op: Op }>;
 export interface TopicMaker {
   readonly nodeId: number;
   create(topicId: string, topic: NewTopic): ChangeOutcome;
+  delete(topicId: string): ChangeOutcome;
 }
 
 const DONE: ChangeOutcome = { kind: "done" };
@@ -34,6 +36,15 @@ const DONE: ChangeOutcome = { kind: "done" };
 export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker): ChangeOutcome {
   if (!allows(editor.draft, "links")) return refusedByFormat(editor.draft, "links", "A link");
   switch (edit.op) {
+    case "begin-resync":
+      return LINKS.get(editor.draft, edit.link) === undefined ? unknownLink(edit.link) : beginResync(editor, edit);
+    case "cancel-resync":
+      return cancelResync(editor, edit);
+    case "finish-resync": {
+      const outcome = finishResync(editor, edit, maker);
+      if (outcome.kind === "done") raiseFirstTerms(editor, edit.copyId, 0);
+      return outcome;
+    }
     case "create":
       return createLink(editor, edit, maker.nodeId);
     case "update":
@@ -118,7 +129,10 @@ function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMake
 
 function changeTopics(editor: DraftEditor, { edits, nowMs }: Edit<"change-topics">): ChangeOutcome {
   const { draft } = editor;
-  const late = edits.find(({ topicId, revision }) => findCopy(draft, topicId)?.revision !== revision);
+  const late = edits.find(({ topicId, revision }) => {
+    const copy = findCopy(draft, topicId);
+    return copy?.revision !== revision || copy.resync !== undefined;
+  });
   if (late !== undefined) {
     const name = draft.getTopic(late.topicId)?.name ?? late.topicId;
     return refused("link-conflict", `The state of the linked topic ${name} has changed meanwhile.`);

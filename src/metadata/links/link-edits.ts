@@ -12,7 +12,34 @@ export interface LinkedTopicEdit {
   readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "stop" | "endOffsets">> & { readonly state?: LinkedState };
 }
 
+/** The one slot of a resync. It forks the topic whole, deletes it, and makes the copy. */
+export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
+  readonly op: "finish-resync";
+  readonly topicId: string;
+  readonly attemptId: string;
+  readonly nowMs: number;
+  /** Where the owners have stopped. All of it must be committed. */
+  readonly endOffsets: readonly number[];
+  readonly keptId: string;
+  readonly copyId: string;
+  /** If the topic cannot be forked there, the copy begins empty, with the source's partition count. */
+  readonly commonEnds: readonly number[] | null;
+  readonly sourcePartitionCount: number;
+  /** The source's highest leader epoch. */
+  readonly sourceEpoch: number;
+  /** These groups follow the source from now on. */
+  readonly groupIds: readonly string[];
+}
+
+export type ResyncEdit =
+  /** Stops the topic. It replaces an earlier attempt. */
+  | { readonly op: "begin-resync"; readonly link: string; readonly topicId: string; readonly attemptId: string; readonly nowMs: number }
+  /** The topic becomes what it was before. */
+  | { readonly op: "cancel-resync"; readonly topicId: string; readonly attemptId: string }
+  | ResyncFinish;
+
 export type LinkEdit =
+  | ResyncEdit
   /** The cluster's first link moves the counter of producer ids to `producerIdFloor`, unless it is above that. */
   | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
   /** `copiedAgain`: these topics are linked again although they were deleted after their switch. */

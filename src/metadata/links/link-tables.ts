@@ -53,6 +53,8 @@ export interface LinkedTopic {
   readonly stop?: LinkStop;
   /** In the state "promoted": the source's end of each partition at the switch. */
   readonly endOffsets?: readonly number[];
+  /** In the state "stopped", while a resync holds the topic's producers. `before` returns if the resync does not finish. */
+  readonly resync?: { readonly attemptId: string; readonly before: LinkedTopic | null };
 }
 
 export interface LinkedGroup {

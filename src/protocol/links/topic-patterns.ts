@@ -19,9 +19,12 @@ export function matchesAny(patterns: readonly string[], name: string): boolean {
 
 const COORDINATOR_TOPICS = ["__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"];
 
+/** The fork in which a resync keeps a topic's former records. It belongs to one cluster. */
+const KEPT_NAME = /\.before-resync(-\d+)?$/;
+
 /** A topic whose name begins with two underscores is chosen only by a pattern that begins so. The coordinators' topics never are. */
 export function isChosen(choice: { readonly topics: readonly string[]; readonly excludes: readonly string[] }, name: string): boolean {
-  if (COORDINATOR_TOPICS.includes(name) || matchesAny(choice.excludes, name)) return false;
+  if (COORDINATOR_TOPICS.includes(name) || KEPT_NAME.test(name) || matchesAny(choice.excludes, name)) return false;
   const patterns = choice.topics.length === 0 ? ["*"] : choice.topics;
   return matchesAny(name.startsWith("__") ? patterns.filter((pattern) => pattern.startsWith("__")) : patterns, name);
 }

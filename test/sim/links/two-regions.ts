@@ -35,13 +35,13 @@ export class Region extends ScriptedCluster {
     return this.hosts.map((host) => `${host}:${KAFKA_PORT}`).join(",");
   }
 
-  openClient(process: SimProcess): KafkaClient {
+  openClient(process: SimProcess, requestTimeoutMs = 90_000): KafkaClient {
     return new KafkaClient({
       ...{ transport: this.network.transportOf(process), clock: process.clock, random: process.random, softwareVersion: "sim" },
       bootstrap: this.hosts.map((host) => ({ host, port: KAFKA_PORT })),
       clientId: process.name,
       connectTimeoutMs: 2_000,
-      requestTimeoutMs: 90_000,
+      requestTimeoutMs,
       retries: 5,
       retryBackoffMs: 100,
     });

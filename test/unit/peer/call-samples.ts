@@ -18,6 +18,7 @@ import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
 import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import { REACH_CALL } from "../../../src/link/plan/reach-check.ts";
+import { RESYNC } from "../../../src/link/resync/resync-owner.ts";
 import type { PeerMessage } from "../../../src/peer/messages.ts";
 import { type PeerCall, type PeerCallKind, PING } from "../../../src/peer/peer-call.ts";
 import { REGISTRY_CALL } from "../../../src/registry/cluster/registry-call.ts";
@@ -321,4 +322,5 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     { name: "old", from: null, sourceClusterId: "c" },
     { warnings: [], obstacles: [{ code: "source-slow", message: "m", remedy: "r", topic: "t", group: "g" }] },
   ),
+  asked(RESYNC, { topicId, attemptId: "a", slot: 7, partitions: [0] }, [{ partition: 0, endOffset: 9, commonEnd: 4 }]),
 ];

@@ -1,0 +1,93 @@
+/** Decides the slots of a resync (`link/resync/`) against a draft of the next image. */
+import { assert } from "../../base/assert.ts";
+import type { NewTopic } from "../../metadata/cluster-metadata.ts";
+import type { ResyncEdit, ResyncFinish } from "../../metadata/links/link-edits.ts";
+import { isCopy, LINKED_GROUPS, LINKED_TOPICS, type LinkStop, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
+import { isRegistryTopic, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
+import { type ChangeOutcome, refused } from "../changes.ts";
+import { findForkError } from "../fork-check.ts";
+import type { DraftEditor } from "../registration.ts";
+
+interface Topics {
+  create(topicId: string, topic: NewTopic): ChangeOutcome;
+  delete(topicId: string): ChangeOutcome;
+}
+
+const DONE: ChangeOutcome = { kind: "done" };
+const MAX_TOPIC_NAME_LENGTH = 249;
+/** Leader epochs have 31 bits, and moves need room above the first term. */
+const MAX_FIRST_TERM = 2 ** 31 - TERM_DISTANCE;
+const RESYNCING: LinkStop = {
+  code: "resync-unfinished",
+  message: "A resync has stopped the topic and has not finished.",
+  remedy: "Run `weir link resync` again. Otherwise the topic returns to its former state within minutes.",
+};
+
+export function beginResync(editor: DraftEditor, edit: Extract<ResyncEdit, { op: "begin-resync" }>): ChangeOutcome {
+  const { link, topicId, attemptId, nowMs } = edit;
+  const topic = editor.draft.getTopic(topicId);
+  if (topic === undefined) return refused("link-conflict", "The topic was deleted meanwhile.");
+  const entry = LINKED_TOPICS.get(editor.draft, topicId);
+  if (isCopy(entry) && (entry.link !== link || entry.state !== "stopped"))
+    return refused("link-conflict", `The link ${entry.link} copies the topic ${topic.name}.`);
+  const before = entry?.resync === undefined ? (entry ?? null) : entry.resync.before;
+  const kept = { sourceTopicId: entry?.sourceTopicId ?? null, firstTerm: entry?.firstTerm ?? 0, revision: (entry?.revision ?? 0) + 1 };
+  const resync = { attemptId, before };
+  editor.add(LINKED_TOPICS.record(topicId, { ...kept, link, state: "stopped", changedAtMs: nowMs, stop: RESYNCING, resync }));
+  return DONE;
+}
+
+export function cancelResync(editor: DraftEditor, { topicId, attemptId }: Extract<ResyncEdit, { op: "cancel-resync" }>): ChangeOutcome {
+  const entry = LINKED_TOPICS.get(editor.draft, topicId);
+  if (entry?.resync?.attemptId !== attemptId) return DONE;
+  const { before } = entry.resync;
+  if (before === null) LINKED_TOPICS.remove(editor, topicId);
+  else editor.add(LINKED_TOPICS.record(topicId, { ...before, revision: entry.revision + 1 }));
+  return DONE;
+}
+
+/** The caller raises the terms of the copy. Everything that can refuse is checked before the first record. */
+export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: Topics): ChangeOutcome {
+  const { draft } = editor;
+  const { topicId, keptId, copyId, endOffsets, commonEnds, sourceTopicId } = edit;
+  const topic = draft.getTopic(topicId);
+  const entry = LINKED_TOPICS.get(draft, topicId);
+  if (topic === undefined || entry?.resync?.attemptId !== edit.attemptId)
+    return refused("link-conflict", "The resync took too long, or another one has replaced it.");
+  const { name, partitions, replicationFactor } = topic;
+  if (isRegistryTopic(topic) || partitions.some(({ committedEndOffset }, index) => committedEndOffset !== endOffsets[index]))
+    return refused("link-conflict", `The topic ${name} has changed during the resync.`);
+  const partitionCount = partitions.length;
+  const whole = { sourceTopicId: topicId, endOffsets };
+  const forkError = findForkError(draft, whole, partitionCount);
+  if (forkError !== undefined) return refused("link-topic-invalid", forkError);
+  // Each of the two forks raises the terms by one.
+  const firstTerm = partitions.reduce((highest, { term }) => Math.max(highest, term + 3), edit.sourceEpoch + TERM_DISTANCE);
+  if (firstTerm > MAX_FIRST_TERM) return refused("link-topic-invalid", `The leader epochs of ${name} are too high for a copy.`);
+  const canFork = commonEnds !== null && findForkError(draft, { ...whole, endOffsets: commonEnds }, partitionCount) === undefined;
+
+  const configs = new Map([...topic.configs].filter(([key]) => key !== REGISTRY_SETTING));
+  const alike = { name, partitionCount, replicationFactor, configs };
+  const keptName = findKeptName(name, (each) => draft.getTopicByName(each) !== undefined);
+  expectDone(topics.create(keptId, { ...alike, name: keptName, fork: whole }));
+  expectDone(topics.delete(topicId));
+  const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
+  expectDone(topics.create(copyId, { ...alike, ...start }));
+  const { link } = entry;
+  editor.add(LINKED_TOPICS.record(copyId, { link, state: "copying", revision: 0, changedAtMs: edit.nowMs, sourceTopicId, firstTerm }));
+  for (const groupId of edit.groupIds) editor.add(LINKED_GROUPS.record(groupId, { link, state: "copying" }));
+  return DONE;
+}
+
+/** `protocol/links/` keeps links away from these names. */
+function findKeptName(name: string, isTaken: (name: string) => boolean): string {
+  for (let count = 1; ; count++) {
+    const suffix = count === 1 ? ".before-resync" : `.before-resync-${count}`;
+    const kept = name.slice(0, MAX_TOPIC_NAME_LENGTH - suffix.length) + suffix;
+    if (!isTaken(kept)) return kept;
+  }
+}
+
+function expectDone(outcome: ChangeOutcome): void {
+  assert(outcome.kind === "topic" && outcome.outcome === "done", `a checked step of a resync was answered with ${JSON.stringify(outcome)}`);
+}

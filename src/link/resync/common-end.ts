@@ -1,0 +1,95 @@
+/**
+ * Finds where a partition's log and the source's part. Leader epochs propose an end, as between Kafka's replicas. Two clusters can use one
+ * epoch for different records, so the last batch must be equal too. In doubt the end is lower, which only costs a longer copy.
+ */
+import { expectNone } from "../../client/client-troubles.ts";
+import { fetchFrom } from "../../client/consumer.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { readStoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import { copySlice } from "../../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import {
+  newOffsetForLeaderEpochRequest,
+  newOffsetForLeaderPartition,
+  newOffsetForLeaderTopic,
+  offsetForLeaderEpochApi,
+} from "../../protocol/messages/offset-for-leader-epoch.ts";
+
+export interface SourcePartition {
+  readonly client: KafkaClient;
+  readonly topic: string;
+  readonly partition: number;
+  readonly leaderId: number;
+}
+
+/** The answer is the border of a batch, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
+export async function findCommonEnd(log: PartitionLog, source: SourcePartition): Promise<number> {
+  const { logStartOffset } = log;
+  for (let end = log.logEndOffset; end > logStartOffset; ) {
+    const epoch = log.epochOf(end - 1);
+    if (epoch === undefined) break;
+    const theirs = await readEpochEnd(source, epoch);
+    const proposed = Math.min(end, theirs.endOffset);
+    if (theirs.epoch === epoch && proposed > logStartOffset) {
+      const cut = await checkEnd(log, source, proposed);
+      if (cut !== undefined) return cut;
+    }
+    end = Math.min(end - 1, log.endOfEpoch(epoch - 1)?.endOffset ?? 0);
+  }
+  return 0;
+}
+
+async function readEpochEnd({ client, topic, partition, leaderId }: SourcePartition, leaderEpoch: number) {
+  const partitions = [newOffsetForLeaderPartition({ partition, currentLeaderEpoch: -1, leaderEpoch })];
+  const request = newOffsetForLeaderEpochRequest({ replicaId: -1, topics: [newOffsetForLeaderTopic({ topic, partitions })] });
+  const found = (await (await client.broker(leaderId)).request(offsetForLeaderEpochApi, request)).topics[0]?.partitions[0];
+  expectNone(found?.errorCode ?? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `the leader epochs of ${topic}-${partition} at the source`);
+  return { epoch: found!.leaderEpoch, endOffset: Number(found!.endOffset) };
+}
+
+/**
+ * Undefined: the batches that end there differ. Otherwise the end, or the first record of a transaction that spans it and that the source
+ * has aborted or not decided. A fork would take that transaction for committed if it was committed here.
+ */
+async function checkEnd(log: PartitionLog, source: SourcePartition, end: number): Promise<number | undefined> {
+  const own = await readBatchAt(log, end);
+  if (own === undefined) return undefined;
+  const theirs = (await fetchAt(source, end - 1, false))?.records;
+  if (!(theirs instanceof Uint8Array) || Buffer.compare(own, theirs.subarray(0, own.length)) !== 0) return undefined;
+  let cut = end;
+  for (;;) {
+    const decided = await fetchAt(source, cut - 1, true);
+    if (decided === undefined) return undefined;
+    const firstOffsets = (decided.abortedTransactions ?? []).map(({ firstOffset }) => Number(firstOffset));
+    const stableEnd = Number(decided.lastStableOffset);
+    const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
+    if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
+    // Behind the stable end the source lists no aborted transactions.
+    if (stableEnd >= cut) return first === end || (await readBatchAt(log, first, true)) !== undefined ? first : undefined;
+    cut = first;
+  }
+}
+
+/** The batch that ends at `offset`, or with `isNext` the one that begins there. */
+async function readBatchAt(log: PartitionLog, offset: number, isNext = false): Promise<Uint8Array | undefined> {
+  const limits = { endOffset: log.logEndOffset, maxBytes: 1, atLeastOneBatch: true };
+  const slice = await log.read(isNext ? offset : offset - 1, limits);
+  try {
+    if (slice.sizeBytes === 0) return undefined;
+    const bytes = await copySlice(slice);
+    const { end, baseOffset, lastOffset } = readStoredBatch(viewOf(bytes), 0);
+    return (isNext ? baseOffset : lastOffset + 1) === offset ? bytes.subarray(0, end) : undefined;
+  } finally {
+    slice.release();
+  }
+}
+
+/** Undefined: the source does not have the offset. */
+async function fetchAt({ client, topic, partition, leaderId }: SourcePartition, offset: number, isCommitted: boolean) {
+  const ask = { topic, offsets: [[partition, BigInt(offset)] as const], maxWaitMs: 0, maxBytes: 1, partitionMaxBytes: 1, isCommitted };
+  const [found] = (await fetchFrom(client, leaderId, ask)).partitions;
+  if (found?.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) return undefined;
+  expectNone(found?.errorCode ?? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, `fetch of ${topic}-${partition} at the source`);
+  return found;
+}

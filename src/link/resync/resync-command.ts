@@ -1,0 +1,214 @@
+/**
+ * `weir link resync`. One slot stops a topic, the owners upload and compare (`resync-owner.ts`), and a second slot exchanges the topic for
+ * a copy (`controller/links/resync-rules.ts`). A resync that fails between them is cancelled: at once, or by the keeper after a crash.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { type Random, randomUuid } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { flattenCommitted, readCommitted } from "../../client/admin/groups/committed-offsets.ts";
+import { readListings } from "../../client/admin/groups/group-listing.ts";
+import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import { askLinks } from "../../client/links/ask-links.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { LinkEdit } from "../../metadata/links/link-edits.ts";
+import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
+import { isRegistryTopic } from "../../metadata/registry-notes.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { TopicResult } from "../../protocol/links/link-call.ts";
+import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { releaseSchemas } from "../schemas/linked-schemas.ts";
+import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
+
+export interface ResyncParts extends OwnerParts {
+  readonly nodeId: number;
+  readonly peers: PeerNetwork;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+const EDIT_DEADLINE_MS = 10_000;
+const OWNER_DEADLINE_MS = 45_000;
+const OWNER_TRIES = 4;
+const OWNER_PAUSE_MS = 1_000;
+const ABANDONED_AFTER_MS = 120_000;
+const TOPICS_AT_ONCE = 16;
+const MAX_SOURCE_PARTITIONS = 100_000;
+const NO_TOPIC_ID = /^[0A-]*$/;
+
+export class Resync implements KeeperDuty {
+  readonly #parts: ResyncParts;
+  /** By link, and then by attempt: when this keeper first saw it. */
+  readonly #seenMs = new Map<string, Map<string, number>>();
+
+  constructor(parts: ResyncParts) {
+    this.#parts = parts;
+    parts.peers.handle(RESYNC, (_from, request) => findEnds(parts, request));
+  }
+
+  /** Rejects with a Trouble if nothing was changed. */
+  async run(link: Link, patterns: readonly string[]): Promise<readonly TopicResult[]> {
+    const { sources, metadata } = this.#parts;
+    const source = sources.open(link);
+    try {
+      await metadata.catchUp();
+      const isWanted = (name: string): boolean => isChosen(link, name) && matchesAny(patterns, name);
+      const names = (await source.metadata(null)).topics.flatMap(({ name }) => (name !== null && isWanted(name) ? [name] : []));
+      if (names.length === 0) {
+        const message = `the link ${link.name} chooses no topic of the source that matches ${patterns.join(", ")}`;
+        throw new Trouble({ code: "link-no-topics", message, remedy: `see \`weir link status ${link.name}\``, retryable: false });
+      }
+      const topics = await source.owners(names.sort());
+      const readers = await readGroupsByTopic(source);
+      const results: TopicResult[] = [];
+      for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
+        const some = topics.slice(at, at + TOPICS_AT_ONCE);
+        results.push(...(await Promise.all(some.map((each) => this.#tryTopic(link, source, each, readers.get(each.name) ?? [])))));
+      }
+      return results;
+    } finally {
+      source.close();
+    }
+  }
+
+  /** Cancels what a broker has begun before it failed. */
+  async poll({ name }: Link): Promise<DutyReport> {
+    const { metadata, clock } = this.#parts;
+    const before = this.#seenMs.get(name);
+    const seen = new Map<string, number>();
+    this.#seenMs.set(name, seen);
+    for (const [topicId, { resync }] of listLinkedTopics(metadata.image, name)) {
+      if (resync === undefined) continue;
+      const { attemptId } = resync;
+      const sinceMs = before?.get(attemptId) ?? clock.monotonicMs();
+      seen.set(attemptId, sinceMs);
+      if (clock.monotonicMs() - sinceMs >= ABANDONED_AFTER_MS) await this.#cancel(name, topicId, attemptId, "it has not finished in time");
+    }
+    if (seen.size === 0) this.#seenMs.delete(name);
+    return {};
+  }
+
+  async #tryTopic(link: Link, source: KafkaClient, atSource: TopicInfo, groupIds: readonly string[]): Promise<TopicResult> {
+    const { metadata, random, clock } = this.#parts;
+    const { name } = atSource;
+    const topic = metadata.image.getTopic(name);
+    const copy = topic && findCopy(metadata.image, topic.topicId);
+    if (topic === undefined || (copy?.link === link.name && copy.state !== "stopped")) return { topic: name, outcome: "unchanged" };
+    const { topicId } = topic;
+    const attemptId = randomUuid(random);
+    try {
+      await this.#expectNoCircle(source, name);
+      await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.wallMs() });
+      // If both clusters have begun, at least one of them sees it now.
+      await this.#expectNoCircle(source, name);
+      return await this.#exchange(link, topic, attemptId, atSource, groupIds);
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      const { code, message, remedy = "run the command again" } = error;
+      await this.#cancel(link.name, topicId, attemptId, message);
+      return { topic: name, outcome: "refused", problem: { code, message, remedy } };
+    }
+  }
+
+  async #exchange(link: Link, topic: TopicView, attemptId: string, atSource: TopicInfo, groupIds: readonly string[]): Promise<TopicResult> {
+    const { metadata, random, clock, logger } = this.#parts;
+    const { topicId, name } = topic;
+    const sourcePartitionCount = atSource.partitions.length;
+    if (sourcePartitionCount < 1 || sourcePartitionCount > MAX_SOURCE_PARTITIONS) {
+      const message = `the topic ${name} has ${sourcePartitionCount} partitions at the source`;
+      throw new Trouble({ code: "link-topic-invalid", message, retryable: false });
+    }
+    const ends = await this.#askOwners(topicId, attemptId);
+    if (isRegistryTopic(topic)) await releaseSchemas(metadata, EDIT_DEADLINE_MS);
+    const [keptId, copyId] = [randomUuid(random), randomUuid(random)];
+    await this.#edit({
+      op: "finish-resync",
+      ...{ topicId, attemptId, keptId, copyId, sourcePartitionCount, groupIds, nowMs: clock.wallMs() },
+      endOffsets: ends.map(({ endOffset }) => endOffset),
+      commonEnds: sourcePartitionCount < ends.length ? null : ends.map(({ commonEnd }) => commonEnd),
+      sourceTopicId: NO_TOPIC_ID.test(atSource.topicId) ? null : atSource.topicId,
+      sourceEpoch: atSource.partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
+    });
+    const keptAs = metadata.image.getTopicById(keptId)?.name ?? "";
+    const commonEnds = atSource.partitions.map(
+      (_, partition) => metadata.committedRanges.getForkedEnd({ topicId: copyId, partition }) ?? 0,
+    );
+    const fields = { link: link.name, topic: name, keptAs };
+    logger.info("link.resynced", `topic ${name} is a copy again, and ${keptAs} keeps its former records`, fields);
+    return { topic: name, outcome: "done", keptAs, commonEnds };
+  }
+
+  /** In the order of the partitions. */
+  async #askOwners(topicId: string, attemptId: string): Promise<readonly PartitionEnds[]> {
+    const { metadata, peers, nodeId, clock } = this.#parts;
+    for (let tries = 1; ; tries++) {
+      const { image } = metadata;
+      const all = Array.from({ length: image.getTopicById(topicId)?.partitionCount ?? 0 }, (_, partition) => partition);
+      const byOwner = Map.groupBy(all, (partition) => image.getPartition(topicId, partition)!.ownerNodeId);
+      const asking = [...byOwner].map(([owner, partitions]) => {
+        const request = { topicId, attemptId, slot: image.slot, partitions };
+        return owner === nodeId || owner < 0 ? findEnds(this.#parts, request) : peers.request(owner, RESYNC, request, OWNER_DEADLINE_MS);
+      });
+      try {
+        return (await Promise.all(asking)).flat().sort((a, b) => a.partition - b.partition);
+      } catch (error) {
+        if (!(error instanceof Trouble) || !error.retryable || tries === OWNER_TRIES) throw error;
+        await clock.sleep(OWNER_PAUSE_MS);
+      }
+    }
+  }
+
+  async #expectNoCircle(source: KafkaClient, topic: string): Promise<void> {
+    const { clusterId } = this.#parts.metadata.image;
+    for (const { name, sourceClusterId, topics } of await readLinks(source)) {
+      const state = topics.find((each) => each.topic === topic)?.state;
+      if (sourceClusterId !== clusterId || !["copying", "following", "promoting", "stopped"].includes(state ?? "")) continue;
+      throw new Trouble({
+        code: "link-circle",
+        message: `the source copies ${topic} from this cluster, with its link ${name}`,
+        remedy: `run \`weir link promote ${name} --topic ${topic}\` at the source first`,
+        retryable: false,
+      });
+    }
+  }
+
+  /** If it fails, `poll` tries again. */
+  async #cancel(link: string, topicId: string, attemptId: string, reason: string): Promise<void> {
+    const { metadata, logger } = this.#parts;
+    const topic = metadata.image.getTopicById(topicId)?.name ?? topicId;
+    logger.warn("link.resync-failed", `the resync of ${topic} is cancelled: ${reason}`, { link, topic });
+    try {
+      await this.#edit({ op: "cancel-resync", topicId, attemptId });
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+    }
+  }
+
+  async #edit(edit: LinkEdit): Promise<void> {
+    const refusal = await this.#parts.metadata.editLinks(edit, EDIT_DEADLINE_MS);
+    if (refusal !== undefined) throw new Trouble({ ...refusal, retryable: false });
+  }
+}
+
+/** Kafka has none. */
+async function readLinks(source: KafkaClient) {
+  try {
+    return (await askLinks(source, { verb: "status", name: null })).links;
+  } catch (error) {
+    if (error instanceof Trouble && ["links-unsupported", "broker-too-old"].includes(error.code)) return [];
+    throw error;
+  }
+}
+
+/** The source's groups that have offsets in each topic. */
+async function readGroupsByTopic(source: KafkaClient): Promise<ReadonlyMap<string, readonly string[]>> {
+  const readers = new Map<string, string[]>();
+  for (const { groupId, groupType } of await readListings(source, undefined)) {
+    if (groupType === "share") continue;
+    const topics = new Set(flattenCommitted(await readCommitted(source, groupId)).map(({ topic }) => topic));
+    for (const topic of topics) readers.getOrInsertComputed(topic, () => []).push(groupId);
+  }
+  return readers;
+}

@@ -1,0 +1,103 @@
+/** Both regions get the same batches by hand, so that each test decides where the logs part. */
+import { expect, test } from "bun:test";
+import { commitOffsets } from "../../../src/client/admin/groups/committed-offsets.ts";
+import { askLinks } from "../../../src/client/links/ask-links.ts";
+import { LINKED_GROUPS, LINKED_TOPICS } from "../../../src/metadata/links/link-tables.ts";
+import { isChosen } from "../../../src/protocol/links/topic-patterns.ts";
+import { produceBatch } from "../../support/raw-client.ts";
+import { encodeBatch } from "../../support/record-batch.ts";
+import { type Region, TwoRegions } from "./two-regions.ts";
+
+const TIMESTAMP_MS = 1_700_000_000_000;
+
+function write(region: Region, values: readonly string[], topic = "t"): number[] {
+  const owner = region.listOwners(topic)[0]!;
+  const batches = values.map((value) => encodeBatch({ values: [value], timestampMs: TIMESTAMP_MS }));
+  return batches.map((batch) => region.ask(owner, (connection) => produceBatch(connection, topic, 0, batch)).errorCode);
+}
+
+/** West has a link from east, and the topic's name is in conflict. */
+function start(atEast: readonly string[], atWest: readonly string[], topic = "t", brokers = 1): TwoRegions {
+  const regions = new TwoRegions({ brokers });
+  const { east, west } = regions;
+  for (const region of [east, west]) region.createTopic(1, topic, brokers);
+  write(east, atEast, topic);
+  write(west, atWest, topic);
+  west.linkFrom(east);
+  return regions;
+}
+
+const RESYNC = { verb: "resync", name: "east", topics: ["*"] } as const;
+const getEntry = ({ image }: Region) => LINKED_TOPICS.get(image, image.getTopic("t")!.topicId);
+
+test("the copy begins at the common end, the fork keeps every record, and the source's groups are copied", () => {
+  const { east, west } = start(["a", "b"], ["a", "b", "stranded"], "t", 2);
+  east.withClient((client) => client.retrying(() => commitOffsets(client, "g", [{ topic: "t", partition: 0, offset: 1n }], "commit")));
+  expect(west.command(RESYNC).topics).toEqual([{ topic: "t", outcome: "done", keptAs: "t.before-resync", commonEnds: [2, 0] }]);
+  west.run(500);
+  expect(west.fetch("t")).toEqual([["a", "b"], []]);
+  expect(west.fetch("t.before-resync")).toEqual([["a", "b", "stranded"], []]);
+  expect([getEntry(west)?.state, LINKED_GROUPS.get(west.image, "g")?.state]).toEqual(["copying", "copying"]);
+  expect(west.command(RESYNC).topics).toEqual([{ topic: "t", outcome: "unchanged" }]);
+  expect(west.history.findings).toEqual([]);
+});
+
+test("one epoch with different records in the two clusters is no common end", () => {
+  const { west } = start(["a", "east"], ["a", "west"]);
+  expect(west.command(RESYNC).topics[0]).toMatchObject({ outcome: "done", commonEnds: [0] });
+});
+
+test("the fork gets a name that is free and short enough, and no link chooses it", () => {
+  const topic = "t".repeat(249);
+  const { west } = start(["a"], ["a"], topic);
+  west.createTopic(1, `${"t".repeat(235)}.before-resync`, 1);
+  const { keptAs = "" } = west.command(RESYNC).topics[0]!;
+  expect(keptAs).toBe(`${"t".repeat(233)}.before-resync-2`);
+  expect(isChosen({ topics: [], excludes: [] }, keptAs)).toBe(false);
+});
+
+test("two clusters never copy one topic from each other, also if both ask at once", () => {
+  const { east, west } = start(["a"], ["a"]);
+  east.linkFrom(west);
+  const process = east.brokers.makeProcess("second operator", "client");
+  let isAnswered = false;
+  process.post(0, "test.ask", async () => {
+    await askLinks(east.openClient(process), { ...RESYNC, name: "west" });
+    isAnswered = true;
+  });
+  west.command(RESYNC);
+  east.runUntil("both are answered", () => isAnswered);
+  east.run(500);
+  expect([east, west].filter((region) => getEntry(region) !== undefined).length).toBeLessThan(2);
+  west.command(RESYNC);
+  const results = [west.command(RESYNC), east.command({ ...RESYNC, name: "west" })].map(({ topics }) => topics[0]!.problem?.code);
+  expect(results.filter((code) => code === "link-circle").length).toBe(1);
+});
+
+function crashInResync(): Region {
+  const { west } = start(["a"], ["a", "stranded"]);
+  const process = west.brokers.makeProcess("operator", "client");
+  process.post(0, "test.ask", () => void askLinks(west.openClient(process), RESYNC).catch(() => {}));
+  west.runUntil("the topic is stopped", () => getEntry(west)?.resync !== undefined);
+  west.kill(1);
+  west.start(1);
+  west.runUntil("it serves", () => west.brokers.isWhole);
+  west.run(1_000);
+  expect(write(west, ["refused"])).not.toEqual([0]);
+  return west;
+}
+
+test("the repeated command completes a resync that a crash has interrupted", () => {
+  const west = crashInResync();
+  expect(west.command(RESYNC).topics[0]).toMatchObject({ outcome: "done", commonEnds: [1] });
+  west.run(500);
+  expect(west.fetch("t.before-resync")).toEqual([["a", "stranded"]]);
+});
+
+test("producers go on if nobody repeats an interrupted resync", () => {
+  const west = crashInResync();
+  west.runUntil("it is cancelled", () => getEntry(west) === undefined, 200_000);
+  west.run(500);
+  expect(write(west, ["later"])).toEqual([0]);
+  expect(west.fetch("t")).toEqual([["a", "stranded", "later"]]);
+});
