@@ -18,6 +18,7 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, LogStart, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { findCopy } from "../metadata/links/link-tables.ts";
 import { isGapRange } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
@@ -59,6 +60,7 @@ interface TopicTrim {
 type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRange[]>>;
 
 const PAGES_AT_ONCE = 8;
+const KEEPS_ALL: RetentionRules = { retentionMs: -1, retentionBytes: -1 };
 
 /** No server of this protocol is older: earlier timestamps are mostly seconds, taken for milliseconds. */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
@@ -169,6 +171,12 @@ export class Retention {
     }
   }
 
+  /** A copy begins where its source does (`partition/copies/copy-upkeep.ts`). */
+  #getRules(topic: TopicView): RetentionRules {
+    const { metadata, topicRules } = this.#options;
+    return findCopy(metadata.image, topic.topicId) === undefined ? topicRules.get(topic) : KEEPS_ALL;
+  }
+
   #deletesMore({ topicId, partition, offset }: LogStart, pages: ReadPages, rules: RetentionRules, nowMs: number): boolean {
     const { metadata, ranges } = this.#options;
     const { logStartOffset } = metadata.image.getPartition(topicId, partition)!;
@@ -191,14 +199,14 @@ export class Retention {
 
   /** A page that cannot be read stays until all of it has expired. `paging/` reports it. */
   async #readFrontPagesOf(topic: TopicView, stream: StreamId): Promise<ReadonlyMap<string, readonly CommittedRange[]>> {
-    const { metadata, ranges: port, topicRules, clock } = this.#options;
+    const { metadata, ranges: port, clock } = this.#options;
     const pages = new Map<string, readonly CommittedRange[]>();
     const listed = port.getRanges(stream);
     if (!listed.some(({ page }) => page !== undefined)) return pages;
     const logStartOffset = metadata.image.getPartition(stream.topicId, stream.partition)?.logStartOffset ?? 0;
     for (;;) {
       const ranges = openPages(listed, pages);
-      const start = findRetainedStart(ranges, logStartOffset, topicRules.get(topic), clock.earliestWallMs());
+      const start = findRetainedStart(ranges, logStartOffset, this.#getRules(topic), clock.earliestWallMs());
       const front = ranges.find((range) => range.endOffset > start && !isGapRange(range));
       if (front?.page === undefined) return pages;
       const members = await port.readPage(stream, front).catch((error: unknown) => {
@@ -231,7 +239,7 @@ export class Retention {
 
   #collect(topic: TopicView, pages: ReadPages, starts: LogStart[], nowMs: number): TopicTrim {
     const { metadata, ownership } = this.#options;
-    const hasTimeLimit = this.#options.topicRules.get(topic).retentionMs >= 0;
+    const hasTimeLimit = this.#getRules(topic).retentionMs >= 0;
     const trim: TopicTrim = { topic: topic.name, hasTimeLimit, partitions: 0, newestMs: undefined, blockedUntilMs: undefined };
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const view = metadata.image.getPartition(topic.topicId, partition);
@@ -243,13 +251,13 @@ export class Retention {
   }
 
   #plan(topic: TopicView, partition: number, view: PartitionView, pages: ReadPages, trim: TopicTrim, nowMs: number): LogStart | undefined {
-    const { ranges: port, topicRules, config } = this.#options;
+    const { ranges: port, config } = this.#options;
     const { topicId } = topic;
     const listed = port.getRanges({ topicId, partition });
     const first = listed[0];
     if (first === undefined) return undefined;
     const ranges = openPages(listed, pages.get(streamKey({ topicId, partition })));
-    const offset = findRetainedStart(ranges, view.logStartOffset, topicRules.get(topic), nowMs);
+    const offset = findRetainedStart(ranges, view.logStartOffset, this.#getRules(topic), nowMs);
     noteTimes(trim, ranges, view.logStartOffset, offset, nowMs);
     const releaseBelow = findExpiredEnd(ranges, offset, config.getNumber("producer.id.expiration.ms"), nowMs);
     if (offset === view.logStartOffset && releaseBelow < first.endOffset) return undefined;

@@ -16,7 +16,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import { getInt64Number } from "../protocol/big-endian.ts";
 import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
-import { addToSequence, patchOffsetAndEpoch, type StoredBatch, viewOf } from "./batch/batch-layout.ts";
+import { addToSequence, patchOffsetAndEpoch, type StoredBatch, toEntryTime, viewOf } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
 import { makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
@@ -24,9 +24,10 @@ import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
 import { type CopyOutcome, LogCopy } from "./copies/log-copy.ts";
 import type { FetchWaiter } from "./fetch-waiter.ts";
-import { Flow, type Flows } from "./flows.ts";
+import { Flow } from "./flows.ts";
 import { type EpochEnd, LeaderEpochs } from "./leader-epochs.ts";
 import { findGapEnd, isGapBatch, SKIPPED_OFFSETS } from "./offset-gap.ts";
+import type { PartitionLogOptions } from "./partition-log-options.ts";
 import {
   getLastOffset,
   getLastSequence,
@@ -40,7 +41,7 @@ import { Traffic } from "./traffic.ts";
 import type { MarkerLog, MarkerOutcome, OpenTransaction, TransactionMarker } from "./transaction-ports.ts";
 import { type AbortedTransaction, TransactionState } from "./transaction-state.ts";
 import { UnreleasedBatches } from "./unreleased-batches.ts";
-import { NO_GUARD, Verifications } from "./verification.ts";
+import { NO_GUARD, type VerificationStart, Verifications } from "./verification.ts";
 
 export type AppendOutcome =
   | { readonly kind: "appended"; readonly baseOffset: number }
@@ -57,32 +58,6 @@ const STALE_EPOCH = { kind: "stale-epoch" } as const;
 const COORDINATOR_FENCED = { kind: "coordinator-fenced" } as const;
 
 const MAX_EPOCH = 32_767;
-
-export interface VerificationStart {
-  readonly producerId: number;
-  readonly producerEpoch: number;
-  readonly baseSequence: number;
-  /** The client's request adds partitions to the transaction by itself (transaction.version 2). */
-  readonly supportsEpochBump: boolean;
-}
-
-export interface PartitionLogOptions {
-  readonly topicId: string;
-  readonly partition: number;
-  /** The leader epoch under which this broker owns it. */
-  readonly term: number;
-  readonly logStartOffset: number;
-  readonly crc32c: Crc32c;
-  readonly flows?: Flows;
-  /** Default CHECKPOINT_BATCHES. */
-  readonly checkpointBatches?: number | undefined;
-  /** `transaction.partition.verification.enable`; default true. */
-  readonly isVerificationEnabled?: () => boolean;
-  /** What the topic stamps markers with; default: the time given. */
-  readonly isLogAppendTime?: () => boolean;
-  /** Log compaction cleans the partition; default: it does not. */
-  readonly isCompacted?: () => boolean;
-}
 
 export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly topicId: string;
@@ -326,13 +301,19 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** Only a link writes to it. */
   get isCopy(): boolean {
-    return this.#copy !== undefined;
+    return this.#copy?.isFailingOver === false;
+  }
+
+  /** Also while a failover is being completed. */
+  get copy(): LogCopy | undefined {
+    return this.#copy;
   }
 
   /** Before `startServing`. */
   beginCopy(firstTerm: number): void {
     const store = this.#storeCopied.bind(this);
-    this.#copy = new LogCopy(this, { crc32c: this.#crc32c, store, settle: (producerId) => this.#settle(producerId) }, firstTerm);
+    const access = { crc32c: this.#crc32c, epochs: this.#epochs, store, settle: this.#settle.bind(this) };
+    this.#copy = new LogCopy(this, access, firstTerm);
   }
 
   /** Clients append from now on. */
@@ -362,14 +343,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   #findWritableCopy(): LogCopy | undefined {
-    return this.#isServing && !this.#isFrozen ? this.#copy : undefined;
+    return this.#isServing && !this.#isFrozen && this.isCopy ? this.#copy : undefined;
   }
 
   #storeCopied(batch: StoredBatch, source: Uint8Array, reservation: Reservation, nowMs: number): void {
     const { stream, term } = this;
     const { start, end, lastOffset } = batch;
-    // Kafka accepts any int64, such as nanoseconds.
-    const maxTimestampMs = Math.max(Number.MIN_SAFE_INTEGER, Math.min(batch.maxTimestampMs, Number.MAX_SAFE_INTEGER));
+    const maxTimestampMs = toEntryTime(batch.maxTimestampMs);
     stream.append({ baseOffset: stream.nextOffset, lastOffset, maxTimestampMs, term, source, start, end }, reservation);
     this.#unreleased.add(lastOffset + 1, end - start);
     this.traffic.countAppend(end - start);
@@ -438,7 +418,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
     // No transaction of this cluster has records in a copy, and only the source ends the others.
-    if (this.#copy !== undefined) return { kind: "appended", offset: NO_OFFSET };
+    if (this.#copy !== undefined) return this.isCopy ? { kind: "appended", offset: NO_OFFSET } : NOT_OWNER;
     const { producerId, producerEpoch } = marker;
     const entry = this.#producers.get(producerId);
     if (marker.onlyFirstOffset === undefined) {
@@ -522,7 +502,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   /** Where the largest epoch not above `epoch` ends, as far as readers may see. Undefined when nothing is known of it. */
   endOfEpoch(epoch: number): EpochEnd | undefined {
-    return this.#epochs.endOf(epoch, this.highWatermark);
+    return this.#copy?.findOpenEpoch(epoch) ?? this.#epochs.endOf(epoch, this.highWatermark);
   }
 
   epochOf(offset: number): number | undefined {

@@ -14,7 +14,6 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
-import { findCopy, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
@@ -22,6 +21,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 import { Arrivals } from "./arrivals.ts";
 import { forEachHeader } from "./batch/stored-batches.ts";
 import { decodeCheckpoint } from "./checkpoint-format.ts";
+import { CopyUpkeep } from "./copies/copy-upkeep.ts";
 import { Flows } from "./flows.ts";
 import { cutCheckpoint } from "./forking.ts";
 import type { Ownership } from "./ownership.ts";
@@ -46,7 +46,7 @@ export interface PartitionRegistryOptions {
   readonly ownership: Ownership;
   /** Where committed data lies: what is kept below a log start for its producer state. */
   readonly ranges: CommittedRangesPort;
-  readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange" | "advanceLogStarts">;
   readonly config: Config;
   readonly topicRules: TopicRulesCache;
   readonly clock: Clock;
@@ -86,13 +86,14 @@ export class PartitionRegistry {
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
   readonly #tasks: PeriodicTasks;
-  #linksToken: object | undefined;
+  readonly #copies: CopyUpkeep;
   #openCount = 0;
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
+    this.#copies = new CopyUpkeep(options, this.#tasks);
     this.#arrivals = new Arrivals(options);
     options.ownership.onChange(({ gained, lost, newTerm }) => {
       this.#closeAll([...lost, ...newTerm]);
@@ -241,7 +242,9 @@ export class PartitionRegistry {
       const term = ownership.termOf(topicId, partition);
       if (term === undefined || this.#isClosed) return "not-owner";
       const log = await this.#openOnce(topicId, partition, term, view.logStartOffset, view.committedEndOffset);
-      const orphans = log.listOrphans(this.#options.ranges.getForkedEnd({ topicId, partition }) ?? 0);
+      // The source ends the transactions of a copy, or its failover does.
+      const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
+      const orphans = log.listOrphans(forkedEnd ?? 0);
       const room = orphans.length === 0 ? undefined : await this.#reserveMarkers(log, orphans.length);
       const hold = room === undefined ? undefined : this.#frozen.get(streamKey({ topicId, partition }));
       if (hold !== undefined) {
@@ -259,13 +262,12 @@ export class PartitionRegistry {
           this.#options.storage.closeStream({ topicId, partition });
           return "not-owner";
         }
-        const copy = findCopy(metadata.image, topicId);
-        if (copy !== undefined) log.beginCopy(copy.firstTerm);
+        this.#copies.prepare(log);
         log.startServing(this.#arrivals.getGuardEndMs(log));
-        if (log.isCopy) room?.release();
-        else if (room !== undefined) this.#abortOrphans(log, orphans, room);
+        if (room !== undefined) this.#abortOrphans(log, orphans, room);
         this.#follow(log, now);
         this.#add(log);
+        this.#copies.add(log);
         for (const listener of this.#openedListeners) listener(log);
         return log;
       }
@@ -433,6 +435,7 @@ export class PartitionRegistry {
 
   #closeLog(log: PartitionLog): void {
     log.close();
+    this.#copies.remove(log);
     this.#byStream.delete(log.stream);
     this.#openCount -= 1;
     const logs = this.#logs.get(log.topicId);
@@ -459,7 +462,6 @@ export class PartitionRegistry {
 
   /** Log starts and log compaction; what was lost is closed by now. */
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
-    this.#followLinks();
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
       for (const log of this.#logs.get(topicId)?.values() ?? []) {
@@ -469,19 +471,7 @@ export class PartitionRegistry {
         else this.#follow(log, view);
       }
     }
-  }
-
-  #followLinks(): void {
-    const { image } = this.#options.metadata;
-    const token = image.getConfigsToken(LINKED_TOPICS.layout.type);
-    if (token === this.#linksToken) return;
-    this.#linksToken = token;
-    for (const log of this.listOpen()) if (log.isCopy && findCopy(image, log.topicId) === undefined) log.endCopy();
-    // A resync stops an ordinary topic.
-    for (const log of this.listOpen()) {
-      const copy = log.isCopy ? undefined : findCopy(image, log.topicId);
-      if (copy !== undefined) log.beginCopy(copy.firstTerm);
-    }
+    this.#copies.onMetadataChange(this.listOpen());
   }
 
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {

@@ -69,3 +69,11 @@ export class Verifications {
     }
   }
 }
+
+export interface VerificationStart {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly baseSequence: number;
+  /** The client's request adds partitions to the transaction by itself (transaction.version 2). */
+  readonly supportsEpochBump: boolean;
+}

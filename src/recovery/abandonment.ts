@@ -8,6 +8,7 @@
  * store, nothing depends on that WAL. The partitions go to the other brokers, or wait for the next start of their own broker with any
  * WAL. If this process ends earlier, they depend on its WAL instead of the lost one. The repeated command abandons that WAL too.
  */
+
 import { assert } from "../base/assert.ts";
 import { mistake, Trouble } from "../base/trouble.ts";
 import { getAskedId } from "../broker/start/asked-id-check.ts";
@@ -21,6 +22,7 @@ import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { listServing } from "../metadata/broker-status.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import { findCopy } from "../metadata/links/link-tables.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { findWalPlace } from "../metadata/tables/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
@@ -224,6 +226,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const view = metadata.image.getPartition(topicId, partition);
   // Deleted meanwhile.
   if (view === undefined) return;
+  // A copy fetches the lost records again, at the same offsets.
+  if (findCopy(metadata.image, topicId) !== undefined) return;
   const { term, committedEndOffset } = view;
   // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);

@@ -209,7 +209,11 @@ async function openReader(search: TransactionSearch, image: ClusterImage, ranges
     isBatchCompressed: neverWritten,
   });
   undo.push(() => storage.close());
-  const metadata = { image, onChange: () => {} };
+  const metadata = {
+    image,
+    onChange: () => {},
+    advanceLogStarts: () => Promise.reject(new Error("a log that is only inspected keeps its start")),
+  };
   const ownership = new Ownership({ metadata, nodeId: NOBODY });
   const topicRules = new TopicRulesCache(config);
   const reader = undo.add(new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, hasClients: false }));

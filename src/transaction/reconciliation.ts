@@ -17,6 +17,7 @@ import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
+import { findCopy } from "../metadata/links/link-tables.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
@@ -130,6 +131,8 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
+      // A copy grows by the source's gaps.
+      if (findCopy(before, topicId) !== undefined) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
       for (const partition of image.listChangedPartitions(before, topicId)) {
         if (partition >= partitionCount) break;
@@ -144,7 +147,7 @@ export class Reconciliation {
 
   #findDoubts(log: PartitionLog): void {
     const open = log.listOpenTransactions();
-    if (open.length === 0) return;
+    if (open.length === 0 || log.copy !== undefined) return;
     const hasCoordinatorGap = this.#listCoordinators().some((view) => getEnd(view) >= SKIPPED_OFFSETS);
     for (const { firstOffset, isAtGap } of open) {
       if (isAtGap || hasCoordinatorGap) this.#doubts.set(`${streamKey(log)}/${firstOffset}`, { log, firstOffset, failures: 0 });

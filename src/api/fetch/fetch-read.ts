@@ -147,7 +147,12 @@ export async function readTargets(
 
 /** A reader asks for a topic or an offset that does not exist here: another broker, which knows more, may have told it. */
 function mayBeBehind({ topic, log, target }: TargetRead): boolean {
-  return topic === undefined || (log !== undefined && target.fetchOffset > log.logEndOffset);
+  return topic === undefined || (log !== undefined && isBeyondEnd(log, target.fetchOffset));
+}
+
+/** A reader that is ahead of a copy waits for it. */
+function isBeyondEnd(log: PartitionLog, offset: number): boolean {
+  return offset > log.logEndOffset && log.copy === undefined;
 }
 
 function startRead(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
@@ -259,7 +264,7 @@ function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted:
     return false;
   }
   if (target.lastFetchedEpoch >= 0 && !checkDivergence(one)) return false;
-  if (target.fetchOffset < 0 || target.fetchOffset > log.logEndOffset) {
+  if (target.fetchOffset < 0 || isBeyondEnd(log, target.fetchOffset)) {
     fail(one, ErrorCodes.OFFSET_OUT_OF_RANGE);
     return false;
   }
@@ -315,7 +320,13 @@ function tryReadOne(services: ApiServices, read: FetchRead, one: TargetRead & { 
   if (left <= 0 && !atLeastOneBatch) return true;
   const limits = { endOffset: one.seenEnd, maxBytes: Math.max(left, 0), atLeastOneBatch };
   if (tryName(services, read, one, limits, options)) return true;
-  const slice = one.log.tryRead(one.fromOffset, limits);
+  const bounds = { endOffset: limits.endOffset, maxBytes: limits.maxBytes, atLeastOneBatch, emptyBatchBytes: BATCH_HEADER_BYTES };
+  let slice = one.log.tryRead(one.fromOffset, bounds);
+  while (slice?.sizeBytes === 0 && slice.nextOffset > one.fromOffset) {
+    one.fromOffset = slice.nextOffset;
+    slice.release();
+    slice = one.log.tryRead(one.fromOffset, bounds);
+  }
   if (slice === undefined) return false;
   take(read, one, one.log, slice, options.isReadCommitted);
   return true;

@@ -112,7 +112,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
     if (place !== undefined) return describe(partitionIndex, place, -1, log.epochOf(place) ?? -1);
     switch (timestamp) {
       case LATEST:
-        return describe(partitionIndex, getVisibleEnd(), -1, log.term);
+        return describe(partitionIndex, getVisibleEnd(), -1, log.copy === undefined ? log.term : (log.epochOf(getVisibleEnd()) ?? -1));
       case MAX_TIMESTAMP: {
         // As Kafka: the greatest of all; one that this reader may not see yet is not replaced by a lesser one. It may have come while the search went on.
         const found = await findMaxTimestamp(log, this.services.decompress);

@@ -24,7 +24,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
 import { uploadBeforeDeletion } from "../topics/last-upload.ts";
-import { findPolicyError, readOnIfSchemas } from "../topics/registry-topic.ts";
+import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 import { findUndeleteObstacle } from "../topics/topic-undelete.ts";
@@ -91,7 +91,7 @@ export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, Delete
         const live = name !== null ? image.getTopic(name) : image.getTopicById(topicId);
         const topic = live ?? (name !== null ? hiddenByName.get(name) : hiddenById.get(topicId));
         const refused = isEveryAllowed ? undefined : this.#refuse(ref, topic, context);
-        const policyError = live && findPolicyError(live, "delete");
+        const policyError = live && findChangeError(this.services.metadata, live, "delete");
         if (refused !== undefined) responses.push(refused);
         else if (topic === undefined) responses.push(describe(ref, unknownTopic(name)));
         else if (policyError !== undefined) responses.push(describe(topic, policyError));

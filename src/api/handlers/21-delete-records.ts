@@ -3,7 +3,7 @@
  * no other owner brings the records back; the objects that held only them are deleted after their grace period.
  *
  * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in Kafka's
- * order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION (compacted only),
+ * order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION (compacted only, or a copy),
  * OFFSET_OUT_OF_RANGE.
  */
 
@@ -87,7 +87,7 @@ export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, Dele
     const found = await findServedLog(this.services, topic, partition);
     if (!(found instanceof PartitionLog)) return found.errorCode;
     const { isCompacted, isDeleted } = this.services.topicRules.get(topic);
-    return isCompacted && !isDeleted ? ErrorCodes.POLICY_VIOLATION : found;
+    return found.copy !== undefined || (isCompacted && !isDeleted) ? ErrorCodes.POLICY_VIOLATION : found;
   }
 
   async #delete(deletions: readonly Deletion[], timeoutMs: number): Promise<void> {

@@ -20,7 +20,7 @@ import { type ApiError, clampDeadline, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS, refusalOf } from "../rights.ts";
 import { readOnIfUnknown } from "../served-log.ts";
-import { findPolicyError, readOnIfSchemas } from "../topics/registry-topic.ts";
+import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { ABOVE_MUTATION_QUOTA, allFenced, findAssignmentError, findCountError, findOwner, outcomeError } from "../topics/topic-creation.ts";
 import { findRepeated } from "../topics/topic-names.ts";
@@ -85,7 +85,7 @@ export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest
       const message = `The topic ${name} currently has ${topic.partitionCount} partition(s); ${count} would not be an increase.`;
       return { code: ErrorCodes.INVALID_PARTITIONS, message };
     }
-    const refusal = findPolicyError(topic, "grow");
+    const refusal = findChangeError(this.services.metadata, topic, "grow");
     if (refusal !== undefined) return refusal;
     const additional = count - topic.partitionCount;
     if (assignments !== null && assignments.length !== additional) {

@@ -5,7 +5,9 @@
  * DeleteRecords needs no rule here, because it refuses every topic whose only policy is compaction. The controller checks deletions and new
  * partitions again, as another broker may adopt the topic meanwhile.
  */
+
 import type { ClusterMetadata, ConfigChange, TopicView } from "../../metadata/cluster-metadata.ts";
+import { type CopyOperation, findCopyRefusal } from "../../metadata/links/copy-refusals.ts";
 import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { findTopicRefusal, type TopicOperation } from "../../metadata/topic-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -25,6 +27,16 @@ const NOT_ALLOWED: ApiError = {
 export function findPolicyError(topic: Pick<TopicView, "name" | "configs">, operation: TopicOperation): ApiError | undefined {
   const message = findTopicRefusal(topic, operation);
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
+}
+
+/** It also protects the copies of links. */
+export function findChangeError(
+  { image }: Pick<ClusterMetadata, "image">,
+  topic: TopicView,
+  operation: CopyOperation,
+): ApiError | undefined {
+  const message = findCopyRefusal(image, topic, operation);
+  return message === undefined ? findPolicyError(topic, operation) : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
 /** `wanted`: the topic as it would be. `current`: its settings, which are empty for a new one. */

@@ -107,7 +107,11 @@ function deleteLink(editor: DraftEditor, name: string): ChangeOutcome {
   const topics = listLinkedTopics(draft, name);
   const copies = [...topics.values()].filter(isCopy).length;
   if (copies > 0) return refused("link-has-topics", `The link ${name} still copies ${copies} ${copies === 1 ? "topic" : "topics"}.`);
-  for (const topicId of topics.keys()) LINKED_TOPICS.remove(editor, topicId);
+  for (const [topicId, entry] of topics) {
+    // Its partitions complete the failover when they are opened, which may be later. No link has the empty name.
+    if (entry.state === "failed-over") editor.add(LINKED_TOPICS.record(topicId, { ...entry, link: "" }));
+    else LINKED_TOPICS.remove(editor, topicId);
+  }
   for (const groupId of listLinkedGroups(draft, name).keys()) LINKED_GROUPS.remove(editor, groupId);
   for (const record of DELETED_AFTER_SWITCH.listRemovals(draft, (resource) => resource === toDeletedResource(name))) editor.add(record);
   for (const record of LINKED_RIGHTS.listRemovals(draft, (resource) => isResourceOfLink(resource, name))) editor.add(record);

@@ -4,9 +4,10 @@
  *
  * The addon looks at a whole batch in one call (native/src/key_table.rs): a call, a view and two large integers for each record cost ten times as much.
  */
-import { assert } from "../../base/assert.ts";
+
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Random } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
 import type { Turns } from "../../base/turns.ts";
 import type { KeyTables, SiftedRecords } from "../../native/addon.ts";
 
@@ -65,7 +66,7 @@ export class KeyMap {
   /** Notes the keys of a batch's uncompressed records. Offsets rise. False: the map is full, and at least the first `room` records were noted. */
   note(records: Uint8Array, count: number, baseOffset: number): boolean {
     const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.room);
-    assert(typeof added === "number", "a stored batch has the records that it counts, and offsets rise");
+    if (typeof added !== "number") throw malformedRecords();
     this.#size = added < 0 ? this.#capacity : this.#size + added;
     return added >= 0;
   }
@@ -73,7 +74,7 @@ export class KeyMap {
   /** Takes out the records that have no key or a newer one, and tombstones if asked to. */
   sift(records: Uint8Array, count: number, baseOffset: number, dropsTombstones: boolean): SiftedRecords {
     const sifted = this.#tables.siftRecords(this.#table, this.#secret, records, count, baseOffset, dropsTombstones);
-    assert(sifted !== null && sifted !== undefined, "a stored batch has the records that it counts");
+    if (sifted === null || sifted === undefined) throw malformedRecords();
     this.#keylessCount += sifted.keyless;
     return sifted;
   }
@@ -82,4 +83,10 @@ export class KeyMap {
   free(): void {
     freeNow(this.#table);
   }
+}
+
+/** A link stores the batches of its source without reading their records. */
+export function malformedRecords(): Trouble {
+  const message = "a stored batch does not have the records that it counts, or their offsets do not rise";
+  return new Trouble({ code: "batch-unreadable", message, retryable: true });
 }

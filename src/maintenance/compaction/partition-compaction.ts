@@ -11,13 +11,12 @@
  * The next owner rebuilds producers, transactions and leader epochs from the headers above the newest checkpoint. There, markers stay, and so do
  * the headers of batches that have a producer or begin an epoch.
  */
-import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
 import { Turns } from "../../base/turns.ts";
 import type { KeyTables } from "../../native/addon.ts";
-import { readStoredBatch, type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import { readStoredBatch, type StoredBatch, toEntryTime, viewOf } from "../../partition/batch/batch-layout.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
 import { NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
 import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
@@ -30,7 +29,7 @@ import type { RangeLimits } from "../../storage/merge/merge-plan.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { type BatchCompactionOptions, compactBatch, emptyBatch, findHorizon, openRecords } from "./batch-compaction.ts";
-import { KeyMap } from "./key-map.ts";
+import { KeyMap, malformedRecords } from "./key-map.ts";
 
 export interface PartitionCompactionOptions {
   readonly rewriter: Rewriter;
@@ -155,7 +154,7 @@ async function noteKeys(
 function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }: StoredBatch, fromOffset: number): number | undefined {
   const nextOffset = (): number => {
     const record = nextRecord(records, records.length);
-    assert(record !== undefined, "a stored batch has the records that it counts");
+    if (record === undefined) throw malformedRecords();
     return baseOffset + record.offsetDelta;
   };
   let start = 0;
@@ -179,7 +178,7 @@ function makeRules({ stateEnd, purgedEnd }: CompactionPlan, options: BatchCompac
   const compact = (old: Uint8Array): NewBatch | undefined => {
     const view = viewOf(old);
     const batch = readStoredBatch(view, 0);
-    if (batch.baseOffset >= endOffset) return { bytes: old, maxTimestampMs: batch.maxTimestampMs };
+    if (batch.baseOffset >= endOffset) return { bytes: old, maxTimestampMs: toEntryTime(batch.maxTimestampMs) };
     const isReplayed = batch.lastOffset >= stateEnd && (batch.producerId >= 0 || batch.leaderEpoch !== lastEpoch);
     lastEpoch = batch.leaderEpoch;
     let bytes = compactBatch(old, options);
@@ -188,7 +187,7 @@ function makeRules({ stateEnd, purgedEnd }: CompactionPlan, options: BatchCompac
       const isNeeded = isTold || isReplayed || batch.baseOffset >= keptOffset;
       if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
     } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
-    if (bytes !== undefined) return { bytes, maxTimestampMs: getInt64Number(bytes, MAX_TIMESTAMP_AT) };
+    if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
     // A fork may end where the run does, and no range ends with a gap.
     return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
   };

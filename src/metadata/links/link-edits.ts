@@ -44,7 +44,7 @@ export type LinkEdit =
   | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
   /** `copiedAgain`: these topics are linked again although they were deleted after their switch. */
   | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings>; readonly copiedAgain?: readonly string[] }
-  /** It also removes the entries of the link's topics and groups. It is refused while a topic is a copy. */
+  /** It also removes the entries of the link's promoted topics and groups. It is refused while a topic is a copy. */
   | { readonly op: "delete"; readonly name: string }
   /** Creates the topic with its entry, in the state "copying", and its partitions with the term `firstTerm`. */
   | ({ readonly op: "add-topic"; readonly topicId: string; readonly topic: NewTopic; readonly nowMs: number } & Pick<

@@ -26,7 +26,10 @@ export interface Link {
   readonly hasSwitched: boolean;
 }
 
-/** A topic is an ordinary one in the states "promoted" and "failed-over". Its entry stays until the link is deleted. */
+/**
+ * A topic is an ordinary one in the states "promoted" and "failed-over". A promoted topic's entry stays until the link is deleted. That of a
+ * failed-over one stays longer, with "" as its link, so a link can be deleted right after a failover (`partition/copies/copy-upkeep.ts`).
+ */
 export type LinkedState = "copying" | "promoting" | "stopped" | "promoted" | "failed-over";
 
 export interface LinkStop {

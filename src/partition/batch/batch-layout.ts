@@ -107,3 +107,8 @@ export function addToSequence(sequence: number, increment: number): number {
   const sum = sequence + increment;
   return sum > 0x7fffffff ? sum - 0x80000000 : sum;
 }
+
+/** A batch's time as storage holds it. A copied batch may have any int64, such as nanoseconds. */
+export function toEntryTime(timestampMs: number): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(timestampMs, Number.MAX_SAFE_INTEGER));
+}

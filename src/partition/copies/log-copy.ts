@@ -6,8 +6,10 @@
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Reservation } from "../../storage/types.ts";
-import { readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
-import { type EmptyBatch, makeEmptyBatch } from "../batch/empty-batch.ts";
+import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
+import { makeMarker } from "../batch/control-batch.ts";
+import { type EmptyBatch, MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../batch/empty-batch.ts";
+import type { EpochEnd, LeaderEpochs } from "../leader-epochs.ts";
 import type { OpenTransaction } from "../transaction-ports.ts";
 import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
 
@@ -18,7 +20,7 @@ export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
 export interface CopiedLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  readonly highWatermark: number;
+  readonly term: number;
   epochOf(offset: number): number | undefined;
   listOpenTransactions(): readonly OpenTransaction[];
 }
@@ -26,6 +28,7 @@ export interface CopiedLog {
 /** What only a copy may do to its log. */
 export interface CopyAccess {
   readonly crc32c: Crc32c;
+  readonly epochs: LeaderEpochs;
   /** Appends the batch as it is, and notes what it says of producers, transactions and epochs. */
   store(batch: StoredBatch, bytes: Uint8Array, reservation: Reservation, nowMs: number): void;
   /** Ends the producer's open transaction as committed, without a marker. */
@@ -40,6 +43,7 @@ export class LogCopy {
   /** Behind the last record that was copied since the log was opened. */
   #recordsEndOffset = 0;
   #sourceLogStartOffset = 0;
+  #isFailingOver = false;
 
   constructor(log: CopiedLog, access: CopyAccess, firstTerm: number) {
     this.#log = log;
@@ -50,6 +54,15 @@ export class LogCopy {
 
   get sourceLogStartOffset(): number {
     return this.#sourceLogStartOffset;
+  }
+
+  get isFailingOver(): boolean {
+    return this.#isFailingOver;
+  }
+
+  /** The newest epoch and later ones have no end yet: a consumer may have read further at the source. */
+  findOpenEpoch(epoch: number): EpochEnd | undefined {
+    return epoch >= (this.#access.epochs.latest ?? 0) ? { epoch, endOffset: Number.MAX_SAFE_INTEGER } : undefined;
   }
 
   append(batch: CopiedBatch, reservation: Reservation, nowMs: number): CopyOutcome {
@@ -84,8 +97,58 @@ export class LogCopy {
   }
 
   #storeEmpty(batch: EmptyBatch, reservation: Reservation): void {
-    const bytes = makeEmptyBatch(batch, this.#access.crc32c);
-    this.#access.store(readStoredBatch(viewOf(bytes), 0), bytes, reservation, 0);
+    this.#storeOwn(makeEmptyBatch(batch, this.#access.crc32c), reservation, 0);
+  }
+
+  #storeOwn(bytes: Uint8Array, reservation: Reservation, nowMs: number): void {
+    this.#access.store(readStoredBatch(viewOf(bytes), 0), bytes, reservation, nowMs);
+  }
+
+  /** Nothing more is copied. */
+  beginFailover(): void {
+    this.#isFailingOver = true;
+  }
+
+  /**
+   * Appends what the log lacks of a failover: the gap of `offset-gap.ts`, and an abort marker for each open transaction of the source.
+   * The log itself shows how far an earlier owner has come. False: `reserve` had no room for a marker's size, and the call must be repeated.
+   */
+  tryFailOver(reserve: () => Reservation | undefined, nowMs: number): boolean {
+    const log = this.#log;
+    for (let term = this.#findGapEpoch(); term !== undefined; term = this.#findGapEpoch()) {
+      const room = reserve();
+      if (room === undefined) return false;
+      this.#storeEmpty({ baseOffset: log.logEndOffset, offsets: MAX_EMPTY_OFFSETS, term }, room);
+      room.release();
+    }
+    const gapStartOffset = this.#listOwnEpochs()[0]!.startOffset;
+    // The log start has passed the gap's start only if the failover was complete.
+    if (gapStartOffset > 0 && gapStartOffset === log.logStartOffset && !this.#endsWithGap(gapStartOffset)) return true;
+    for (const open of log.listOpenTransactions()) {
+      if (open.firstOffset >= gapStartOffset) continue;
+      const room = reserve();
+      if (room === undefined) return false;
+      const bytes = makeMarker({ ...open, isCommit: false, transactionVersion: 0 }, nowMs, false, this.#access.crc32c);
+      patchOffsetAndEpoch(bytes, log.logEndOffset, log.term);
+      this.#storeOwn(bytes, room, nowMs);
+      room.release();
+    }
+    return true;
+  }
+
+  #endsWithGap(gapStartOffset: number): boolean {
+    return this.#log.logEndOffset - gapStartOffset === 2 * MAX_EMPTY_OFFSETS;
+  }
+
+  /** The epoch of the gap's next batch, of which it has two. Undefined: the gap is complete. */
+  #findGapEpoch(): number | undefined {
+    const [first, second] = this.#listOwnEpochs();
+    if (first === undefined) return this.#log.term - 1;
+    return second === undefined && this.#log.logEndOffset - first.startOffset === MAX_EMPTY_OFFSETS ? first.epoch : undefined;
+  }
+
+  #listOwnEpochs() {
+    return this.#access.epochs.entries.filter(({ epoch }) => epoch >= this.#firstOwnEpoch);
   }
 
   noteSourceLogStart(offset: number): void {

@@ -63,6 +63,13 @@ export function selectTail(
   for (; sequence < end; sequence += 1) {
     const length = index.lengthBytes(sequence);
     if (index.lastOffset(sequence) >= limits.endOffset) break;
+    // A selection has no holes. It ends before an empty batch, or consists only of the offsets of such batches.
+    const isEmpty = length === limits.emptyBatchBytes;
+    if (isEmpty ? sizeBytes > 0 : sizeBytes === 0 && sequence > firstSequence) break;
+    if (isEmpty) {
+      nextOffset = index.lastOffset(sequence) + 1;
+      continue;
+    }
     if (sizeBytes + length > limits.maxBytes && !(limits.atLeastOneBatch && sizeBytes === 0)) break;
     sizeBytes += length;
     nextOffset = index.lastOffset(sequence) + 1;
@@ -217,7 +224,7 @@ export class CatchUpReader implements TailSource {
   ): Promise<RecordsSlice | undefined> {
     const bounded = { ...limits, maxBytes: Math.min(limits.maxBytes, LARGE_BATCH_BYTES) };
     const selection = selectOnDevice(log, sequence, fromOffset, bounded);
-    if (selection.sizeBytes === 0) return emptySlice(fromOffset);
+    if (selection.sizeBytes === 0) return emptySlice(selection.nextOffset);
     const firstOffset = log.index.baseOffset(sequence);
     return await this.#deviceAhead.read({
       log,

@@ -82,7 +82,7 @@ export class LocalStream implements Stream {
     if (!this.#wal.isInRing(log.index.location(sequence))) return undefined;
     const bounded = endOffset === limits.endOffset ? limits : { ...limits, endOffset };
     const selection = selectTail(log, sequence, fromOffset, bounded, Number.MAX_SAFE_INTEGER - sequence);
-    if (selection.sizeBytes === 0) return emptySlice(fromOffset);
+    if (selection.sizeBytes === 0) return emptySlice(selection.nextOffset);
     return new TailSlice(this.#reader, log, sequence, log.index.baseOffset(sequence), selection.nextOffset, selection.sizeBytes);
   }
 

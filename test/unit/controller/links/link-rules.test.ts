@@ -71,14 +71,16 @@ test("a late change cannot end a later promotion, and changes no other topic", a
   expect(await setState("copying", 2, a)).toBe("link-conflict");
 });
 
-test("a link is deleted only without copies, and leaves no entries", async () => {
+test("a link is deleted only without copies, and leaves only the entries of failed-over topics", async () => {
   const { clock, broker, edit, create, addTopic, setState } = await setUp();
   await create();
   const [a, b] = [(await addTopic("a")).topicId, (await addTopic("b")).topicId];
+  await setState("promoted", 0, (await addTopic("c")).topicId);
   await setState("failed-over", 0, a);
   expect(await edit({ op: "delete", name: "old" })).toBe("link-has-topics");
   await drive(clock, broker.deleteTopics([b], DEADLINE_MS));
   expect(await edit({ op: "delete", name: "old" })).toBeUndefined();
-  expect([...LINKED_TOPICS.resources(broker.image)]).toEqual([]);
+  expect([...LINKED_TOPICS.resources(broker.image)]).toEqual([a]);
+  expect(LINKED_TOPICS.get(broker.image, a)?.link).toBe("");
   expect(broker.image.getTopic("a")?.topicId).toBe(a);
 });

@@ -1,0 +1,22 @@
+/** What clients may not do with a topic while a link copies it. */
+import type { TopicView } from "../cluster-metadata.ts";
+import type { ConfigSource } from "../tables/metadata-table.ts";
+import { findCopy } from "./link-tables.ts";
+
+const REMEDIES = {
+  grow: "Add the partitions at the source, or promote the topic first.",
+  delete: "Promote the topic first, or run `weir link delete` with --delete-topics.",
+} as const;
+
+export type CopyOperation = keyof typeof REMEDIES;
+
+/** The message for the user, or undefined if the operation is allowed. */
+export function findCopyRefusal(
+  source: ConfigSource,
+  topic: Pick<TopicView, "name" | "topicId">,
+  operation: CopyOperation,
+): string | undefined {
+  const copy = findCopy(source, topic.topicId);
+  if (copy === undefined || (operation === "delete" && copy.state === "stopped")) return undefined;
+  return `The topic ${topic.name} is a copy that the link ${copy.link} writes. ${REMEDIES[operation]}`;
+}

@@ -1,0 +1,128 @@
+/**
+ * Keeps the open logs of linked topics in step with the metadata log and with their sources. It ends a copy at its switch, and moves its log
+ * start to the source's. Without such logs it has no timer.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { ClusterMetadata, LogStart } from "../../metadata/cluster-metadata.ts";
+import { findCopy, isCopy, LINKED_TOPICS } from "../../metadata/links/link-tables.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { PartitionLog } from "../partition-log.ts";
+import { MARKER_BATCH_BYTES } from "../transaction-ports.ts";
+
+export interface CopyUpkeepOptions {
+  readonly metadata: Pick<ClusterMetadata, "image" | "advanceLogStarts">;
+  readonly storage: Pick<Storage, "tryReserve">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const FOLLOW_STARTS_MS = 5_000;
+/** A failover is completed later if the partition is frozen or the WAL has no room. */
+const RETRY_FAILOVER_MS = 50;
+const STARTS_PER_CHANGE = 1_000;
+const CHANGE_DEADLINE_MS = 60_000;
+
+export class CopyUpkeep {
+  readonly #options: CopyUpkeepOptions;
+  readonly #logs = new Set<PartitionLog>();
+  readonly #failingOver = new Set<PartitionLog>();
+  readonly #following: PeriodicTask;
+  readonly #retrying: PeriodicTask;
+  #linksToken: object | undefined;
+
+  constructor(options: CopyUpkeepOptions, tasks: PeriodicTasks) {
+    this.#options = options;
+    this.#following = tasks.every(
+      () => (this.#logs.size === 0 ? undefined : FOLLOW_STARTS_MS),
+      () => this.#followLogStarts(),
+    );
+    this.#retrying = tasks.every(
+      () => (this.#failingOver.size === 0 ? undefined : RETRY_FAILOVER_MS),
+      () => {
+        for (const log of this.#failingOver) this.#tryFailOver(log);
+      },
+    );
+  }
+
+  /** A failed-over partition is a copy until `add` has found its failover complete. One that was added later has a lower term. */
+  isLinked({ topicId, term }: PartitionLog): boolean {
+    const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
+    // An ordinary topic that a resync has stopped has the first term 0, and no copied records.
+    if (entry?.state === "failed-over") return entry.firstTerm > 0 && term >= entry.firstTerm;
+    return isCopy(entry);
+  }
+
+  /** Before the log serves. */
+  prepare(log: PartitionLog): void {
+    if (this.isLinked(log)) log.beginCopy(LINKED_TOPICS.get(this.#options.metadata.image, log.topicId)!.firstTerm);
+  }
+
+  /** The log has begun to serve. */
+  add(log: PartitionLog): void {
+    if (log.copy === undefined) return;
+    this.#logs.add(log);
+    this.#followState(log);
+    if (this.#logs.size === 1) this.#following.wake();
+  }
+
+  remove(log: PartitionLog): void {
+    this.#logs.delete(log);
+    this.#failingOver.delete(log);
+  }
+
+  onMetadataChange(open: Iterable<PartitionLog>): void {
+    const token = this.#options.metadata.image.getConfigsToken(LINKED_TOPICS.layout.type);
+    if (token === this.#linksToken) return;
+    this.#linksToken = token;
+    for (const log of this.#logs) this.#followState(log);
+    // A resync stops an ordinary topic.
+    for (const log of open) {
+      if (log.isCopy || findCopy(this.#options.metadata.image, log.topicId) === undefined) continue;
+      this.#failingOver.delete(log);
+      this.prepare(log);
+      this.add(log);
+    }
+  }
+
+  #followState(log: PartitionLog): void {
+    if (findCopy(this.#options.metadata.image, log.topicId) !== undefined) return;
+    this.#logs.delete(log);
+    if (!this.isLinked(log)) {
+      log.endCopy();
+      return;
+    }
+    log.copy!.beginFailover();
+    this.#failingOver.add(log);
+    if (!this.#tryFailOver(log)) this.#retrying.wake();
+  }
+
+  #tryFailOver(log: PartitionLog): boolean {
+    const { storage, clock } = this.#options;
+    const reserve = () => (log.isFrozen ? undefined : storage.tryReserve(MARKER_BATCH_BYTES, 1));
+    if (!log.copy!.tryFailOver(reserve, clock.latestWallMs())) return false;
+    this.#failingOver.delete(log);
+    log.endCopy();
+    return true;
+  }
+
+  /** A start never passes the committed end, so a copy whose WAL is lost can fetch again from there. */
+  async #followLogStarts(): Promise<void> {
+    const { metadata, logger } = this.#options;
+    const starts: LogStart[] = [];
+    for (const { topicId, partition, term, copy, stream, logStartOffset } of this.#logs) {
+      const offset = Math.min(copy!.sourceLogStartOffset, stream.committedEndOffset);
+      if (offset > logStartOffset) starts.push({ topicId, partition, term, offset, releaseBelow: 0 });
+    }
+    try {
+      for (let at = 0; at < starts.length; at += STARTS_PER_CHANGE) {
+        await metadata.advanceLogStarts(starts.slice(at, at + STARTS_PER_CHANGE), CHANGE_DEADLINE_MS);
+      }
+    } catch (error) {
+      if (!(error instanceof Trouble)) throw error;
+      logger.warn("retention.failed", error.message, { code: error.code, partitions: starts.length });
+    }
+  }
+}
