@@ -71,13 +71,6 @@ export interface KeeperDuty {
   poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport>;
 }
 
-/** Group ids. */
-export interface GroupResync {
-  readonly copying: readonly string[];
-  /** These stay as they are: they have members here, another link copies them, or their coordinator did not answer. */
-  readonly refused: readonly string[];
-}
-
 /** What a switch asks of the groups. */
 export interface SwitchedGroups {
   /** The groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */

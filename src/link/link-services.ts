@@ -1,10 +1,9 @@
 /** What a broker has for links. `broker/links/wire-links.ts` fills it in, and the handlers find it in `ApiServices.links`. */
-import type { KafkaClient } from "../client/kafka-client.ts";
 import type { Link } from "../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
-import type { ClusterCopies, GroupResync, KeeperDuty, LocalCopies, Sources, SwitchedGroups } from "./link-ports.ts";
+import type { ClusterCopies, KeeperDuty, LocalCopies, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
@@ -29,11 +28,6 @@ export interface LinkPorts {
   forwarder?: Forwarder;
 
   switchedGroups?: SwitchedGroups;
-  /**
-   * Sets the source's groups of these topics to "copying", also those that this cluster has. Their offsets may then be lowered to the
-   * source's. Call it when the topics are copies again. Rejects with a Trouble.
-   */
-  resyncGroups?: (link: Link, source: KafkaClient, topics: readonly string[]) => Promise<GroupResync>;
 
   /** What `create` and `update` would do. Rejects with a Trouble. With it, a duty must set the link's `hasCopiedRights`. */
   plan?: (link: PlannedLink, isDryRun: boolean) => Promise<LinkPlan>;

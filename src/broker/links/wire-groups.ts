@@ -23,7 +23,6 @@ export function wireGroups(inputs: ServingParts & { readonly coordinators: Coord
   const duty = new GroupDuty({ metadata, sender, getCopies });
   ports.duties.push(duty);
   ports.switchedGroups = duty;
-  ports.resyncGroups = (link, source, topics) => duty.resync(link, source, topics);
   metrics.observedSeries("weir_link_groups", "Groups of a link, by state. Every broker reports the same values.", ["link", "state"], () =>
     listLinks(metadata.image).flatMap(({ name }) => {
       const entries = [...listLinkedGroups(metadata.image, name).values()];

@@ -75,7 +75,10 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   expectDone(topics.create(copyId, { ...alike, ...start }));
   const { link } = entry;
   editor.add(LINKED_TOPICS.record(copyId, { link, state: "copying", revision: 0, changedAtMs: edit.nowMs, sourceTopicId, firstTerm }));
-  for (const groupId of edit.groupIds) editor.add(LINKED_GROUPS.record(groupId, { link, state: "copying" }));
+  for (const groupId of edit.groupIds) {
+    const revision = (LINKED_GROUPS.get(draft, groupId)?.revision ?? 0) + 1;
+    editor.add(LINKED_GROUPS.record(groupId, { link, state: "copying", revision, mayRewind: true }));
+  }
   return DONE;
 }
 

@@ -8,7 +8,7 @@ import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { LINKS, type Link, type LinkedGroup, listLinkedGroups, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
-import type { ClusterCopies, DutyReport, GroupResync, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
+import type { ClusterCopies, DutyReport, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
 import { type GroupMetadata, writeEntries } from "./group-entries.ts";
 import { offsetsRefused } from "./group-mover.ts";
@@ -214,28 +214,6 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
   async afterSwitch(link: Link, source: KafkaClient | undefined): Promise<void> {
     if (source !== undefined) await this.#note(link, await readSourceGroups(source, throwTrouble));
     await this.#release(link);
-  }
-
-  /** See `LinkPorts.resyncGroups`. */
-  async resync(link: Link, source: KafkaClient, topics: readonly string[]): Promise<GroupResync> {
-    const { metadata, sender } = this.#options;
-    const wanted = new Set(topics);
-    const groups = [...(await readSourceGroups(source, throwTrouble)).values()];
-    const groupIds = groups.filter((group) => listTopicsOf(group).some((name) => wanted.has(name))).map(({ groupId }) => groupId);
-    const results = await sender.send(
-      link.name,
-      groupIds.map((groupId) => ({ op: "inspect", groupId })),
-    );
-    const { image } = metadata;
-    const entries = groupIds.flatMap((groupId): [string, LinkedGroup][] => {
-      const entry = findLinkedGroup(image, groupId);
-      if (results.get(groupId)?.presence?.hasMembers !== false || (entry?.state === "copying" && entry.link !== link.name)) return [];
-      return [[groupId, { link: link.name, state: "copying", revision: (entry?.revision ?? 0) + 1, mayRewind: true }]];
-    });
-    await writeEntries(metadata, image, entries);
-    const isWritten = ([groupId, { revision }]: [string, LinkedGroup]) => findLinkedGroup(metadata.image, groupId)?.revision === revision;
-    const copying = new Set(entries.filter(isWritten).map(([groupId]) => groupId));
-    return { copying: [...copying], refused: groupIds.filter((groupId) => !copying.has(groupId)) };
   }
 }
 
