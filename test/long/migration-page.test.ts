@@ -2,6 +2,8 @@
 import { expect } from "bun:test";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
+import { makeClient, readSettingsOf } from "../../src/cli/remote/broker-session.ts";
+import { commitOffsets } from "../../src/client/admin/groups/committed-offsets.ts";
 import { findBroken } from "../conformance/docs/tour.ts";
 import { hasKafkaTools, noKafkaTools } from "../conformance/support/clients.ts";
 import { startKafkaPeer } from "../support/kafka-peer.ts";
@@ -15,7 +17,7 @@ const PATIENCE_MS = 60_000;
 const weirAt = (address: string, line: string, stdin = "") =>
   mustRunTool([weirExecutable, ...line.split(" "), "--bootstrap-server", address], { stdin });
 const connect = (address: string): Kafka =>
-  new Kafka({ brokers: [address], logLevel: logLevel.NOTHING, retry: { retries: 12, factor: 0 } });
+  new Kafka({ brokers: [address], logLevel: logLevel.NOTHING, retry: { retries: 30, maxRetryTime: 1000 } });
 const numbered = (name: string, count: number): string => Array.from({ length: count }, (_, index) => `${name}-${index}\n`).join("");
 
 /** An aborted record and a committed one. Each is followed by a marker. */
@@ -30,11 +32,18 @@ async function transact(address: string): Promise<void> {
   await producer.disconnect();
 }
 
+async function startGroup(bootstrapServer: string): Promise<void> {
+  const client = makeClient(readSettingsOf({ bootstrapServer, commandProperty: [] }, "--command-config"));
+  await client.retrying(() => commitOffsets(client, "billing", [{ topic: "orders", partition: 0, offset: 400n }], "no commit"));
+  client.close();
+}
+
 /** Joins the group "billing", commits the offset of one partition, and leaves. */
 async function commit(address: string, topic: string, offset: number): Promise<void> {
   const consumer = connect(address).consumer({ groupId: "billing", maxWaitTimeInMs: 100 });
+  await consumer.connect();
   await consumer.subscribe({ topic });
-  const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));
+  const joined = new Promise((resolve) => consumer.on(consumer.events.FETCH_START, resolve));
   await consumer.run({ autoCommit: false, eachBatch: async () => {} });
   await joined;
   await consumer.commitOffsets([{ topic, partition: 0, offset: String(offset) }]);
@@ -95,11 +104,7 @@ testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
 
     await weirAt(kafka, "topic create orders --partitions 3 --config retention.ms=30d");
     await weirAt(kafka, "topic create payments --partitions 1");
-    await Promise.all([
-      weirAt(kafka, "produce orders --partition 0", numbered("old", 1000)),
-      transact(kafka),
-      commit(kafka, "orders", 400),
-    ]);
+    await Promise.all([weirAt(kafka, "produce orders --partition 0", numbered("old", 1000)), transact(kafka), startGroup(kafka)]);
     await type("--dry-run");
     await type("status old --wait");
     await type("verify old");
