@@ -119,6 +119,16 @@ export const WEIR_SETTINGS = [
     "Whether users can log in with a password to the console, the HTTP API, the schema registry and /metrics. This does not depend on Kafka's listeners, so a stored SCRAM password works over HTTP also where they take only certificates or tokens. If false, this broker refuses passwords and login cookies over HTTP.",
   ),
   ours("console.session.ms", "long", "43200000", "How long a login to the console lasts.", { min: 1000, max: 30 * 86_400_000 }, "low"),
+  {
+    ...ours(
+      "link.bytes.per.second",
+      "long",
+      "0",
+      "The backfill of all links copies at most so many bytes a second to one broker. Partitions that follow their source are not limited. 0: no limit.",
+      { min: 0 },
+    ),
+    updateMode: "cluster-wide",
+  },
   ours(
     "link.dir",
     "string",

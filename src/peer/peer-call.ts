@@ -32,6 +32,8 @@ export const PEER_CALL_KINDS = [
   "link-keeper",
   "link-groups",
   "check",
+  "link-report",
+  "link-catch-up",
   "upload",
   "link-reach",
   "resync",

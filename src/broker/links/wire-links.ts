@@ -7,6 +7,7 @@ import type { Services } from "../services.ts";
 import type { Cluster } from "../wire-cluster.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
 import type { Security } from "../wire-security.ts";
+import { wireCopy } from "./wire-copy.ts";
 import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
 import { wireKeeper } from "./wire-keeper.ts";
@@ -27,6 +28,7 @@ export function wireLinks(inputs: LinkInputs, services: Services): LinkServices 
   const ports: LinkPorts = { sources, duties: [] };
 
   // The records.
+  services.add("answered", wireCopy(inputs, ports));
 
   // The producers.
   ports.forwarder = wireForwarder(inputs, ports, services);

@@ -1,0 +1,103 @@
+/** Checks and appends what one fetch has brought for one partition. It reads headers and checksums, and no records. */
+import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
+import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
+import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_AT, LENGTH_AT } from "../../protocol/record-batch.ts";
+import { FOLLOWING_LAG_MS } from "../link-ports.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+import type { CopyOptions } from "./copy-context.ts";
+import { compactedAway } from "./stops.ts";
+
+export interface AppendTurns {
+  /** Appending ends when it returns false. */
+  isWanted(): boolean;
+  /** Awaited after each share of the bytes, so that other work has its turn. */
+  pause(): Promise<void>;
+  countBytes(bytes: number): void;
+  readonly signal: AbortSignal;
+}
+
+const SHARE_BYTES = 1024 * 1024;
+/** A batch counts for a share with at least this size. */
+const LEAST_BATCH_BYTES = 2_048;
+
+/** The offset behind the last whole batch. Nothing is checked, so it holds only if all batches are appended later. */
+export function findNextOffset(records: Uint8Array, fetchOffset: number): number {
+  let next = fetchOffset;
+  for (let at = 0; at + BATCH_HEADER_BYTES <= records.length; ) {
+    const sizeBytes = BATCH_LOG_OVERHEAD + getInt32(records, at + LENGTH_AT);
+    if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > records.length) break;
+    const endOffset = getInt64Number(records, at) + getInt32(records, at + LAST_OFFSET_DELTA_AT) + 1;
+    if (endOffset > next && Number.isSafeInteger(endOffset)) next = endOffset;
+    at += sizeBytes;
+  }
+  return next;
+}
+
+/** Rejects with a Trouble if the WAL has failed, and with `signal.reason`. */
+export async function appendFetched(
+  options: CopyOptions,
+  copy: CopiedPartition,
+  records: Uint8Array,
+  turns: AppendTurns,
+): Promise<"done" | "not-owner" | LinkStop> {
+  const { storage, clock, crc32c, config } = options;
+  const log = copy.log!;
+  const context = { crc32c, largestBatchBytes: config.sizeLimits.largestBatchBytes };
+  const [nowMs, wallMs] = [clock.monotonicMs(), clock.latestWallMs()];
+  const exceededMs = findExceededRetention(options, copy);
+  let [bytes, offsets, shareBytes] = [0, 0, 0];
+  try {
+    for (let at = 0; ; ) {
+      const batch = checkCopiedBatch(records, at, context);
+      if (batch === "incomplete") return "done";
+      if (batch.kind === "refused") return batch;
+      if (exceededMs !== undefined && showsCompaction(batch, copy)) return compactedAway(copy, exceededMs);
+      const sizeBytes = batch.end - at;
+      at = batch.end;
+      const reservation = storage.tryReserve(sizeBytes, 1) ?? (await storage.reserve(sizeBytes, 1, turns.signal));
+      const fromOffset = Math.max(log.logEndOffset, copy.sourceStartOffset ?? 0);
+      let outcome: ReturnType<typeof log.appendCopy>;
+      try {
+        outcome = turns.isWanted() ? log.appendCopy(batch, reservation, wallMs) : "not-owner";
+      } finally {
+        reservation.release();
+      }
+      if (outcome !== "appended" && outcome !== "known") return outcome;
+      if (outcome === "appended") {
+        bytes += sizeBytes;
+        offsets += Math.max(1, batch.lastOffset + 1 - fromOffset);
+        const isWrite = batch.baseOffset >= copy.watchedFromOffset && batch.recordCount > 0 && (batch.attributes & CONTROL_BIT) === 0;
+        if (isWrite) copy.directWrites.noteCopied(batch.baseOffset, batch.lastOffset + 1, nowMs);
+      }
+      shareBytes += Math.max(sizeBytes, LEAST_BATCH_BYTES);
+      if (shareBytes >= SHARE_BYTES && at < records.length) {
+        shareBytes = 0;
+        await turns.pause();
+      }
+    }
+  } finally {
+    copy.countCopied(bytes, offsets);
+    turns.countBytes(bytes);
+  }
+}
+
+/** The `delete.retention.ms` of a compacted topic, if the copy has been behind for longer. */
+function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, copy: CopiedPartition): number | undefined {
+  const topic = metadata.image.getTopicById(copy.topicId);
+  const rules = topic === undefined ? undefined : topicRules.get(topic);
+  if (rules?.isCompacted !== true) return undefined;
+  // No tombstone is missed before a record is here that it could delete.
+  if (copy.log!.logEndOffset <= (copy.sourceStartOffset ?? 0)) copy.begunAtMs = clock.monotonicMs();
+  const { followingAtMs, changedAtMs } = copy.entry;
+  const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;
+  const ownMs = Math.min(copy.ownLagMs ?? Number.POSITIVE_INFINITY, backfillMs ?? Number.POSITIVE_INFINITY);
+  const behindMs = Number.isFinite(ownMs) ? ownMs : clock.latestWallMs() - (followingAtMs ?? changedAtMs);
+  const { deleteRetentionMs } = rules.compaction;
+  return behindMs > Math.max(deleteRetentionMs, FOLLOWING_LAG_MS) ? deleteRetentionMs : undefined;
+}
+
+/** While no offset lacks its record, the source has removed nothing. */
+function showsCompaction({ baseOffset, lastOffset, recordCount }: CopiedBatch, { log }: CopiedPartition): boolean {
+  return lastOffset >= log!.logEndOffset && (baseOffset > log!.logEndOffset || recordCount <= lastOffset - baseOffset);
+}

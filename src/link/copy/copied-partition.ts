@@ -1,0 +1,180 @@
+/** What the owner of a partition knows of its copy beside the log. Nothing of it is stored, because the log's end is the progress. */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/links/link-tables.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import type { StreamId } from "../../storage/types.ts";
+import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
+import { DirectWrites } from "./direct-writes.ts";
+
+/** The source had this end at that time or later. */
+interface Mark {
+  readonly endOffset: number;
+  readonly askedAtMs: number;
+}
+
+interface Waiter {
+  readonly endOffset: number;
+  readonly resolve: (isCopied: boolean) => void;
+  readonly timer: TimerHandle;
+}
+
+const MAX_MARKS = 32;
+const RATE_WINDOW_MS = 5_000;
+
+export class CopiedPartition implements StreamId {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly topic: string;
+  readonly term: number;
+  readonly directWrites = new DirectWrites();
+  entry: LinkedTopic;
+  log: PartitionLog | undefined;
+  /** At the source. */
+  leader = { nodeId: -1, epoch: -1 };
+  /** "due": it is checked against the source at `dueAtMs`, and then fetched. "ended": this object is not used any more. */
+  phase: "due" | "checking" | "fetching" | "stopped" | "ended" = "due";
+  dueAtMs = 0;
+  failures = 0;
+  problem: LinkProblem | null = null;
+  /** This broker has found it. The metadata log may not have it yet. */
+  stop: LinkStop | undefined;
+  /** The log's end when a batch was refused. A second refusal there stops the topic. */
+  refusedAtOffset = -1;
+  wasOutOfRange = false;
+  sourceStartOffset: number | undefined;
+  sourceEndOffset: number | undefined;
+  skippedOffsets = 0;
+  /** Batches below were at the source before this owner looked. */
+  watchedFromOffset = Number.POSITIVE_INFINITY;
+  /** When the first record was copied into an empty log, by the monotonic clock. */
+  begunAtMs: number | undefined;
+
+  readonly #clock: Clock;
+  readonly #waiters = new Set<Waiter>();
+  /** Their ends are not durable here. */
+  readonly #marks: Mark[] = [];
+  #currentAtMs: number | undefined;
+  #watchedSinceMs: number | undefined;
+  #copiedBytes = 0;
+  #copiedOffsets = 0;
+  #recentBytes = 0;
+  #recentAtMs = 0;
+
+  constructor(id: StreamId & { readonly topic: string; readonly term: number }, entry: LinkedTopic, clock: Clock) {
+    this.topicId = id.topicId;
+    this.partition = id.partition;
+    this.topic = id.topic;
+    this.term = id.term;
+    this.entry = entry;
+    this.#clock = clock;
+  }
+
+  get name(): string {
+    return `${this.topic}-${this.partition}`;
+  }
+
+  /** By this owner's own fetches. */
+  get ownLagMs(): number | undefined {
+    return this.#currentAtMs === undefined ? undefined : this.#clock.monotonicMs() - this.#currentAtMs;
+  }
+
+  /** Until this owner has reached an end of the source, the time that the keeper has stored bounds it. */
+  get lagMs(): number | undefined {
+    const { followingAtMs } = this.entry;
+    if (this.#currentAtMs !== undefined || followingAtMs === undefined) return this.ownLagMs;
+    return Math.max(0, this.#clock.latestWallMs() - followingAtMs) + FOLLOWING_LAG_MS;
+  }
+
+  get isFollowing(): boolean {
+    return this.phase !== "stopped" && (this.ownLagMs ?? FOLLOWING_LAG_MS) < FOLLOWING_LAG_MS;
+  }
+
+  get lagRecords(): number {
+    const endOffset = Math.max(this.log?.highWatermark ?? 0, this.sourceStartOffset ?? 0);
+    return Math.max(0, (this.sourceEndOffset ?? 0) - endOffset);
+  }
+
+  /** A request that was sent at `askedAtMs` has reported this end. */
+  noteSourceEnd(endOffset: number, askedAtMs: number): void {
+    this.sourceEndOffset = endOffset;
+    if (this.#watchedSinceMs === undefined) {
+      this.#watchedSinceMs = askedAtMs;
+      this.watchedFromOffset = endOffset;
+    }
+    if (endOffset <= this.log!.highWatermark) {
+      this.#currentAtMs = Math.max(askedAtMs, this.#currentAtMs ?? askedAtMs);
+      return;
+    }
+    // Leaving a mark out can only overstate the lag.
+    if (this.#marks.length >= MAX_MARKS || this.#marks.at(-1)?.endOffset === endOffset) this.#marks.pop();
+    this.#marks.push({ endOffset, askedAtMs });
+  }
+
+  countCopied(bytes: number, offsets: number): void {
+    this.#copiedBytes += bytes;
+    this.#copiedOffsets += offsets;
+    this.#recentBytes = this.#fadeRecent() + bytes;
+  }
+
+  #fadeRecent(): number {
+    const nowMs = this.#clock.monotonicMs();
+    this.#recentBytes *= Math.exp((this.#recentAtMs - nowMs) / RATE_WINDOW_MS);
+    this.#recentAtMs = nowMs;
+    return this.#recentBytes;
+  }
+
+  onDurable(): void {
+    const durableEnd = this.log?.highWatermark ?? 0;
+    if (this.phase === "ended") return;
+    while (this.#marks[0] !== undefined && this.#marks[0].endOffset <= durableEnd) {
+      const { askedAtMs } = this.#marks.shift()!;
+      this.#currentAtMs = Math.max(askedAtMs, this.#currentAtMs ?? askedAtMs);
+    }
+    for (const waiter of this.#waiters) if (waiter.endOffset <= durableEnd) this.#answer(waiter, true);
+  }
+
+  awaitCopied(endOffset: number, withinMs: number): Promise<boolean> {
+    if (this.phase === "stopped" || this.phase === "ended") return Promise.resolve(false);
+    if (this.log !== undefined && endOffset <= this.log.highWatermark) return Promise.resolve(true);
+    return new Promise((resolve) => {
+      const timer = this.#clock.schedule(Math.max(0, withinMs), () => this.#answer(waiter, false));
+      const waiter = { endOffset, resolve, timer };
+      this.#waiters.add(waiter);
+    });
+  }
+
+  #answer(waiter: Waiter, isCopied: boolean): void {
+    this.#waiters.delete(waiter);
+    waiter.timer.cancel();
+    waiter.resolve(isCopied);
+  }
+
+  /** Nothing more is copied. */
+  leave(phase: "stopped" | "ended"): void {
+    this.phase = phase;
+    for (const waiter of this.#waiters) this.#answer(waiter, false);
+  }
+
+  /** `stored` is the metadata log's view, for a log that is not open. */
+  report(stored: { readonly logStartOffset: number; readonly committedEndOffset: number }): PartitionCopy {
+    const { topicId, partition, log, lagMs, lagRecords, skippedOffsets, sourceEndOffset = null } = this;
+    const nowMs = this.#clock.monotonicMs();
+    const endOffset = log?.highWatermark ?? stored.committedEndOffset;
+    const watchedMs = nowMs - (this.#watchedSinceMs ?? nowMs);
+    const isSizeKnown = sourceEndOffset !== null && (lagRecords === 0 || this.#copiedOffsets > 0);
+    // A young average has not seen a whole window.
+    const windowMs = RATE_WINDOW_MS * (1 - Math.exp(-Math.max(watchedMs, 100) / RATE_WINDOW_MS));
+    return {
+      ...{ topicId, partition, endOffset, sourceEndOffset, skippedOffsets },
+      logStartOffset: Math.max(stored.logStartOffset, Math.min(this.sourceStartOffset ?? 0, endOffset)),
+      lagMs: lagMs === undefined ? null : Math.ceil(lagMs),
+      bytesLeft: isSizeKnown ? Math.round((lagRecords * this.#copiedBytes) / Math.max(this.#copiedOffsets, 1)) : null,
+      bytesPerSecond: Math.round((1000 * this.#fadeRecent()) / windowMs),
+      directWriteAgeMs: this.directWrites.getAgeMs(nowMs),
+      watchedMs: Math.round(watchedMs),
+      hasOpenTransaction: log !== undefined && log.listOpenTransactions().length > 0,
+      problem: this.entry.stop ?? this.stop ?? this.problem,
+    };
+  }
+}

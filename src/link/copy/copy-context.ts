@@ -1,0 +1,50 @@
+/** What the files of this folder take from their broker. */
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import type { Random } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import type { LinkEditor } from "../../metadata/links/link-edits.ts";
+import type { Ownership } from "../../partition/ownership.ts";
+import type { PartitionRegistry } from "../../partition/partition-registry.ts";
+import type { TopicRulesCache } from "../../partition/topic-rules.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
+import type { Sources } from "../link-ports.ts";
+
+export interface CopyOptions {
+  readonly sources: Sources;
+  readonly metadata: Pick<ClusterMetadata, "image" | "onChange"> & LinkEditor;
+  readonly ownership: Pick<Ownership, "termOf" | "onChange">;
+  readonly partitions: Pick<PartitionRegistry, "open">;
+  readonly topicRules: TopicRulesCache;
+  readonly storage: Pick<Storage, "tryReserve" | "reserve" | "whenDurable">;
+  readonly wal: Pick<Wal, "usedBlocks" | "capacityBlocks">;
+  readonly config: Config;
+  readonly crc32c: Crc32c;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly onBug: (error: unknown) => void;
+}
+
+/** Any other error than a Trouble is a bug, and is thrown again. */
+export function toProblem(error: unknown): LinkProblem {
+  if (!(error instanceof Trouble)) throw error;
+  const { code, message, remedy } = error;
+  return remedy === undefined ? { code, message } : { code, message, remedy };
+}
+
+/** An offset of the source. Undefined: no log has such an offset. */
+export function toOffset(value: bigint): number | undefined {
+  const offset = Number(value);
+  return offset >= 0 && Number.isSafeInteger(offset) ? offset : undefined;
+}
+
+export function invalidAnswer(what: string): Trouble {
+  return new Trouble({ code: "source-answer-invalid", message: `the source has answered with ${what}`, retryable: true });
+}

@@ -1,0 +1,38 @@
+/** The metrics of the copies, for each link that has had partitions at this broker. */
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import type { LinkCopier } from "./link-copier.ts";
+
+export function observeCopies(metrics: Metrics, copiers: ReadonlyMap<string, LinkCopier>): void {
+  const each = (read: (copier: LinkCopier) => number) => () =>
+    [...copiers].map(([link, copier]) => ({ labels: { link }, value: read(copier) }));
+  metrics.observedSeries(
+    "weir_link_lag_seconds",
+    "What a failover could lose, for the worst partition of this broker. It is +Inf until a first backfill has ended.",
+    ["link"],
+    each(({ copies }) => copies.values().reduce((worst, { lagMs = Number.POSITIVE_INFINITY }) => Math.max(worst, lagMs), 0) / 1000),
+  );
+  metrics.observedSeries(
+    "weir_link_lag_records",
+    "Offsets between this broker's copies and the ends that the source reported last.",
+    ["link"],
+    each(({ copies }) => copies.values().reduce((sum, { lagRecords }) => sum + lagRecords, 0)),
+  );
+  metrics.observedSeries(
+    "weir_link_copied_bytes_total",
+    "Bytes of the batches that this broker has copied from a link's source.",
+    ["link"],
+    each(({ counts }) => counts.copiedBytes),
+  );
+  metrics.observedSeries(
+    "weir_link_skipped_offsets_total",
+    "Offsets that the source deleted before they were copied.",
+    ["link"],
+    each(({ counts }) => counts.skippedOffsets),
+  );
+  metrics.observedSeries(
+    "weir_link_fetch_errors_total",
+    "Failed tries to copy a partition. A change of leader at the source also counts.",
+    ["link"],
+    each(({ counts }) => counts.fetchErrors),
+  );
+}

@@ -1,0 +1,64 @@
+/**
+ * Tells the batches that producers wrote to the source from those that this broker forwarded. The copy of a forwarded batch and its
+ * acknowledgement arrive in either order.
+ */
+
+interface Range {
+  baseOffset: number;
+  endOffset: number;
+  readonly copiedAtMs: number;
+}
+
+/** A copied batch is not judged for this long if a forwarded one is unanswered. */
+const ANSWER_GRACE_MS = 2_000;
+/** Beyond these, a batch counts as a direct write, which errs towards refusing a promotion. */
+const MAX_UNCLAIMED = 256;
+const MAX_ACKNOWLEDGED = 4_096;
+
+export class DirectWrites {
+  /** Copied and not acknowledged, in the order of offsets. */
+  readonly #unclaimed: Range[] = [];
+  /** The base offsets that are acknowledged and not copied. */
+  readonly #acknowledged = new Set<number>();
+  #copiedEndOffset = 0;
+  #droppedAtMs: number | undefined;
+  #forwardedAtMs = Number.NEGATIVE_INFINITY;
+
+  noteCopied(baseOffset: number, endOffset: number, nowMs: number): void {
+    this.#copiedEndOffset = endOffset;
+    if (this.#acknowledged.delete(baseOffset)) return;
+    const last = this.#unclaimed.at(-1);
+    if (last?.endOffset === baseOffset && last.copiedAtMs === nowMs) last.endOffset = endOffset;
+    else this.#unclaimed.push({ baseOffset, endOffset, copiedAtMs: nowMs });
+    while (this.#unclaimed.length > MAX_UNCLAIMED) this.#droppedAtMs = this.#unclaimed.shift()!.copiedAtMs;
+  }
+
+  noteSent(nowMs: number): void {
+    this.#forwardedAtMs = nowMs;
+  }
+
+  noteAcknowledged(baseOffset: number, endOffset: number, nowMs: number): void {
+    this.#forwardedAtMs = nowMs;
+    if (baseOffset >= this.#copiedEndOffset) {
+      if (this.#acknowledged.size >= MAX_ACKNOWLEDGED) this.#acknowledged.delete(this.#acknowledged.values().next().value!);
+      this.#acknowledged.add(baseOffset);
+      return;
+    }
+    const index = this.#unclaimed.findLastIndex((range) => range.baseOffset <= baseOffset && endOffset <= range.endOffset);
+    const range = this.#unclaimed[index];
+    if (range === undefined) return;
+    const rests = [
+      { ...range, endOffset: baseOffset },
+      { ...range, baseOffset: endOffset },
+    ];
+    this.#unclaimed.splice(index, 1, ...rests.filter((rest) => rest.baseOffset < rest.endOffset));
+  }
+
+  /** null: none was seen. */
+  getAgeMs(nowMs: number): number | null {
+    const isUndecided = ({ copiedAtMs }: Range) =>
+      nowMs - copiedAtMs < ANSWER_GRACE_MS && copiedAtMs - this.#forwardedAtMs < ANSWER_GRACE_MS;
+    const atMs = this.#unclaimed.findLast((range) => !isUndecided(range))?.copiedAtMs ?? this.#droppedAtMs;
+    return atMs === undefined ? null : Math.round(nowMs - atMs);
+  }
+}

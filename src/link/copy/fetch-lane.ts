@@ -1,0 +1,346 @@
+/**
+ * Fetches partitions from one broker of the source, on a connection of its own. The next fetch is sent before the last one's batches are
+ * appended, and nothing waits for their durability. So a lane holds at most two answers.
+ *
+ * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the lane, and what was
+ * fetched behind them is dropped.
+ */
+import type { Pacer } from "../../base/rates/pacer.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import type { ClientConnection } from "../../client/client-connection.ts";
+import { kafkaTrouble } from "../../client/client-troubles.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { type FetchResponse, fetchApi, type PartitionData } from "../../protocol/messages/fetch.ts";
+import { FOLLOWING_LAG_MS } from "../link-ports.ts";
+import { type AppendTurns, appendFetched, findNextOffset } from "./append-fetched.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+import { type CopyOptions, invalidAnswer, toOffset, toProblem } from "./copy-context.ts";
+import { type FetchLimits, FetchSession, type Seat } from "./fetch-session.ts";
+import { MAX_THROTTLE_MS, sourceTrouble } from "./source-questions.ts";
+
+export interface LaneKind {
+  readonly nodeId: number;
+  readonly isBackfill: boolean;
+  /** A request names all its topics by id, or none. */
+  readonly hasTopicIds: boolean;
+}
+
+/** What all lanes of a broker share. */
+export interface LaneBudget {
+  readonly pacer: Pacer;
+  lanes: number;
+  isDraining: boolean;
+}
+
+/** The partition has left the lane when one of the first four is called. */
+export interface LaneOwner {
+  retry(copy: CopiedPartition, problem?: LinkProblem): void;
+  refuse(copy: CopiedPartition, stop: LinkStop): void;
+  seat(copy: CopiedPartition, isBackfill: boolean): void;
+  /** The source has no batch below this offset, and the copy is to go on there. */
+  skip(copy: CopiedPartition, offset: number): void;
+  countBytes(bytes: number): void;
+  onEnded(lane: FetchLane): void;
+}
+
+interface Answer {
+  readonly response: FetchResponse;
+  readonly version: number;
+  readonly askedAtMs: number;
+}
+
+interface Load {
+  readonly seat: Seat;
+  readonly fromOffset: number;
+  readonly nextOffset: number;
+  readonly records: Uint8Array;
+  readonly row: PartitionData;
+}
+
+const MEBIBYTE = 1024 * 1024;
+/** The lag of an idle partition is up to twice this. */
+const MAX_WAIT_MS = 400;
+const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
+/** For one answer of each lane. */
+const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
+const LEAST_PACED_BYTES = 16 * 1024;
+/** Between fetches that bring nothing, if the source does not wait. */
+const IDLE_PAUSE_MS = 50;
+const WAL_PAUSE_MS = 10;
+const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, highest: 16 };
+const NO_RECORDS = new Uint8Array(0);
+
+export class FetchLane {
+  readonly kind: LaneKind;
+  readonly #options: CopyOptions;
+  readonly #client: KafkaClient;
+  readonly #owner: LaneOwner;
+  readonly #budget: LaneBudget;
+  readonly #session: FetchSession;
+  /** By `CopiedPartition.name`. Those that were served last come last. */
+  readonly #seats = new Map<string, Seat>();
+  /** By what an answer calls a topic. */
+  readonly #topicNames = new Map<string, string>();
+  readonly #closing = new AbortController();
+  #maxVersion: number;
+  #askedAtMs: number | undefined;
+  /** The last request has asked the source to wait for records. */
+  #wasLongPoll = false;
+
+  constructor(kind: LaneKind, client: KafkaClient, owner: LaneOwner, budget: LaneBudget, options: CopyOptions) {
+    this.kind = kind;
+    this.#client = client;
+    this.#owner = owner;
+    this.#budget = budget;
+    this.#options = options;
+    this.#session = new FetchSession(!kind.isBackfill);
+    this.#maxVersion = kind.hasTopicIds ? VERSIONS.highest : VERSIONS.withoutTopicIds;
+    budget.lanes += 1;
+    this.#run().catch(options.onBug);
+  }
+
+  get copies(): CopiedPartition[] {
+    return [...this.#seats.values()].map(({ copy }) => copy);
+  }
+
+  /** For how long the source has owed an answer. */
+  get silentMs(): number {
+    return this.#askedAtMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#askedAtMs;
+  }
+
+  add(copy: CopiedPartition): void {
+    const [position, levelAtMs] = [copy.log!.logEndOffset, this.#options.clock.monotonicMs()];
+    this.#seats.set(copy.name, { copy, position, askedOffset: -1, highWatermark: undefined, levelAtMs, emptyAnswers: 0 });
+    this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
+  }
+
+  /** The lane ends with its last partition. */
+  remove(copy: CopiedPartition): boolean {
+    const seat = this.#seats.get(copy.name);
+    if (seat?.copy !== copy) return false;
+    this.#seats.delete(copy.name);
+    this.#session.forget(seat);
+    if (this.#seats.size > 0) return true;
+    this.#closing.abort(new Trouble({ code: "source-closed", message: "the connection to the source was closed", retryable: true }));
+    this.#client.close();
+    this.#budget.lanes -= 1;
+    this.#owner.onEnded(this);
+    return true;
+  }
+
+  #has(seat: Seat): boolean {
+    return this.#seats.get(seat.copy.name) === seat;
+  }
+
+  #retry({ copy }: Seat, problem?: LinkProblem): void {
+    if (this.remove(copy)) this.#owner.retry(copy, problem);
+  }
+
+  async #run(): Promise<void> {
+    try {
+      this.#askedAtMs = this.#options.clock.monotonicMs();
+      const connection = await this.#client.broker(this.kind.nodeId);
+      let next = this.#fetch(connection, undefined, []);
+      for (;;) {
+        const answer = await next;
+        this.#closing.signal.throwIfAborted();
+        const loads = this.#read(answer);
+        next = this.#fetch(connection, answer, loads);
+        next.catch(() => {});
+        await this.#appendAll(loads);
+      }
+    } catch (error) {
+      const problem = toProblem(error);
+      for (const seat of [...this.#seats.values()]) this.#retry(seat, problem);
+    } finally {
+      this.#client.close();
+    }
+  }
+
+  async #fetch(connection: ClientConnection, last: Answer | undefined, loads: readonly Load[]): Promise<Answer> {
+    const { clock } = this.#options;
+    const { signal } = this.#closing;
+    signal.throwIfAborted();
+    this.#askedAtMs = undefined;
+    if (last !== undefined) {
+      const tookMs = clock.monotonicMs() - last.askedAtMs;
+      const isIdle = !loads.some(({ fromOffset, nextOffset }) => nextOffset > fromOffset);
+      const pauseMs = Math.max(
+        Math.min(last.response.throttleTimeMs, MAX_THROTTLE_MS),
+        isIdle && this.#wasLongPoll ? IDLE_PAUSE_MS - tookMs : 0,
+      );
+      if (pauseMs > 0) await clock.sleep(pauseMs, signal);
+      const bytes = loads.reduce((sum, { records }) => sum + records.length, 0);
+      if (this.kind.isBackfill && Number.isFinite(this.#budget.pacer.bytesPerSecond)) await this.#budget.pacer.spend(bytes, tookMs, signal);
+      signal.throwIfAborted();
+    }
+    const version = connection.pickVersion(fetchApi, { max: this.#maxVersion });
+    const request = this.#session.makeRequest(this.#seats, this.#getLimits());
+    this.#wasLongPoll = request.maxWaitMs > 0;
+    const askedAtMs = clock.monotonicMs();
+    this.#askedAtMs = askedAtMs;
+    const response = await connection.request(fetchApi, request, { max: version });
+    this.#askedAtMs = undefined;
+    return { response, version, askedAtMs };
+  }
+
+  #getLimits(): FetchLimits {
+    const { lanes, pacer } = this.#budget;
+    const shareBytes = Math.max(MEBIBYTE, Math.min(MAX_ANSWER_BYTES, Math.floor(ALL_ANSWERS_BYTES / lanes)));
+    if (!this.kind.isBackfill) return { maxWaitMs: MAX_WAIT_MS, maxBytes: shareBytes, partitionMaxBytes: MAX_ANSWER_BYTES / 2 };
+    const maxBytes = Math.min(shareBytes, Math.max(LEAST_PACED_BYTES, Math.floor(pacer.bytesPerSecond / 4)));
+    return { maxWaitMs: MAX_WAIT_MS, maxBytes, partitionMaxBytes: maxBytes };
+  }
+
+  /** Moves the positions, and returns what is to be appended. */
+  #read({ response, version, askedAtMs }: Answer): Load[] {
+    if (isSessionError(response.errorCode)) {
+      this.#session.reset();
+      return [];
+    }
+    if (response.errorCode !== ErrorCodes.NONE) throw kafkaTrouble(response.errorCode, "a fetch from the source");
+    // A throttled answer is empty whatever the partitions have, and Kafka may not have applied it to the session.
+    const isThrottled = response.throttleTimeMs > 0 && response.responses.length === 0;
+    const isFull = this.kind.isBackfill || response.sessionId === 0;
+    if (isThrottled) this.#session.reset();
+    else if (!this.kind.isBackfill) this.#session.noteAnswer(response.sessionId);
+    const loads = new Map<Seat, Load>();
+    for (const { topic, topicId, partitions } of response.responses) {
+      const name = version > VERSIONS.withoutTopicIds ? this.#topicNames.get(topicId) : topic;
+      for (const row of partitions) {
+        const seat = this.#seats.get(`${name}-${row.partitionIndex}`);
+        const load = seat === undefined || seat.askedOffset < 0 || loads.has(seat) ? undefined : this.#readRow(seat, row);
+        if (load !== undefined) loads.set(load.seat, load);
+      }
+    }
+    if (isThrottled) return [];
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const seat of this.#seats.values()) {
+      const { copy, highWatermark, askedOffset, position } = seat;
+      // A session's answer leaves out what has not changed. A new leader may report an end below the records that it has.
+      if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(seat))) continue;
+      copy.noteSourceEnd(highWatermark, askedAtMs);
+      if (position >= highWatermark) seat.levelAtMs = nowMs;
+    }
+    const all = [...loads.values()];
+    if (version < VERSIONS.withoutTopicIds && all.every(({ records }) => records.length === 0)) this.#passEmptyEnds(all);
+    return all;
+  }
+
+  #readRow(seat: Seat, row: PartitionData): Load | undefined {
+    const { copy, position: fromOffset } = seat;
+    const highWatermark = toOffset(row.highWatermark);
+    if (row.errorCode !== ErrorCodes.NONE || highWatermark === undefined) {
+      copy.wasOutOfRange = row.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE;
+      const trouble =
+        row.errorCode === ErrorCodes.NONE ? invalidAnswer(`the end ${row.highWatermark}`) : sourceTrouble(row.errorCode, copy);
+      this.#retry(seat, toProblem(trouble));
+      return undefined;
+    }
+    // Only the leader's end bounds the loss. Older versions are not sent to replicas.
+    if (row.preferredReadReplica >= 0) {
+      this.#maxVersion = VERSIONS.withoutReplicas;
+      this.#session.reset();
+    }
+    const records = row.records instanceof Uint8Array ? row.records : NO_RECORDS;
+    seat.highWatermark = highWatermark;
+    seat.position = findNextOffset(records, fromOffset);
+    if (records.length > 0) {
+      seat.emptyAnswers = 0;
+      this.#seats.delete(copy.name);
+      this.#seats.set(copy.name, seat);
+    }
+    return { seat, fromOffset, nextOffset: seat.position, records, row };
+  }
+
+  /**
+   * Older Kafka can compact the last batches of a log away, and then sends nothing below its end. Newer sources cover such offsets with an
+   * empty batch, and may also send nothing while they load records from an object store.
+   */
+  #passEmptyEnds(loads: readonly Load[]): void {
+    const { metadata, topicRules } = this.#options;
+    if (!this.kind.isBackfill || this.#maxVersion === VERSIONS.withoutReplicas) return;
+    for (const { seat } of loads) {
+      const { copy, position, highWatermark = 0 } = seat;
+      const topic = metadata.image.getTopicById(copy.topicId);
+      if (position >= highWatermark || topic === undefined || !topicRules.get(topic).isCompacted || ++seat.emptyAnswers < 3) continue;
+      if (this.remove(copy)) this.#owner.skip(copy, highWatermark);
+    }
+  }
+
+  async #appendAll(loads: readonly Load[]): Promise<void> {
+    const { storage, onBug } = this.#options;
+    const filled = loads.filter(({ records }) => records.length > 0);
+    for (const load of loads) {
+      if (this.kind.isBackfill && load.records.length > 0) await this.#pause();
+      if (!this.#has(load.seat)) continue;
+      const log = load.seat.copy.log!;
+      const endBefore = log.logEndOffset;
+      try {
+        await this.#append(load, filled.length === 1 && filled[0] === load);
+      } finally {
+        if (log.logEndOffset > endBefore)
+          storage
+            .whenDurable()
+            .then(() => load.seat.copy.onDurable(), ignoreTrouble)
+            .catch(onBug);
+      }
+    }
+  }
+
+  async #append({ seat, fromOffset, nextOffset, records, row }: Load, isAlone: boolean): Promise<void> {
+    const { copy } = seat;
+    const log = copy.log!;
+    if (log.logEndOffset !== fromOffset) return this.#retry(seat);
+    const turns: AppendTurns = {
+      isWanted: () => this.#has(seat),
+      pause: () => this.#pause(),
+      countBytes: (bytes) => this.#owner.countBytes(bytes),
+      signal: this.#closing.signal,
+    };
+    const outcome = records.length === 0 ? "done" : await appendFetched(this.#options, copy, records, turns);
+    if (!this.#has(seat)) return;
+    if (typeof outcome === "object") {
+      this.remove(copy);
+      return this.#owner.refuse(copy, outcome);
+    }
+    if (outcome === "not-owner" || log.logEndOffset !== nextOffset) return this.#retry(seat);
+    // The first batch of an answer is whole, whatever its size (KIP-74).
+    if (isAlone && nextOffset === fromOffset) return this.#retry(seat, toProblem(invalidAnswer(`no new batch for ${copy.name}`)));
+    copy.problem = null;
+    copy.failures = 0;
+    const highWatermark = Number(row.highWatermark);
+    const logStartOffset = toOffset(row.logStartOffset);
+    if (logStartOffset !== undefined && logStartOffset <= Math.min(highWatermark, nextOffset)) {
+      copy.sourceStartOffset = logStartOffset;
+      log.noteSourceLogStart(logStartOffset);
+    }
+    log.noteSourceEnd(highWatermark, toOffset(row.lastStableOffset) ?? 0);
+    if (this.#belongsElsewhere(seat) && this.remove(copy)) this.#owner.seat(copy, !this.kind.isBackfill);
+  }
+
+  #belongsElsewhere({ copy, position, highWatermark = 0, levelAtMs }: Seat): boolean {
+    if (this.kind.isBackfill) return position >= highWatermark || (copy.ownLagMs ?? FOLLOWING_LAG_MS) < FOLLOWING_LAG_MS / 2;
+    return !copy.isFollowing && position < highWatermark && this.#options.clock.monotonicMs() - levelAtMs >= FOLLOWING_LAG_MS;
+  }
+
+  /** Backfill leaves half of the WAL to producers, and all uploads to a drain. */
+  async #pause(): Promise<void> {
+    const { clock, wal } = this.#options;
+    const { signal } = this.#closing;
+    await new Promise<void>((resolve) => clock.defer(resolve));
+    while (this.kind.isBackfill && !signal.aborted && (this.#budget.isDraining || 2 * wal.usedBlocks >= wal.capacityBlocks)) {
+      await clock.sleep(WAL_PAUSE_MS, signal);
+    }
+  }
+}
+
+function isSessionError(errorCode: number): boolean {
+  const { FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR } = ErrorCodes;
+  return (
+    errorCode === FETCH_SESSION_ID_NOT_FOUND || errorCode === INVALID_FETCH_SESSION_EPOCH || errorCode === FETCH_SESSION_TOPIC_ID_ERROR
+  );
+}

@@ -1,0 +1,69 @@
+/** Makes the Fetch requests of one connection. Within a session (KIP-227), a request names only the partitions that have changed. */
+import { type FetchRequest, newFetchPartition, newFetchRequest } from "../../protocol/messages/fetch.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+
+/** A partition's place in a lane. One that comes back gets a new seat. */
+export interface Seat {
+  readonly copy: CopiedPartition;
+  /** The next fetch's offset. It is above the log's end while fetched batches wait for their append. */
+  position: number;
+  /** The offset of the last request. -1: there was none. */
+  askedOffset: number;
+  /** The source's, as it was last reported to this seat. */
+  highWatermark: number | undefined;
+  /** When it was seated, or last at the source's end. */
+  levelAtMs: number;
+  emptyAnswers: number;
+}
+
+export type FetchLimits = Pick<FetchRequest, "maxWaitMs" | "maxBytes"> & { readonly partitionMaxBytes: number };
+
+export class FetchSession {
+  readonly #isWanted: boolean;
+  #id = 0;
+  #epoch = OPENING_EPOCH;
+  #forgotten: CopiedPartition[] = [];
+
+  constructor(isWanted: boolean) {
+    this.#isWanted = isWanted;
+  }
+
+  forget(seat: Seat): void {
+    if (this.#isWanted && seat.askedOffset >= 0) this.#forgotten.push(seat.copy);
+  }
+
+  /** The source has lost the session, or has refused one. */
+  reset(): void {
+    this.#epoch = OPENING_EPOCH;
+  }
+
+  noteAnswer(sessionId: number): void {
+    this.#id = sessionId;
+    this.#epoch = sessionId === 0 ? OPENING_EPOCH : nextSessionEpoch(this.#epoch);
+  }
+
+  /** `seats` is by `CopiedPartition.name`. */
+  makeRequest(seats: ReadonlyMap<string, Seat>, { maxWaitMs, maxBytes, partitionMaxBytes }: FetchLimits): FetchRequest {
+    const isFull = this.#epoch === OPENING_EPOCH;
+    const session = this.#isWanted ? { sessionId: this.#id, sessionEpoch: this.#epoch } : { sessionId: 0, sessionEpoch: CLOSING_EPOCH };
+    const request = newFetchRequest({ replicaId: -1, minBytes: 1, isolationLevel: 0, maxWaitMs, maxBytes, ...session });
+    for (const seat of seats.values()) {
+      if (!isFull && seat.askedOffset === seat.position) continue;
+      // A new partition's end is reported without a wait.
+      if (seat.askedOffset < 0) request.maxWaitMs = 0;
+      seat.askedOffset = seat.position;
+      const { topic, partition, leader, entry } = seat.copy;
+      // The source serves partitions in this order, so a topic may appear twice.
+      if (request.topics.at(-1)?.topic !== topic) request.topics.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [] });
+      const fields = { partition, currentLeaderEpoch: leader.epoch, fetchOffset: BigInt(seat.position), partitionMaxBytes };
+      request.topics.at(-1)!.partitions.push(newFetchPartition(fields));
+    }
+    for (const { name, topic, partition, entry } of this.#forgotten.splice(0)) {
+      if (isFull || seats.has(name)) continue;
+      request.forgottenTopicsData.push({ topic, topicId: entry.sourceTopicId ?? ZERO_UUID, partitions: [partition] });
+    }
+    return request;
+  }
+}

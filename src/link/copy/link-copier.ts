@@ -1,0 +1,352 @@
+/**
+ * Copies this broker's partitions of one link. Before a partition is fetched, and after each failure, its leader is looked up and its log is
+ * compared with the source's. It then gets a seat in a lane of that leader (`fetch-lane.ts`).
+ */
+import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
+import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import type { Link, LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+import { type CopyOptions, invalidAnswer, toProblem } from "./copy-context.ts";
+import { FetchLane, type LaneBudget, type LaneOwner } from "./fetch-lane.ts";
+import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";
+import { recreated, truncated } from "./stops.ts";
+
+const BACKOFF: Backoff = { firstPauseMs: 20, maxPauseMs: 2_000, shares: [0.8, 1.2] };
+/** Partitions that are due within this time are checked together. */
+const GATHER_MS = 10;
+/** A change of leader takes fewer tries. */
+const LASTING_FAILURES = 5;
+const OPENED_AT_ONCE = 32;
+/** A lost machine sends no reset. After this silence, the source is asked who leads its partitions now. */
+const SILENCE_MS = 2_000;
+const STOP_DEADLINE_MS = 10_000;
+const STOP_PAUSE_MS = 1_000;
+const WARNING_PAUSE_MS = 60_000;
+
+export class LinkCopier implements LaneOwner {
+  readonly copies = new Set<CopiedPartition>();
+  readonly counts = { copiedBytes: 0, skippedOffsets: 0, fetchErrors: 0 };
+  #link: Link;
+  readonly #options: CopyOptions;
+  readonly #budget: LaneBudget;
+  readonly #lanes = new Map<string, FetchLane>();
+  readonly #due = new Set<CopiedPartition>();
+  /** By topic id: stops that the metadata log does not have yet. */
+  readonly #stops = new Map<string, CopiedPartition>();
+  readonly #tasks: PeriodicTasks;
+  readonly #checks: PeriodicTask;
+  readonly #stopping: PeriodicTask;
+  readonly #watch: PeriodicTask;
+  #questions: SourceQuestions | undefined;
+  #checkAtMs = Number.POSITIVE_INFINITY;
+  #stopPauseMs = 0;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(link: Link, budget: LaneBudget, options: CopyOptions) {
+    this.#link = link;
+    this.#budget = budget;
+    this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    this.#checks = this.#tasks.every(
+      () => (this.#due.size === 0 ? undefined : Math.max(0, this.#checkAtMs - options.clock.monotonicMs())),
+      () => this.#checkDue(),
+    );
+    this.#stopping = this.#tasks.every(
+      () => (this.#stops.size === 0 ? undefined : this.#stopPauseMs),
+      () => this.#writeStops(),
+    );
+    this.#watch = this.#tasks.every(
+      () => (this.#lanes.size === 0 ? undefined : SILENCE_MS / 2),
+      () => this.#leaveSilentLeaders(),
+    );
+  }
+
+  setLink(link: Link): void {
+    const hasMoved = link.from !== this.#link.from;
+    this.#link = link;
+    if (!hasMoved) return;
+    this.#closeQuestions();
+    for (const copy of this.copies) if (this.#unseat(copy)) this.retry(copy);
+  }
+
+  add(copy: CopiedPartition): void {
+    this.copies.add(copy);
+    this.#schedule(copy, 0);
+  }
+
+  /** A stopped partition is still reported. */
+  leave(copy: CopiedPartition, phase: "stopped" | "ended"): void {
+    copy.leave(phase);
+    this.#due.delete(copy);
+    this.#unseat(copy);
+    if (phase === "ended") this.copies.delete(copy);
+    if (this.copies.size === 0) this.#closeQuestions();
+  }
+
+  close(): void {
+    this.#tasks.close();
+    for (const copy of this.copies) this.leave(copy, "ended");
+  }
+
+  /** Ends the partition's pause after a failure. */
+  hurry(copy: CopiedPartition): void {
+    if (copy.phase === "due") this.#schedule(copy, 0);
+  }
+
+  /** The source's ends at a time after this call. Rejects with a Trouble. */
+  async readEnds(nodeId: number, copies: readonly CopiedPartition[]): Promise<Answers<number>> {
+    return this.#getQuestions().listOffsets(nodeId, copies, LATEST);
+  }
+
+  retry(copy: CopiedPartition, problem?: LinkProblem): void {
+    if (copy.phase === "stopped" || copy.phase === "ended") return;
+    const { clock, random, logger } = this.#options;
+    copy.failures += 1;
+    if (problem !== undefined) {
+      copy.problem = problem;
+      this.counts.fetchErrors += 1;
+      if (copy.failures > LASTING_FAILURES && clock.monotonicMs() - this.#warnedAtMs >= WARNING_PAUSE_MS) {
+        this.#warnedAtMs = clock.monotonicMs();
+        logger.warn("link.copy-failing", problem.message, { link: this.#link.name, topic: copy.topic, code: problem.code });
+      }
+    }
+    this.#schedule(copy, drawPauseMs(BACKOFF, copy.failures, random));
+  }
+
+  /** The bytes may have been damaged on their way, so they are fetched once more. */
+  refuse(copy: CopiedPartition, { code, message, remedy }: LinkStop): void {
+    const { logEndOffset } = copy.log!;
+    const stop = { code, message: `${message} The copy of ${copy.name} ends at offset ${logEndOffset}.`, remedy };
+    if (copy.refusedAtOffset === logEndOffset) this.#stop(copy, stop);
+    else this.retry(copy, stop);
+    copy.refusedAtOffset = logEndOffset;
+  }
+
+  seat(copy: CopiedPartition, isBackfill: boolean): void {
+    const kind = { nodeId: copy.leader.nodeId, isBackfill, hasTopicIds: copy.entry.sourceTopicId !== null };
+    try {
+      const open = () => new FetchLane(kind, this.#options.sources.open(this.#link), this, this.#budget, this.#options);
+      this.#lanes.getOrInsertComputed(JSON.stringify(kind), open).add(copy);
+      copy.phase = "fetching";
+      this.#watch.wake();
+    } catch (error) {
+      this.retry(copy, toProblem(error));
+    }
+  }
+
+  skip(copy: CopiedPartition, offset: number): void {
+    copy.phase = "checking";
+    const skipping = this.#skipTo(copy, offset).then((isSkipped) => isSkipped && this.retry(copy));
+    skipping.catch(this.#options.onBug);
+  }
+
+  countBytes(bytes: number): void {
+    this.counts.copiedBytes += bytes;
+  }
+
+  onEnded(lane: FetchLane): void {
+    this.#lanes.delete(JSON.stringify(lane.kind));
+  }
+
+  #unseat(copy: CopiedPartition): boolean {
+    return [...this.#lanes.values()].some((lane) => lane.remove(copy));
+  }
+
+  #schedule(copy: CopiedPartition, pauseMs: number): void {
+    copy.phase = "due";
+    copy.dueAtMs = this.#options.clock.monotonicMs() + pauseMs;
+    this.#due.add(copy);
+    this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
+    this.#checks.reschedule();
+  }
+
+  #getQuestions(): SourceQuestions {
+    const { sources, clock } = this.#options;
+    this.#questions ??= new SourceQuestions(sources.open(this.#link), clock);
+    return this.#questions;
+  }
+
+  #closeQuestions(): void {
+    this.#questions?.close();
+    this.#questions = undefined;
+  }
+
+  /** Waits for no leader, so that a silent one delays only its own partitions. */
+  async #checkDue(): Promise<void> {
+    const untilMs = this.#options.clock.monotonicMs() + GATHER_MS;
+    let copies: CopiedPartition[] = [];
+    this.#checkAtMs = Number.POSITIVE_INFINITY;
+    const takesFailing = [...this.#due].some(({ dueAtMs, failures }) => dueAtMs <= untilMs && failures > LASTING_FAILURES);
+    for (const copy of this.#due) {
+      // Those that have failed often go together, so that an outage costs one request for each pause.
+      if (copy.dueAtMs <= untilMs || (takesFailing && copy.failures > LASTING_FAILURES)) copies.push(copy);
+      else this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
+    }
+    for (const copy of copies) {
+      this.#due.delete(copy);
+      copy.phase = "checking";
+    }
+    const closed = copies.filter(({ log }) => log?.isServing !== true || log.isFrozen);
+    this.#openAll(closed).catch(this.#options.onBug);
+    copies = [...new Set(copies).difference(new Set(closed))];
+    if (copies.length === 0) return;
+    try {
+      for (const [copy, leader] of await this.#getQuestions().findLeaders(copies)) {
+        if (copy.phase !== "checking") continue;
+        const { sourceTopicId } = copy.entry;
+        if (leader instanceof Trouble) this.retry(copy, toProblem(leader));
+        else if (sourceTopicId !== null && leader.topicId !== null && leader.topicId !== sourceTopicId) this.#stop(copy, recreated(copy));
+        else copy.leader = leader;
+      }
+    } catch (error) {
+      // The next client reads the link's file again.
+      this.#closeQuestions();
+      this.#retryAll(copies, error);
+    }
+    for (const [nodeId, led] of Map.groupBy(copies.filter(isChecking), ({ leader }) => leader.nodeId)) {
+      this.#compareAll(nodeId, led)
+        .catch((error: unknown) => this.#retryAll(led, error))
+        .catch(this.#options.onBug);
+    }
+  }
+
+  #retryAll(copies: readonly CopiedPartition[], error: unknown): void {
+    const problem = toProblem(error);
+    for (const copy of copies.filter(isChecking)) this.retry(copy, problem);
+  }
+
+  async #openAll(copies: CopiedPartition[]): Promise<void> {
+    const work = async (): Promise<void> => {
+      for (let copy = copies.pop(); copy !== undefined; copy = copies.pop()) if (isChecking(copy)) await this.#open(copy);
+    };
+    await Promise.all(Array.from({ length: Math.min(OPENED_AT_ONCE, copies.length) }, work));
+  }
+
+  async #open(copy: CopiedPartition): Promise<void> {
+    try {
+      const log = await this.#options.partitions.open(copy.topicId, copy.partition);
+      if (!isChecking(copy)) return;
+      if (typeof log === "string" || !log.isServing || log.isFrozen) return this.retry(copy);
+      copy.log = log;
+      copy.onDurable();
+      this.#schedule(copy, 0);
+    } catch (error) {
+      this.#retryAll([copy], error);
+    }
+  }
+
+  async #compareAll(nodeId: number, copies: readonly CopiedPartition[]): Promise<void> {
+    const questions = this.#getQuestions();
+    const askedAtMs = this.#options.clock.monotonicMs();
+    const epochs = new Map<CopiedPartition, number>();
+    for (const copy of copies) {
+      const epoch = copy.log!.epochOf(copy.log!.logEndOffset - 1) ?? -1;
+      if (epoch >= 0) epochs.set(copy, epoch);
+    }
+    const starts = await questions.listOffsets(nodeId, copies, EARLIEST);
+    const [ends, epochEnds] = await Promise.all([questions.listOffsets(nodeId, copies, LATEST), questions.findEpochEnds(nodeId, epochs)]);
+    for (const copy of copies) {
+      if (!isChecking(copy)) continue;
+      const [start, end, epochEnd = -1] = [starts.get(copy)!, ends.get(copy)!, epochEnds.get(copy)];
+      if (start instanceof Trouble) this.retry(copy, toProblem(start));
+      else if (end instanceof Trouble) this.retry(copy, toProblem(end));
+      else if (epochEnd instanceof Trouble) this.retry(copy, toProblem(epochEnd));
+      else if (start > end) this.retry(copy, toProblem(invalidAnswer(`the log start ${start} above the end ${end}`)));
+      else await this.#compare(copy, { start, end, epoch: epochs.get(copy) ?? -1, epochEnd, askedAtMs });
+    }
+  }
+
+  async #compare(copy: CopiedPartition, source: Record<"start" | "end" | "epoch" | "epochEnd" | "askedAtMs", number>): Promise<void> {
+    const { start, end, epoch, epochEnd, askedAtMs } = source;
+    const log = copy.log!;
+    const { logEndOffset } = log;
+    // Below the source's log start nothing is left to compare.
+    if (epochEnd >= 0 && epochEnd < logEndOffset && start < logEndOffset) return this.#stop(copy, truncated(copy, epochEnd));
+    if (epochEnd < 0 && copy.leader.epoch >= 0 && copy.leader.epoch < epoch) return this.#stop(copy, truncated(copy, undefined));
+    if (copy.wasOutOfRange && end < logEndOffset) return this.#stop(copy, truncated(copy, end));
+    copy.wasOutOfRange = false;
+    if (start > logEndOffset) {
+      const isFirstStart = logEndOffset === 0 && copy.sourceStartOffset === undefined;
+      if (!(await this.#skipTo(copy, start))) return;
+      if (!isFirstStart) this.#countSkipped(copy, logEndOffset, start);
+    }
+    copy.sourceStartOffset = start;
+    log.noteSourceLogStart(start);
+    if (end >= logEndOffset) copy.noteSourceEnd(end, askedAtMs);
+    if (isChecking(copy)) this.seat(copy, copy.lagMs === undefined && end > log.logEndOffset);
+  }
+
+  /** False: the partition is tried again, or has left. */
+  async #skipTo(copy: CopiedPartition, offset: number): Promise<boolean> {
+    const { storage, onBug } = this.#options;
+    let outcome: ReturnType<NonNullable<CopiedPartition["log"]>["skipCopyTo"]>;
+    try {
+      const reservation = storage.tryReserve(BATCH_HEADER_BYTES, 1) ?? (await storage.reserve(BATCH_HEADER_BYTES, 1));
+      try {
+        outcome = isChecking(copy) ? copy.log!.skipCopyTo(offset, reservation) : "not-owner";
+      } finally {
+        reservation.release();
+      }
+    } catch (error) {
+      this.#retryAll([copy], error);
+      return false;
+    }
+    if (outcome === "not-owner") this.retry(copy);
+    else if (typeof outcome === "object") this.refuse(copy, outcome);
+    else
+      storage
+        .whenDurable()
+        .then(() => copy.onDurable(), ignoreTrouble)
+        .catch(onBug);
+    return outcome === "appended" || outcome === "known";
+  }
+
+  #countSkipped(copy: CopiedPartition, fromOffset: number, toOffset: number): void {
+    const { topic, partition } = copy;
+    copy.skippedOffsets += toOffset - fromOffset;
+    this.counts.skippedOffsets += toOffset - fromOffset;
+    const message = "the source has deleted records before they were copied";
+    this.#options.logger.warn("link.offsets-skipped", message, { link: this.#link.name, topic, partition, fromOffset, toOffset });
+  }
+
+  async #leaveSilentLeaders(): Promise<void> {
+    const copies = [...this.#lanes.values()].flatMap((lane) => (lane.silentMs >= SILENCE_MS ? lane.copies : []));
+    if (copies.length === 0) return;
+    try {
+      for (const [copy, leader] of await this.#getQuestions().findLeaders(copies)) {
+        if (!(leader instanceof Trouble) && leader.epoch > copy.leader.epoch && this.#unseat(copy)) this.retry(copy);
+      }
+    } catch (error) {
+      const problem = toProblem(error);
+      for (const copy of copies) copy.problem = problem;
+    }
+  }
+
+  #stop(copy: CopiedPartition, stop: LinkStop): void {
+    copy.stop = stop;
+    this.leave(copy, "stopped");
+    this.#stops.getOrInsert(copy.topicId, copy);
+    this.#stopping.wake();
+  }
+
+  async #writeStops(): Promise<void> {
+    const { metadata, clock, logger } = this.#options;
+    for (const [topicId, { phase, entry, topic, stop }] of this.#stops) {
+      if (phase !== "ended" && entry.state !== "stopped") {
+        const edits = [{ topicId, revision: entry.revision, set: { state: "stopped", stop: stop! } } as const];
+        const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, STOP_DEADLINE_MS);
+        if ((await writing.catch(toProblem)) !== undefined) continue;
+        logger.error("link.topic-stopped", stop!.message, { link: this.#link.name, topic, code: stop!.code, remedy: stop!.remedy });
+      }
+      this.#stops.delete(topicId);
+    }
+    this.#stopPauseMs = this.#stops.size === 0 ? 0 : STOP_PAUSE_MS;
+  }
+}
+
+function isChecking({ phase }: CopiedPartition): boolean {
+  return phase === "checking";
+}

@@ -1,0 +1,131 @@
+/** The short requests of a copy to its source. They have their own connections, so none waits behind a long poll. */
+import type { Clock } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { kafkaTrouble } from "../../client/client-troubles.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
+import { newOffsetForLeaderEpochRequest, offsetForLeaderEpochApi } from "../../protocol/messages/offset-for-leader-epoch.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+import { invalidAnswer, toOffset } from "./copy-context.ts";
+
+/** Has every partition that was asked for. */
+export type Answers<Value> = Map<CopiedPartition, Value | Trouble>;
+
+export interface SourceLeader {
+  readonly nodeId: number;
+  readonly epoch: number;
+  /** null: the source has no topic ids. */
+  readonly topicId: string | null;
+}
+
+export const LATEST = -1n;
+export const EARLIEST = -2n;
+/** A longer throttle time is taken for a fault of the source. */
+export const MAX_THROTTLE_MS = 300_000;
+
+export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble {
+  if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) {
+    return kafkaTrouble(errorCode, `${copy.name} at the source`);
+  }
+  const remedy = "The copy is kept. Keep it for good with `weir link failover`, or exclude the topic from the link.";
+  return new Trouble({ code: "source-topic-missing", message: `the source has no partition ${copy.name}`, remedy, retryable: true });
+}
+
+/** Each method rejects with a Trouble if the request as a whole fails. */
+export class SourceQuestions {
+  readonly #client: KafkaClient;
+  readonly #clock: Clock;
+  readonly #closing = new AbortController();
+  #quietUntilMs = 0;
+
+  constructor(client: KafkaClient, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  close(): void {
+    this.#closing.abort(new Trouble({ code: "source-closed", message: "the connection to the source was closed", retryable: true }));
+    this.#client.close();
+  }
+
+  async findLeaders(copies: readonly CopiedPartition[]): Promise<Answers<SourceLeader>> {
+    const names = [...new Set(copies.map(({ topic }) => topic))];
+    const answer = await this.#ask(() => this.#client.metadata(names, false, true));
+    const topics = new Map(answer.topics.map((topic) => [topic.name, topic]));
+    const partitions = indexRows(answer.topics.map(({ name, partitions }) => [name, partitions.map((row) => [row.partitionIndex, row])]));
+    const find = (copy: CopiedPartition): SourceLeader | Trouble => {
+      const [topic, row] = [topics.get(copy.topic), partitions.get(copy.name)];
+      if (topic === undefined || row === undefined) return sourceTrouble(topic?.errorCode || ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, copy);
+      if (row.leaderId < 0) return sourceTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, copy);
+      return { nodeId: row.leaderId, epoch: row.leaderEpoch, topicId: topic.topicId === ZERO_UUID ? null : topic.topicId };
+    };
+    return new Map(copies.map((copy) => [copy, find(copy)]));
+  }
+
+  /** Unlike a fetch, this is refused while a new leader's high watermark is below the former one's (KIP-207). */
+  async listOffsets(nodeId: number, copies: readonly CopiedPartition[], timestamp: bigint): Promise<Answers<number>> {
+    const topics = [...Map.groupBy(copies, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+      name,
+      partitions: ofTopic.map(({ partition, leader }) =>
+        newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leader.epoch, timestamp }),
+      ),
+    }));
+    const request = newListOffsetsRequest({ replicaId: -1, topics, timeoutMs: 10_000 });
+    const answer = await this.#ask(async () => (await this.#client.broker(nodeId)).request(listOffsetsApi, request));
+    const rows = indexRows(answer.topics.map(({ name, partitions }) => [name, partitions.map((row) => [row.partitionIndex, row])]));
+    return collect(copies, rows, ({ offset }) => toOffset(offset) ?? invalidAnswer(`the offset ${offset}`));
+  }
+
+  /** Where each epoch ends at the source. -1: the source does not know. */
+  async findEpochEnds(nodeId: number, epochs: ReadonlyMap<CopiedPartition, number>): Promise<Answers<number>> {
+    const copies = [...epochs.keys()];
+    if (copies.length === 0) return new Map();
+    const topics = [...Map.groupBy(copies, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
+      topic,
+      partitions: ofTopic.map((copy) => ({
+        partition: copy.partition,
+        currentLeaderEpoch: copy.leader.epoch,
+        leaderEpoch: epochs.get(copy)!,
+      })),
+    }));
+    const request = newOffsetForLeaderEpochRequest({ replicaId: -1, topics });
+    const answer = await this.#ask(async () => (await this.#client.broker(nodeId)).request(offsetForLeaderEpochApi, request));
+    const rows = indexRows(answer.topics.map(({ topic, partitions }) => [topic, partitions.map((row) => [row.partition, row])]));
+    return collect(copies, rows, ({ endOffset }) => toOffset(endOffset) ?? -1);
+  }
+
+  async #ask<Answer extends { readonly throttleTimeMs: number }>(send: () => Promise<Answer>): Promise<Answer> {
+    const { signal } = this.#closing;
+    const waitMs = this.#quietUntilMs - this.#clock.monotonicMs();
+    if (waitMs > 0 && !signal.aborted) await this.#clock.sleep(waitMs, signal);
+    signal.throwIfAborted();
+    try {
+      const answer = await send();
+      this.#quietUntilMs = this.#clock.monotonicMs() + Math.min(answer.throttleTimeMs, MAX_THROTTLE_MS);
+      return answer;
+    } finally {
+      // A client connects again when it is used after `close`.
+      if (signal.aborted) this.#client.close();
+    }
+  }
+}
+
+/** By `CopiedPartition.name`. */
+function indexRows<Row>(topics: readonly (readonly [string | null, readonly (readonly [number, Row])[]])[]): Map<string, Row> {
+  return new Map(topics.flatMap(([name, rows]) => rows.map(([partition, row]) => [`${name}-${partition}`, row] as const)));
+}
+
+function collect<Row extends { readonly errorCode: number }>(
+  copies: readonly CopiedPartition[],
+  rows: ReadonlyMap<string, Row>,
+  read: (row: Row) => number | Trouble,
+): Answers<number> {
+  const find = (copy: CopiedPartition): number | Trouble => {
+    const row = rows.get(copy.name);
+    if (row === undefined) return invalidAnswer(`nothing for ${copy.name}`);
+    return row.errorCode === ErrorCodes.NONE ? read(row) : sourceTrouble(row.errorCode, copy);
+  };
+  return new Map(copies.map((copy) => [copy, find(copy)]));
+}

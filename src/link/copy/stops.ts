@@ -1,0 +1,22 @@
+/** The reasons for stopping a topic that lie in the source's history. `partition/copies/` has those that lie in a batch. */
+import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import type { CopiedPartition } from "./copied-partition.ts";
+
+function stop({ entry, topic }: CopiedPartition, code: string, message: string): LinkStop {
+  return { code, message, remedy: `Run \`weir link resync ${entry.link} --topic ${topic}\`.` };
+}
+
+export function truncated(copy: CopiedPartition, sourceEndOffset: number | undefined): LinkStop {
+  const from = sourceEndOffset === undefined ? "" : ` from offset ${sourceEndOffset} on`;
+  const message = `The source no longer has the copied records of ${copy.name}${from}. It was truncated, or created again.`;
+  return stop(copy, "source-truncated", message);
+}
+
+export function recreated(copy: CopiedPartition): LinkStop {
+  return stop(copy, "source-recreated", `The topic ${copy.topic} was deleted and created again at the source.`);
+}
+
+export function compactedAway(copy: CopiedPartition, retentionMs: number): LinkStop {
+  const cause = `The copy of ${copy.name} was behind for longer than delete.retention.ms (${retentionMs}).`;
+  return stop(copy, "source-compacted", `${cause} The source may have removed tombstones or markers that were not copied.`);
+}
