@@ -190,7 +190,7 @@ export class LinkCopier implements LaneOwner {
       copy.phase = "checking";
     }
     const closed = copies.filter(({ log }) => log?.isServing !== true || log.isFrozen);
-    this.#openAll(closed).catch(this.#options.onBug);
+    this.#openAll([...closed]).catch(this.#options.onBug);
     copies = [...new Set(copies).difference(new Set(closed))];
     if (copies.length === 0) return;
     try {

@@ -147,6 +147,7 @@ export class Forwarder {
     const { link, entry, topicName, log, batch } = forward;
     const [begunMs, endBefore, sizeBytes] = [clock.monotonicMs(), log.logEndOffset, batch.bytes.length];
     const answered = Promise.withResolvers<ForwardOutcome>();
+    copies?.noteForwarding?.(log);
     let isOver = false;
     const settle = (said: ForwardOutcome, isInTransit = false): void => {
       if (said.kind === "unknown") this.#doubts.note(log, batch, isInTransit, clock.monotonicMs());

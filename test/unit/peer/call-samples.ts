@@ -15,6 +15,7 @@ import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
+import { LINK_CATCH_UP, LINK_REPORT } from "../../../src/link/copy/peer-copies.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
 import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import { REACH_CALL } from "../../../src/link/plan/reach-check.ts";
@@ -59,6 +60,15 @@ function told<Request>(kind: PeerCall<Request, void>, request: NoInfer<Complete<
 
 const topicId = "AAAAAAAAAAAAAAAAAAAAAg";
 const stream = { topicId, partition: 3 };
+const partitionCopy = {
+  ...{ ...stream, logStartOffset: 2, endOffset: 7, sourceEndOffset: 9, lagMs: 40, bytesLeft: 200, bytesPerSecond: 100, skippedOffsets: 1 },
+  ...{
+    directWriteAgeMs: 300,
+    watchedMs: 5_000,
+    hasOpenTransaction: false,
+    problem: { code: "slow", message: "no answer", remedy: "wait", topic: "orders", group: "g" },
+  },
+};
 const producer = { producerId: 1000, producerEpoch: 2 };
 const copy = { slot: 9, bytes: new Uint8Array([0, 1, 255]) };
 const object = { objectKey: "object-2", sizeBytes: 4096, walId: "wal-1" };
@@ -316,6 +326,8 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     },
   ),
   asked(CHECK, { mark: "unwritable", bytes: 4096, side: "", key: "data/7-a", verdict: { brokerEpoch: 7, count: 2 } }, true),
+  asked(LINK_REPORT, { link: "old" }, [partitionCopy]),
+  asked(LINK_CATCH_UP, { topicIds: [topicId], slot: 9, withinMs: 900 }, [partitionCopy]),
   asked(UPLOAD, { topicIds: [topicId], withinMs: 5_000 }, null),
   asked(
     REACH_CALL,
