@@ -2,7 +2,7 @@
  * Many fresh seeds of the simulator, resumable:
  *
  *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit]
- *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages|--express] [--scenario NAME] [--state FILE] [--short] [--report]
+ *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages|--express|--links] [--scenario NAME] [--state FILE] [--short] [--report]
  *
  * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
  * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
@@ -28,6 +28,8 @@
  *
  * `--express` does the same for fast buckets that fail, alone or with their zones (`soak-express-COMMIT.jsonl`).
  *
+ * `--links` does the same for two regions that switch back and forth (`soak-links-COMMIT.jsonl`). Its clients count as one, and a run counts only with a resync.
+ *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
  * once per virtual minute. Clients that come and go are not counted, nor is what they do. Exit code 1: a finding, hours that are not there yet, or a kind
@@ -46,6 +48,8 @@ import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
 import { describeStrike, MACHINE_STRIKES } from "../test/sim/faults/hosts/host-nemesis.ts";
 import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
 import { freshSeed, seedOfCommit } from "../test/sim/fresh-seeds.ts";
+import { LINK_STRIKES } from "../test/sim/links/link-nemesis.ts";
+import { LINK_TALLIES, runLinkSimulation } from "../test/sim/links/link-simulation.ts";
 import type { Scenario } from "../test/sim/scenarios.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "../test/sim/world/faults.ts";
@@ -98,6 +102,7 @@ const { values } = parseArgs({
     queues: { type: "boolean", default: false },
     pages: { type: "boolean", default: false },
     express: { type: "boolean", default: false },
+    links: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
     report: { type: "boolean", default: false },
     worker: { type: "boolean", default: false },
@@ -189,9 +194,22 @@ const KINDS = {
     // For 20 hours, where the others have 200.
     minStrikes: 20,
   },
+  links: {
+    prefix: "soak-links",
+    shareOf: () => 0,
+    minOperationsPerSecond: 1,
+    faults: LINK_STRIKES,
+    crashPoints: [],
+    tallies: LINK_TALLIES,
+    reached: "resync",
+    // For 20 hours, where the others have 200.
+    minStrikes: 20,
+  },
 } satisfies Record<string, SoakKind>;
 const kind: SoakKind =
-  KINDS[(["express", "pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"];
+  KINDS[
+    (["links", "express", "pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ?? "all"
+  ];
 
 const { minStrikes = MIN_STRIKES } = kind;
 
@@ -238,11 +256,12 @@ const COMPARES_ALL = /compaction|forks/;
 const MAX_COMPARED_MINUTES = 5;
 
 function minutesOf(scenario: string): number {
+  if (values.links) return Number(values.minutes);
   const minutes = Math.min(Number(values.minutes), getScenario(scenario).pages?.soakMinutes ?? Number.POSITIVE_INFINITY);
   return COMPARES_ALL.test(scenario) ? Math.min(minutes, MAX_COMPARED_MINUTES) : minutes;
 }
 
-const scenarioOf = (seed: number): string => values.scenario ?? ROUND[seed % ROUND.length] ?? "mixed";
+const scenarioOf = (seed: number): string => (values.links ? "links" : (values.scenario ?? ROUND[seed % ROUND.length] ?? "mixed"));
 
 /** What this process has used at the end of the run before. */
 let usedMs = 0;
@@ -262,7 +281,7 @@ async function runOne(seed: number): Promise<SoakLine> {
   const nothing = { virtualMs: 0, windowMs: 0, clients: 0, leastOperations: 0, operations: 0, faults: 0, strikes: {}, crashPoints: {} };
   let line: Omit<SoakLine, "cpuMs">;
   try {
-    const { virtualMs, operations, load, strikes, crashPoints, tallies, findings } = runSimulation({
+    const { virtualMs, operations, load, strikes, crashPoints, tallies, findings } = (values.links ? runLinkSimulation : runSimulation)({
       seed,
       minutes: minutesOf(scenario),
       scenario,
@@ -346,7 +365,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
 /** What makes the soak fail, in words. */
 function report(lines: readonly SoakLine[]): string[] {
   console.log("scenario              seeds    hours  counted  least ops/s/client  faults/min  cpu s/h  findings");
-  for (const { name } of ALL_SCENARIOS) {
+  for (const { name } of values.links ? [{ name: "links" }] : ALL_SCENARIOS) {
     const own = lines.filter((line) => line.scenario === name);
     if (own.length === 0) continue;
     const counted = own.filter(counts);

@@ -7,6 +7,7 @@ import { CLUSTER_MUTANTS } from "./sim/cluster.ts";
 import { COMPACTION_MUTANTS } from "./sim/compaction.ts";
 import { CONSUMER_MUTANTS } from "./sim/consumers.ts";
 import { FITNESS_MUTANTS } from "./sim/fitness.ts";
+import { LINK_MUTANTS } from "./sim/links.ts";
 import { MACHINE_MUTANTS } from "./sim/machines.ts";
 import { PAGE_MUTANTS } from "./sim/pages.ts";
 import { QUEUE_MUTANTS } from "./sim/queues.ts";
@@ -52,6 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RELAY_MUTANTS,
   ...QUEUE_MUTANTS,
   ...CLOCK_MUTANTS,
+  ...LINK_MUTANTS,
   ...PAGE_MUTANTS,
 ];
 
