@@ -1,6 +1,6 @@
 /** Joins the metadata, the keeper's report and the owners' reports. It never waits for the source. */
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
-import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
+import { isCopy, LINKED_GROUPS, type Link } from "../../metadata/links/link-tables.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { KeeperReport } from "../keeper/keeper-call.ts";
 import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
@@ -91,6 +91,7 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
       ...linked.map((topic) => describeTopic(topic, copies.get(topic.topicId) ?? [], isKept)),
       ...unlinked.filter(({ topic }) => !names.has(topic)).map((topic) => ({ ...topic, ...UNKNOWN, ...UNUSED })),
     ].sort((left, right) => (left.topic < right.topic ? -1 : 1)),
-    groups,
+    // The keeper's report is from its last poll, and a group can have moved since.
+    groups: groups.map((each) => ({ ...each, state: LINKED_GROUPS.get(parts.metadata.image, each.group)?.state ?? each.state })),
   };
 }

@@ -5,6 +5,15 @@ import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
 import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
+import {
+  DELETED_AFTER_SWITCH,
+  EARLY_PRODUCER_IDS,
+  LINKED_GROUPS,
+  LINKED_TOPICS,
+  LINKS,
+  PRODUCER_ID_FLOOR,
+} from "../../../src/metadata/links/link-tables.ts";
+import { LINKED_RIGHTS } from "../../../src/metadata/links/linked-rights.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { MetadataRecord, RecordBodies } from "../../../src/metadata/records.ts";
 import { REGISTRY_NOTES } from "../../../src/metadata/registry-notes.ts";
@@ -65,6 +74,10 @@ const CREDENTIAL = { iterations: 4096, salt: Buffer.from("a"), storedKey: Buffer
 const TOKEN = { owner: "User:a", requester: "User:b", renewers: [], issuedMs: 1, expiresMs: 2, maxMs: 3 };
 const TOKEN_TEXT = '{"owner":"User:a","requester":"User:b","renewers":[],"issuedMs":1,"expiresMs":2,"maxMs":3}';
 const ENTITY = new Map([["user", null] as const, ["client-id", "a"] as const]);
+const LINK_TEXT =
+  '{"name":"old","from":"k:9092","sourceClusterId":"c","topics":["a*"],"excludes":[],"forwards":true,"acls":"once","createdAtMs":9,"hasCopiedRights":true,"hasSwitched":false}';
+const PROMOTED_TEXT =
+  '{"link":"old","state":"promoted","revision":2,"changedAtMs":9,"sourceTopicId":null,"firstTerm":1048576,"endOffsets":[7]}';
 
 const ROWS = [
   row(MEMBER_NOTES, 3, { nodeId: 3, brokerEpoch: 5, member: MEMBER }, 200, "3", "member", "AwUKAW0CL3cHAXMBaAkBZg"),
@@ -92,6 +105,13 @@ const ROWS = [
   row(SETTLED_COUNTS, 5, new Map([["wal", 12]]), 216, "", "5", '[["wal",12]]'),
   row(PARCEL_BUCKETS, 5, "s3://a/weir", 217, "5", "store", "s3://a/weir"),
   row(PARCEL_SWEEPS, 5, 99, 217, "5", "swept", "99"),
+  row(LINKS, "old", JSON.parse(LINK_TEXT), 218, "old", "entry", LINK_TEXT),
+  row(PRODUCER_ID_FLOOR, null, 2 ** 44, 218, "", "producer-id-floor", "17592186044416"),
+  row(EARLY_PRODUCER_IDS, null, 1000, 218, "", "early-producer-ids", "1000"),
+  row(DELETED_AFTER_SWITCH, { link: "old", topic: "t" }, true, 218, "old/deleted", "topic/t", "1"),
+  row(LINKED_TOPICS, "t", JSON.parse(PROMOTED_TEXT), 219, "t", "entry", PROMOTED_TEXT),
+  row(LINKED_GROUPS, "g", { link: "old", state: "moved" }, 220, "g", "entry", '{"link":"old","state":"moved"}'),
+  row(LINKED_RIGHTS, ["old", { type: 201, resource: "2:3:t", name: "n" }], "1", 225, '["old",201,"2:3:t"]', "n", "1"),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {
