@@ -369,3 +369,51 @@ groups:
         annotations:
           summary: "Share group {{ $labels.group }} drops the dead letters of {{ $labels.topic }}, because a setting is wrong"
           runbook: docs/alerts.md#dead-letters-dropped
+
+  - name: weir-links
+    rules:
+      # The lag is +Inf during a first backfill. That is left out for each broker, so that it does not hide the lag of another.
+      - alert: WeirLinkLossWindow
+        expr: max by (job, link) (weir_link_lag_seconds < +Inf) > 30
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Link {{ $labels.link }}: a failover could lose the records of the last {{ $value | humanizeDuration }}"
+          runbook: docs/alerts.md#link-loss-window
+
+      - alert: WeirLinkBackfillStalled
+        expr: >-
+          sum by (job, link) (weir_link_lag_records) >= sum by (job, link) (weir_link_lag_records offset 30m)
+          and max by (job, link) (weir_link_lag_seconds) == +Inf
+          and max by (job, link) (weir_link_lag_seconds offset 30m) == +Inf
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Link {{ $labels.link }}: the backfill has {{ $value | humanize }} records left, and does not catch up"
+          runbook: docs/alerts.md#link-backfill-stalled
+
+      - alert: WeirLinkProblem
+        expr: max by (job, link) (weir_link_problems) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Link {{ $labels.link }} or some of its topics do not advance"
+          runbook: docs/alerts.md#link-problem
+
+      - alert: WeirLinkSourceInUse
+        expr: max by (job, link) (max_over_time(weir_link_source_in_use[5m])) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Link {{ $labels.link }}: a client uses a topic at the source after its switch"
+          runbook: docs/alerts.md#link-source-in-use
+
+      # The second part finds a series that begins above 0, of which increase() sees nothing.
+      - alert: WeirLinkOffsetsSkipped
+        expr: >-
+          sum by (job, link) (
+          increase(weir_link_skipped_offsets_total[15m]) > 0
+          or (weir_link_skipped_offsets_total > 0 unless weir_link_skipped_offsets_total offset 15m))
+        labels: { severity: warning }
+        annotations:
+          summary: "Link {{ $labels.link }}: the source has deleted records before they were copied"
+          runbook: docs/alerts.md#link-offsets-skipped

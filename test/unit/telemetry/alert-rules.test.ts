@@ -27,6 +27,9 @@ const mark = (name: string): string => `weir_broker_mark{mark="${name}"}`;
 const moves = (reason: string): string => `weir_balance_moves_total{reason="${reason}"}`;
 const relayed = (way: string): string => `weir_relay_bytes_total{way="${way}"}`;
 const letters = (result: string): string => `weir_share_dead_letters_total{result="${result}"}`;
+const link = (metric: string): string => `weir_link_${metric}{link="east"}`;
+const infinite = (samples: number): string => Array(samples).fill("+Inf").join(" ");
+const backfill = (recordsLeft: string): Broker => ({ [link("lag_seconds")]: infinite(MINUTES + 1), [link("lag_records")]: recordsLeft });
 const HEALTHY: Broker = {
   ...{ weir_cluster_use: 0.5, weir_cluster_brokers_wanted: 3, weir_broker_use: 0.5, weir_broker_saturated: 0, weir_balance_planner: 0 },
   ...Object.fromEntries(["leaving", "operator", "slow", "notice"].map((name) => [mark(name), 0])),
@@ -90,6 +93,26 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "the first dead letter": [first({ [letters("sent")]: "_x145 1+0x5" }), "WeirDeadLetters"],
   "dead letters of an hour ago": [first({ [letters("sent")]: "_x90 1+0x60", [letters("dropped")]: "_x145 0+0x5" })],
   "a dropped dead letter": [first({ [letters("dropped")]: "_x145 1+0x5" }), "WeirDeadLettersDropped"],
+  "a link that follows": [
+    all({ [link("lag_seconds")]: 0.3, [link("lag_records")]: 40, [link("problems")]: 0, [link("source_in_use")]: 0 }),
+  ],
+  "a link that falls behind": [first({ [link("lag_seconds")]: "0+0x140 60+60x9" }), "WeirLinkLossWindow"],
+  "a link that is behind for a moment": [first({ [link("lag_seconds")]: "0+0x149 600" })],
+  "a first backfill": [all(backfill(`0 900000-1000x${MINUTES - 1}`))],
+  "a backfill does not hide the lag of another broker": [
+    [backfill(`900000-1000x${MINUTES}`), { [link("lag_seconds")]: 90 }, {}],
+    "WeirLinkLossWindow",
+  ],
+  "a backfill that is slower than the source": [first(backfill(`900000+1000x${MINUTES}`)), "WeirLinkBackfillStalled"],
+  "a new topic in a link that followed": [
+    first({ [link("lag_seconds")]: `0+0x125 ${infinite(25)}`, [link("lag_records")]: "0+0x125 900000-1000x24" }),
+  ],
+  "a stopped topic": [first({ [link("problems")]: 1 }), "WeirLinkProblem"],
+  "a source that restarts": [first({ [link("problems")]: "0+0x148 1+0x1" })],
+  "a client that was at the source a moment ago": [first({ [link("source_in_use")]: "0+0x147 1 0 0" }), "WeirLinkSourceInUse"],
+  "more skipped offsets": [first({ [link("skipped_offsets_total")]: "0+0x144 70+0x5" }), "WeirLinkOffsetsSkipped"],
+  "offsets skipped before the first scrape": [first({ [link("skipped_offsets_total")]: "_x145 70+0x5" }), "WeirLinkOffsetsSkipped"],
+  "offsets skipped an hour ago": [first({ [link("skipped_offsets_total")]: "0+0x90 70+0x59" })],
   "nothing is relayed": [all({ [relayed("parcel")]: 0 })],
 };
 
