@@ -11,9 +11,21 @@ import { storeTrouble } from "./troubles.ts";
 export const RACERS = 8;
 /** A longer body keeps the store between its check and its write for longer. */
 const BODY_BYTES = 16_384;
+/** Races after a first breach. There are several, because a faulty store can pass one by luck. */
+const CONFIRMING_RACES = 4;
 
 /** `store`: the cluster's folder. Rejects with Trouble "store-no-conditional-writes", or with the store's if no create was answered. */
 export async function raceCreates(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
+  try {
+    await raceOnce(store, random, options);
+  } catch (error) {
+    if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
+    // The sweep of a broker with a wrong clock may have deleted the first winner's object. A faulty store breaches again.
+    for (let race = 0; race < CONFIRMING_RACES; race++) await raceOnce(store, random, options);
+  }
+}
+
+async function raceOnce(store: ObjectStore, random: Random, options?: StoreCallOptions): Promise<void> {
   const key = makeProbeKey(random);
   const create = (racer: number) => store.createOnce(key, new Uint8Array(BODY_BYTES).fill(racer), options);
   const results = await Promise.allSettled(Array.from({ length: RACERS }, (_, racer) => create(racer)));

@@ -45,3 +45,21 @@ test.each(CASES)("a store that %s: %s, and nothing is left", async (_, expected,
   );
   expect([outcome, (await store.list("")).objects]).toEqual([expected, []]);
 });
+
+test.each([
+  ["once, by a sweep", [1], "passed"],
+  ["in two races that are not consecutive", [1, 4], "store-no-conditional-writes"],
+])("the winner's object disappears %s", async (_, races, expected) => {
+  const store = new MemoryStore(new ManualClock());
+  const keys = new Set<string>();
+  store.createOnce = async (key, bytes) => {
+    keys.add(key);
+    if (races.includes(keys.size) && bytes[0] === 5) await store.delete([key]);
+    return honest(store, key, bytes);
+  };
+  const outcome = await raceCreates(store, new SeededRandom(1)).then(
+    () => "passed",
+    ({ code }) => code,
+  );
+  expect(outcome).toBe(expected);
+});
