@@ -17,7 +17,7 @@ import { formatWal } from "../../storage/wal/open-wal.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import { hashText } from "../owned-partitions.ts";
-import { listOtherBuckets } from "../wal/wanted-buckets.ts";
+import { listSweptBuckets } from "../wal/wanted-buckets.ts";
 import type { World } from "../world.ts";
 import { checkAskedId, getAskedId } from "./asked-id-check.ts";
 import { refuseLivingPeer } from "./peer-check.ts";
@@ -79,7 +79,7 @@ export async function openCluster({ config, world, store, header, found }: Clust
     allowSeveralBrokers: isShared,
     replacedRetentionMs: config.getNumber("replaced.object.retention.ms"),
     undelete: { keptMs: getUndeleteMs(config), getRetention: (configs) => getRetention(config, configs) },
-    sideStores: config.walRemote?.kind === "express" ? config.zoneBuckets.map(({ store }) => store) : listOtherBuckets(config),
+    sideStores: listSweptBuckets(config),
     sweepIntervalMs: config.getNumber("sweep.interval.ms"),
     ...(claimedBy === undefined ? {} : { walClusterId: claimedBy.clusterId }),
   };

@@ -22,6 +22,11 @@ export function listOtherBuckets(config: Config): readonly string[] {
     .filter((store) => store !== CLUSTER_STORE);
 }
 
+/** Where a side may have been begun. The broker that sweeps may have another kind of WAL than the one that began the side. */
+export function listSweptBuckets(config: Config): readonly string[] {
+  return [...new Set([...config.zoneBuckets.map(({ store }) => store), ...listOtherBuckets(config)])];
+}
+
 /** Why `express:` has no bucket to use. */
 export function explainNoBucket({ rack }: Config): string {
   return rack === undefined || rack === ""

@@ -1,6 +1,6 @@
 /** `zone.buckets` and `express:`, whose spellings are promises, and the buckets and paces that follow from them. */
 import { expect, test } from "bun:test";
-import { choosePace, explainNoBucket, listWantedBuckets } from "../../../src/broker/wal/wanted-buckets.ts";
+import { choosePace, explainNoBucket, listSweptBuckets, listWantedBuckets } from "../../../src/broker/wal/wanted-buckets.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { shareAmongBrokers } from "../../../src/config/several-brokers.ts";
 
@@ -53,6 +53,10 @@ test.each([
 test("each zone begins with the bucket of the next one, and never uses its own", () => {
   const zonesOf = (rack: string) => listWantedBuckets(load("wal=express:", THREE, `broker.rack=${rack}`)).map(({ name }) => name.at(-1));
   expect(["a", "b", "c", "d"].map((rack) => zonesOf(rack).join(""))).toEqual(["bc", "ca", "ab", "abc"]);
+});
+
+test.each(["wal=express:", "wal=mirror:block:/dev/a,peer:"])("a broker with %s sweeps the bucket of every zone", (wal) => {
+  expect(listSweptBuckets(load(wal, THREE, "broker.rack=a"))).toEqual(["a", "b", "c"].map((zone) => `s3://bucket-${zone}/weir`));
 });
 
 test.each([
