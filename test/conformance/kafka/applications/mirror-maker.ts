@@ -65,15 +65,14 @@ const POLL_MS = 200;
 const ENTRY_CHARACTERS = 2000;
 
 /** `mainClass`: below org.apache.kafka.connect. */
-function connectCommand(mainClass: string): readonly string[] {
-  const options = ["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+function connectCommand(mainClass: string, options = ["-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]): readonly string[] {
   const logging = `-Dlog4j2.configurationFile=${join(kafkaPeerHome, "log4j2.yaml")}`;
   return ["java", ...options, logging, "-cp", join(mirrorLibrary, "*"), `org.apache.kafka.connect.${mainClass}`];
 }
 
 /** `mainClass`: below org.apache.kafka.connect. Its log goes to `sink`. */
-export function startConnect(mainClass: string, settingsFile: string, sink: (line: string) => void): LineProgram {
-  return new LineProgram([...connectCommand(mainClass), settingsFile], sink);
+export function startConnect(mainClass: string, settingsFile: string, sink: (line: string) => void, jvmOptions?: string[]): LineProgram {
+  return new LineProgram([...connectCommand(mainClass, jvmOptions), settingsFile], sink);
 }
 
 interface Broker {
