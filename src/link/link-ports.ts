@@ -30,6 +30,8 @@ export interface PartitionCopy extends StreamId {
   readonly directWriteAgeMs: number | null;
   /** For how long this owner has been following. */
   readonly watchedMs: number;
+  /** For how long a forwarded batch of its topic may still arrive at the source. Absent: none can. */
+  readonly doubtMs?: number;
   readonly hasOpenTransaction: boolean;
   /** Why it does not advance at present. */
   readonly problem: LinkProblem | null;
@@ -48,7 +50,7 @@ export interface LocalCopies {
   /** Resolves with true when the copy is durable up to the offset, and with false at the deadline or when the partition is lost. */
   awaitCopied(id: StreamId, endOffset: number, deadlineMs: number): Promise<boolean>;
   /** `catchUp` awaits `settle` for a topic in the state "promoting". It resolves with true when no forwarded batch of it is unanswered. */
-  beforePromotion(settle: (topicId: string) => Promise<boolean>): void;
+  beforePromotion(settle: (topicId: string) => Promise<boolean>, getDoubtMs: (topicId: string) => number): void;
 }
 
 /** The copies of all brokers. A partition whose owner does not answer, or that has none, is missing in an answer. */

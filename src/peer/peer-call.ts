@@ -36,6 +36,7 @@ export const PEER_CALL_KINDS = [
   "link-catch-up",
   "upload",
   "link-reach",
+  "link-doubts",
   "resync",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];

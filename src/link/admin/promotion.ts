@@ -1,7 +1,8 @@
 /**
  * Makes copies ordinary topics without loss.
  *
- *   1. Refuse a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips this step.
+ *   1. Refuse a topic that a group reads at the source, or that was written there in the last 10 s. `--force` skips these checks.
+ *      Wait while a forwarded batch may still arrive at the source.
  *   2. Write "promoting". The owners hold new batches and finish the forwarded ones.
  *   3. Wait until each owner durably has the source's end. No transaction may be open.
  *   4. Write "promoted" with those ends.
@@ -16,6 +17,7 @@ import { isCopy, type Link } from "../../metadata/links/link-tables.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { DOUBT_MS } from "../forward/doubts.ts";
 import { listSourceTopics, toProblem } from "../keeper/source-topics.ts";
 import type { PartitionCopy } from "../link-ports.ts";
 import { type AdminParts, chooseTopics, edit, groupCopies, listTopics, type NamedTopic, refusal, reportCopies } from "./admin-parts.ts";
@@ -34,6 +36,7 @@ const QUIET_MS = 10_000;
 const PREPARE_MS = 4_000;
 /** For step 3. With the two slots, producers wait about 2 s at most. */
 const HOLD_MS = 1_500;
+const RECHECK_MS = 500;
 const PROMOTED_TOGETHER = 500;
 
 const REPEAT = "repeat the command when `weir link status` shows the topic as following";
@@ -115,14 +118,19 @@ export class Promotion {
       const cause = isWhole(topic, copies) ? null : findCopyProblem(topic, reported.get(topic.topicId) ?? []);
       return cause ?? this.#findObstacle(topic, copies);
     });
-    // An owner that has just begun to follow cannot tell yet that the source is quiet.
-    const watchedMs = ready
-      .flatMap(({ topicId }) => copies.get(topicId) ?? [])
-      .reduce((least, copy) => Math.min(least, copy.watchedMs), QUIET_MS);
-    if (this.#wish.isForced || watchedMs >= QUIET_MS) return ready;
-    await clock.sleep(QUIET_MS - watchedMs);
-    copies = await this.#catchUp(ready, PREPARE_MS);
-    return this.#sift(ready, (topic) => this.#findObstacle(topic, copies));
+    if (!this.#isTooEarly(ready, copies)) return ready;
+    const endMs = clock.monotonicMs() + DOUBT_MS;
+    do {
+      await clock.sleep(RECHECK_MS);
+      copies = await this.#catchUp(ready, PREPARE_MS);
+    } while (this.#isTooEarly(ready, copies) && clock.monotonicMs() < endMs);
+    return this.#sift(ready, (topic) => this.#findObstacle(topic, copies) ?? findDoubt(copies.get(topic.topicId) ?? []));
+  }
+
+  /** An owner that has just begun to follow cannot tell yet that the source is quiet. */
+  #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
+    const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
+    return findDoubt(copies) !== undefined || (!this.#wish.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
   }
 
   async #askSource(source: KafkaClient, topics: readonly NamedTopic[]): Promise<NamedTopic[]> {
@@ -199,6 +207,13 @@ export class Promotion {
       this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
     }
   }
+}
+
+function findDoubt(copies: readonly PartitionCopy[]): LinkProblem | undefined {
+  const doubtMs = copies.reduce((longest, copy) => Math.max(longest, copy.doubtMs ?? 0), 0);
+  if (doubtMs === 0) return undefined;
+  const message = "a forwarded batch may still arrive at the source, because it was not answered or a broker has ended";
+  return { code: "link-forward-in-doubt", message, remedy: `repeat the command in ${Math.ceil(doubtMs / 1000)} s` };
 }
 
 function isWhole({ topicId, partitionCount }: NamedTopic, copies: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {

@@ -21,6 +21,7 @@ export class OwnedCopies implements LocalCopies {
   readonly #copiers = new Map<string, LinkCopier>();
   readonly #copies = new Map<StreamKey, CopiedPartition>();
   #settle = (_topicId: string): Promise<boolean> => Promise.resolve(true);
+  #getDoubtMs = (_topicId: string): number => 0;
   #tokens: readonly object[] = [];
   #isRunning = false;
 
@@ -69,8 +70,9 @@ export class OwnedCopies implements LocalCopies {
     return this.#copies.get(streamKey(id))?.awaitCopied(endOffset, deadlineMs) ?? Promise.resolve(false);
   }
 
-  beforePromotion(settle: (topicId: string) => Promise<boolean>): void {
+  beforePromotion(settle: (topicId: string) => Promise<boolean>, getDoubtMs = this.#getDoubtMs): void {
     this.#settle = settle;
+    this.#getDoubtMs = getDoubtMs;
   }
 
   report(link: string): PartitionCopy[] {
@@ -124,7 +126,9 @@ export class OwnedCopies implements LocalCopies {
   }
 
   #describe(copy: CopiedPartition): PartitionCopy {
-    return copy.report(this.#options.metadata.image.getPartition(copy.topicId, copy.partition)!);
+    const report = copy.report(this.#options.metadata.image.getPartition(copy.topicId, copy.partition)!);
+    const doubtMs = this.#getDoubtMs(copy.topicId);
+    return doubtMs === 0 ? report : { ...report, doubtMs };
   }
 
   #follow(): void {

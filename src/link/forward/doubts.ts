@@ -12,16 +12,22 @@ const ANSWERED = "answered";
 const WITHOUT_ID = "plain";
 
 export class Doubts {
-  /** By topic id, and then by partition and by what ends the doubt early. The values are monotonic times, in rising order. */
-  readonly #topics = new Map<string, Map<string, number>>();
+  /** By topic id, and then by partition and by what ends the doubt early. The values are the monotonic times at which they end. */
+  readonly #topics = new Map<string, Map<string | symbol, number>>();
+  #sweepAtMs = 0;
 
   /** `isInTransit`: the source has not answered. Otherwise it has the batch in its log or never will. */
   note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
-    for (const other of this.#topics.keys()) this.has(other, nowMs);
-    const doubts = this.#topics.getOrInsertComputed(topicId, () => new Map());
-    const key = `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`;
-    doubts.delete(key);
-    doubts.set(key, nowMs + DOUBT_MS);
+    this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, DOUBT_MS, nowMs);
+  }
+
+  /** Replaces the doubt with that key. */
+  set(topicId: string, key: string | symbol, forMs: number, nowMs: number): void {
+    if (nowMs >= this.#sweepAtMs) {
+      for (const other of this.#topics.keys()) this.getLeftMs(other, nowMs);
+      this.#sweepAtMs = nowMs + DOUBT_MS;
+    }
+    this.#topics.getOrInsertComputed(topicId, () => new Map()).set(key, nowMs + forMs);
   }
 
   /**
@@ -36,15 +42,16 @@ export class Doubts {
     if (batch.producerId >= 0) doubts.delete(`${partition} ${nameOf(batch)}`);
   }
 
-  has(topicId: string, nowMs: number): boolean {
+  /** 0: the topic has none. */
+  getLeftMs(topicId: string, nowMs: number): number {
     const doubts = this.#topics.get(topicId);
-    if (doubts === undefined) return false;
-    for (const [key, untilMs] of doubts) {
-      if (untilMs > nowMs) return true;
-      doubts.delete(key);
+    let leftMs = 0;
+    for (const [key, untilMs] of doubts ?? []) {
+      if (untilMs <= nowMs) doubts?.delete(key);
+      leftMs = Math.max(leftMs, Math.ceil(untilMs - nowMs));
     }
-    this.#topics.delete(topicId);
-    return false;
+    if (leftMs === 0) this.#topics.delete(topicId);
+    return leftMs;
   }
 }
 

@@ -13,7 +13,8 @@ import type { PartitionLog } from "../../partition/partition-log.ts";
 import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { LocalCopies } from "../link-ports.ts";
-import { Doubts } from "./doubts.ts";
+import { SOURCE_ANSWER_MS } from "../source/link-files.ts";
+import { DOUBT_MS, Doubts } from "./doubts.ts";
 import { ForwardMetrics } from "./forward-metrics.ts";
 import { type ForwardFailure, type ForwardOutcome, isFailure, unknown } from "./source-answers.ts";
 import type { ChannelBatch } from "./source-channel.ts";
@@ -71,7 +72,10 @@ export class Forwarder {
     };
     metadata.onChange(follow);
     follow();
-    copies?.beforePromotion((topicId) => this.#settle(topicId));
+    copies?.beforePromotion(
+      (topicId) => this.#settle(topicId),
+      (topicId) => this.#getDoubtMs(topicId),
+    );
   }
 
   get isFull(): boolean {
@@ -116,17 +120,36 @@ export class Forwarder {
     const copies = this.isInUse ? partitions.filter(({ topicId }) => isCopy(LINKED_TOPICS.get(metadata.image, topicId))) : [];
     if (copies.length === 0) return undefined;
     for (const id of copies) this.#moving.add(streamKey(id));
-    const work = copies.flatMap(({ topicId, partition }) =>
-      [...(this.#unfinished.get(topicId) ?? [])].flatMap(([done, of]) => (of === partition ? [done] : [])),
-    );
+    const work = copies.flatMap((id) => this.#listUnfinished(id));
     return withDeadline(clock, MOVE_WAIT_MS, Promise.all(work)).then(() => () => {
       for (const id of copies) this.#moving.delete(streamKey(id));
       this.#tellChange();
     });
   }
 
+  /** Another process may have forwarded batches of the topic. The result replaces the time for which they may still arrive. */
+  inheritDoubt(topicId: string): (doubtMs: number) => void {
+    const key = Symbol();
+    const set = (doubtMs: number): void => this.#doubts.set(topicId, key, doubtMs, this.#options.clock.monotonicMs());
+    set(DOUBT_MS);
+    return set;
+  }
+
+  /** For the partition's next owner. An unanswered batch stays on its connection until that times out, and is in doubt from then. */
+  getHandedDoubtMs(id: StreamId): number {
+    return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + DOUBT_MS : this.#getDoubtMs(id.topicId);
+  }
+
   close(): void {
     this.#routes.close();
+  }
+
+  #getDoubtMs(topicId: string): number {
+    return this.#doubts.getLeftMs(topicId, this.#options.clock.monotonicMs());
+  }
+
+  #listUnfinished({ topicId, partition }: StreamId): Promise<unknown>[] {
+    return [...(this.#unfinished.get(topicId) ?? [])].flatMap(([done, of]) => (of === partition ? [done] : []));
   }
 
   #tellChange(): void {
@@ -139,7 +162,7 @@ export class Forwarder {
     const { clock } = this.#options;
     const work = this.#unfinished.get(topicId);
     if (work !== undefined) await withDeadline(clock, PROMOTION_WAIT_MS, Promise.all(work.keys()));
-    return !this.#unfinished.has(topicId) && !this.#doubts.has(topicId, clock.monotonicMs());
+    return !this.#unfinished.has(topicId) && this.#getDoubtMs(topicId) === 0;
   }
 
   #begin(forward: Forward, timeoutMs: number): { link: Link; batch: ChannelBatch; outcome: Promise<ForwardOutcome> } {

@@ -28,8 +28,10 @@ const FILE_NAME = /^[\w.-]+$/;
 /** Dry runs can name any number of links. */
 const MAX_PARSED = 100;
 
+export const SOURCE_ANSWER_MS = 15_000;
+
 export function getLinkDefaults(name: string): NonNullable<ClientSettingsInput["defaults"]> {
-  return { clientId: `weir-link-${name}`, connectTimeoutMs: 5_000, requestTimeoutMs: 15_000 };
+  return { clientId: `weir-link-${name}`, connectTimeoutMs: 5_000, requestTimeoutMs: SOURCE_ANSWER_MS };
 }
 
 export class LinkFiles {

@@ -16,6 +16,7 @@ import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import { LINK_CATCH_UP, LINK_REPORT } from "../../../src/link/copy/peer-copies.ts";
+import { LINK_DOUBTS } from "../../../src/link/forward/former-owners.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
 import { KEEPER_CALL } from "../../../src/link/keeper/keeper-call.ts";
 import { REACH_CALL } from "../../../src/link/plan/reach-check.ts";
@@ -334,5 +335,6 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     { name: "old", from: null, sourceClusterId: "c" },
     { warnings: [], obstacles: [{ code: "source-slow", message: "m", remedy: "r", topic: "t", group: "g" }] },
   ),
+  asked(LINK_DOUBTS, { partitions: [{ topicId, partition: 3 }], slot: 9 }, [15_000]),
   asked(RESYNC, { topicId, attemptId: "a", slot: 7, partitions: [0] }, [{ partition: 0, endOffset: 9, commonEnd: 4 }]),
 ];

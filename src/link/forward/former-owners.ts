@@ -1,0 +1,87 @@
+/**
+ * What the former owner of a partition may have forwarded. A broker that starts or gains a copy is in doubt about it, until the former
+ * owner tells it otherwise. After a move without an unanswered batch, that takes one call.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { findCopy, LINKED_TOPICS } from "../../metadata/links/link-tables.ts";
+import type { Ownership } from "../../partition/ownership.ts";
+import { peerCall } from "../../peer/peer-call.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { StreamId } from "../../storage/types.ts";
+import { DOUBT_MS } from "./doubts.ts";
+import type { Forwarder } from "./forwarder.ts";
+
+export interface FormerOwnersOptions {
+  readonly nodeId: number;
+  readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
+  readonly ownership: Pick<Ownership, "onChange">;
+  readonly peers: Pick<PeerNetwork, "handle" | "request">;
+  readonly forwarder: Pick<Forwarder, "inheritDoubt" | "getHandedDoubtMs">;
+  readonly clock: Clock;
+  readonly onBug: (error: unknown) => void;
+}
+
+interface DoubtsQuestion {
+  readonly partitions: readonly StreamId[];
+  /** They have another owner in this slot. */
+  readonly slot: number;
+}
+
+/** The answer says for each partition how many milliseconds a batch may still take to the source. */
+export const LINK_DOUBTS = peerCall<DoubtsQuestion, readonly number[]>("link-doubts");
+
+const ANSWER_WITHIN_MS = 2_000;
+
+export class FormerOwners {
+  readonly #options: FormerOwnersOptions;
+  /** The image before the change that `ownership` reports. */
+  #before: ImageView;
+
+  constructor(options: FormerOwnersOptions) {
+    const { metadata, ownership, peers, forwarder } = options;
+    this.#options = options;
+    this.#before = metadata.image;
+    for (const topicId of LINKED_TOPICS.resources(metadata.image)) forwarder.inheritDoubt(topicId);
+    ownership.onChange(({ gained, newTerm }) => this.#inherit([...gained, ...newTerm]));
+    metadata.onChange(() => {
+      this.#before = metadata.image;
+    });
+    peers.handle(LINK_DOUBTS, (_, question) => this.#answer(question));
+  }
+
+  #inherit(partitions: readonly StreamId[]): void {
+    const { metadata, forwarder, peers, nodeId, onBug } = this.#options;
+    const { image } = metadata;
+    const inherited = partitions.flatMap(({ topicId, partition }) => {
+      const entry = findCopy(image, topicId);
+      if (entry === undefined) return [];
+      const { term } = image.getPartition(topicId, partition)!;
+      const before = this.#before.getPartition(topicId, partition);
+      // A term that this broker has not seen had an unknown owner.
+      const former = before?.term === term - 1 ? before.ownerNodeId : -1;
+      if (term === entry.firstTerm || former === nodeId) return [];
+      return [{ id: { topicId, partition }, former, correct: forwarder.inheritDoubt(topicId) }];
+    });
+    for (const [former, asked] of Map.groupBy(inherited, (each) => each.former)) {
+      if (former < 0) continue;
+      const question = { partitions: asked.map(({ id }) => id), slot: image.slot };
+      peers
+        .request(former, LINK_DOUBTS, question, ANSWER_WITHIN_MS)
+        .then((doubtsMs) => {
+          for (const [index, { correct }] of asked.entries()) correct(doubtsMs[index] ?? DOUBT_MS);
+        }, ignoreTrouble)
+        .catch(onBug);
+    }
+  }
+
+  /** Until this broker has read the slot, it could forward further batches. */
+  async #answer({ partitions, slot }: DoubtsQuestion): Promise<number[]> {
+    const { metadata, forwarder, clock } = this.#options;
+    if (metadata.image.slot < slot) await withDeadline(clock, ANSWER_WITHIN_MS, metadata.reach(slot));
+    return partitions.map((id) => Math.max(metadata.image.slot < slot ? DOUBT_MS : 0, forwarder.getHandedDoubtMs(id)));
+  }
+}
