@@ -18,6 +18,8 @@ import type { Acl } from "../../../../src/security/acl.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
+type AnyApi = ApiDefinition<unknown, unknown>;
+
 const APIS = [apiVersionsApi, saslHandshakeApi, saslAuthenticateApi, metadataApi, fetchApi, describeAclsApi, describeClientQuotasApi];
 
 export class FakeBroker {
@@ -33,12 +35,23 @@ export class FakeBroker {
   aclError: number = ErrorCodes.NONE;
   /** `producer_byte_rate` by user. Undefined: the API is not served. */
   quotas: Record<string, number> | undefined = {};
+  /** Further APIs, each up to a version. */
+  readonly #added = new Map<number, { readonly api: AnyApi; readonly maxVersion: number; readonly answer: (request: never) => unknown }>();
 
   constructor(host: string) {
     this.advertised = host;
   }
 
+  serve<Request, Response>(api: ApiDefinition<Request, Response>, maxVersion: number, answer: (request: Request) => Response): void {
+    this.#added.set(api.key, { api: api as AnyApi, maxVersion, answer });
+  }
+
+  getApi(key: number): AnyApi {
+    return this.#added.get(key)?.api ?? (APIS.find((each) => each.key === key) as AnyApi);
+  }
+
   answer(key: number, request: unknown): unknown {
+    if (this.#added.has(key)) return this.#added.get(key)!.answer(request as never);
     if (key === saslHandshakeApi.key) return newSaslHandshakeResponse();
     if (key === saslAuthenticateApi.key) {
       const login = Buffer.from((request as { authBytes: Uint8Array }).authBytes).toString();
@@ -61,6 +74,7 @@ export class FakeBroker {
     const apiKeys = APIS.filter((api) => api !== describeClientQuotasApi || this.quotas !== undefined).map((api) =>
       newApiVersion({ apiKey: api.key, minVersion: api.minVersion, maxVersion: api === fetchApi ? this.fetchVersion : api.maxVersion }),
     );
+    for (const [apiKey, { maxVersion }] of this.#added) apiKeys.push(newApiVersion({ apiKey, maxVersion }));
     return newApiVersionsResponse({ apiKeys });
   }
 }
@@ -103,7 +117,7 @@ export class SourceRig {
     const write = (frame: Uint8Array): number => {
       const view = new DataView(frame.buffer, frame.byteOffset);
       const [key, version] = [view.getInt16(4), view.getInt16(6)];
-      const api = APIS.find((each) => each.key === key) as ApiDefinition<unknown, unknown>;
+      const api = broker.getApi(key);
       const reader = new Reader(frame.subarray(4));
       const { correlationId } = readRequestHeader(reader, api.requestHeaderVersion(version));
       const writer = new Writer();
