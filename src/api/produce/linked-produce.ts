@@ -7,12 +7,13 @@
  *   The source's own code is passed on only if it is about the batch.
  * - Order: once a batch has failed so, its connection writes nothing more to that partition, and ends. If the batch was not even forwarded,
  *   the connection ends only when the partition could be written again, because other topics share it.
+ *   Batches that are at the source already cannot be stopped. Without a producer id they are retried too, so that their last copies are in order.
  * - Producer ids: see `metadata/links/early-producer-ids.ts`.
  */
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Forward, Forwarder } from "../../link/forward/forwarder.ts";
-import { type ForwardOutcome, isFailure, notWritten } from "../../link/forward/source-answers.ts";
+import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/forward/source-answers.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
 import { findCopy, LINKS, TERM_DISTANCE } from "../../metadata/links/link-tables.ts";
@@ -43,6 +44,7 @@ const FAILURE_REMEMBERED_MS = 30_000;
 const UNACKNOWLEDGED_MS = 30_000;
 /** With any real offset, and with -1, Java's transactional producer retries the batch instead of aborting. */
 const NO_RETRY_LOG_START = -2n;
+const EARLIER_FAILED = "an earlier batch of this connection has failed";
 
 /** What one connection has sent to one partition. */
 interface Line {
@@ -51,6 +53,9 @@ interface Line {
   last: Promise<unknown>;
   /** By the monotonic clock. */
   failedMs: number;
+  hasWritten: boolean;
+  /** A forwarded batch was answered with a code that is retried. */
+  isBroken: boolean;
 }
 
 export class LinkedProduce {
@@ -119,9 +124,11 @@ export class LinkedProduce {
     this.#behindSinceMs.delete(log);
     if (this.#forwarder.isFull) return clock.sleep(POLL_MS);
     if (earlier === undefined || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
-    // The source takes any sequence as a producer's first, so the second batch waits for the outcome of the first.
+    // The second batch waits for the outcome of the first. The source takes any sequence as a producer's first, and a leader that has just
+    // been elected may refuse one batch and take the next.
     const { producerId } = readBatchProducer(records);
-    return producerId < 0 || log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId) ? undefined : earlier;
+    const isPipelined = producerId < 0 ? line?.hasWritten : log.knowsProducer(findSubstituteId(metadata.image, producerId) ?? producerId);
+    return isPipelined ? undefined : earlier;
   }
 
   // --- checks ---
@@ -171,10 +178,14 @@ export class LinkedProduce {
     const outcomes = this.#forwarder.forward(forwards, context.connection.closed, timeoutOf(produce));
     const answers = sent.map(({ append, line, forward }, index) => {
       line.unanswered++;
-      const answered = outcomes[index]!.then((outcome) => this.#answer(produce, append, forward.log, outcome));
-      const last = Promise.all([line.last, answered]).then(() => void line.unanswered--);
-      line.last = last;
-      return last;
+      line.last = Promise.all([outcomes[index]!, line.last]).then(([outcome]) => {
+        const hasOvertaken = line.isBroken && outcome.kind === "written" && append.batch.producerId < 0;
+        this.#answer(produce, append, forward.log, hasOvertaken ? unknown(EARLIER_FAILED) : outcome);
+        line.hasWritten ||= outcome.kind === "written";
+        line.isBroken ||= isFailure(outcome);
+        line.unanswered--;
+      });
+      return line.last;
     });
     produce.forwarding = Promise.all(answers);
   }
@@ -205,7 +216,7 @@ export class LinkedProduce {
     } else if (line.unanswered > 0) return retry("an earlier batch waits for the source");
     if (hasFailed()) {
       this.#end(produce);
-      return retry("an earlier batch of this connection has failed");
+      return retry(EARLIER_FAILED);
     }
     if (entry === undefined || link === undefined) return undefined;
     if (this.#order.holdsBack(append, log, context)) return refuse(answer, ErrorCodes.NOT_LEADER_OR_FOLLOWER, null);
@@ -214,7 +225,7 @@ export class LinkedProduce {
 
   #getLine(connection: ConnectionView, id: StreamId): Line {
     const lines = this.#lines.getOrInsertComputed(connection, () => new Map());
-    return lines.getOrInsertComputed(streamKey(id), () => ({ unanswered: 0, last: Promise.resolve(), failedMs: Number.NEGATIVE_INFINITY }));
+    return lines.getOrInsertComputed(streamKey(id), newLine);
   }
 
   #answer(produce: Produce, append: PendingAppend, log: PartitionLog, outcome: ForwardOutcome): void {
@@ -266,6 +277,14 @@ function refuse(answer: PartitionProduceResponse, errorCode: number, message: st
   answer.errorMessage = message;
   return undefined;
 }
+
+const newLine = (): Line => ({
+  unanswered: 0,
+  last: Promise.resolve(),
+  failedMs: Number.NEGATIVE_INFINITY,
+  hasWritten: false,
+  isBroken: false,
+});
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
 

@@ -16,7 +16,7 @@ import type { LocalCopies } from "../link-ports.ts";
 import { SOURCE_ANSWER_MS } from "../source/link-files.ts";
 import { DOUBT_MS, Doubts } from "./doubts.ts";
 import { ForwardMetrics } from "./forward-metrics.ts";
-import { type ForwardFailure, type ForwardOutcome, isFailure, unknown } from "./source-answers.ts";
+import { type ForwardFailure, type ForwardOutcome, isFailure, notWritten, unknown } from "./source-answers.ts";
 import type { ChannelBatch } from "./source-channel.ts";
 import { SourceRoutes, type SourceRoutesOptions } from "./source-routes.ts";
 
@@ -47,6 +47,8 @@ export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
 export const MOVE_WAIT_MS = 1_000;
 /** A promotion ends after 10 s. */
 const PROMOTION_WAIT_MS = 10_000;
+/** Also when the producer's time is over, because its retry could be written twice. */
+const LEAST_COPY_WAIT_MS = 1_000;
 
 export class Forwarder {
   /** The cluster has or had a link. Otherwise Produce asks nothing here. */
@@ -171,7 +173,7 @@ export class Forwarder {
     const [begunMs, endBefore, sizeBytes] = [clock.monotonicMs(), log.logEndOffset, batch.bytes.length];
     const answered = Promise.withResolvers<ForwardOutcome>();
     copies?.noteForwarding?.(log);
-    let isOver = false;
+    let [isSent, isOver] = [false, false];
     const settle = (said: ForwardOutcome, isInTransit = false): void => {
       if (said.kind === "unknown") this.#doubts.note(log, batch, isInTransit, clock.monotonicMs());
       if (said.kind === "written") {
@@ -181,8 +183,16 @@ export class Forwarder {
       if (isFailure(said) && !isOver) forward.onFailure();
       answered.resolve(said);
     };
-    const leftMs = (): number => Math.max(1, begunMs + timeoutMs - clock.monotonicMs());
-    const outcome = withDeadline(clock, timeoutMs, answered.promise, () => unknown(`the source has not answered within ${timeoutMs} ms`))
+    const leftMs = (): number => Math.max(LEAST_COPY_WAIT_MS, begunMs + timeoutMs - clock.monotonicMs());
+    // A batch that was sent waits for its connection's timeout. Otherwise the source could append it behind the producer's later batches.
+    const giveUp = (): ForwardOutcome | Promise<ForwardOutcome> => {
+      if (isSent) return answered.promise;
+      isOver = true;
+      forward.onFailure();
+      return notWritten(`the source was not reached within ${timeoutMs} ms`);
+    };
+    const outcome = withDeadline(clock, timeoutMs, answered.promise)
+      .then((said) => said ?? giveUp())
       .then((said) => this.#awaitCopy(forward, said, endBefore, leftMs()))
       .then((result) => {
         isOver = true;
@@ -191,7 +201,10 @@ export class Forwarder {
         return result;
       });
     this.#track(log, sizeBytes, Promise.all([answered.promise, outcome]));
-    const takeBytes = (): Uint8Array | undefined => (isOver || !forward.isWanted() || !this.#isCopy(log) ? undefined : batch.bytes);
+    const takeBytes = (): Uint8Array | undefined => {
+      isSent = !isOver && forward.isWanted() && this.#isCopy(log) && this.isFollowing(log);
+      return isSent ? batch.bytes : undefined;
+    };
     const place = { topicName, sourceTopicId: entry.sourceTopicId, partition: log.partition };
     return { link, batch: { ...place, recordCount: batch.recordCount, takeBytes, settle }, outcome };
   }

@@ -68,7 +68,8 @@ export class SourceChannel {
     const sent = new Map<ChannelBatch, Uint8Array>();
     for (const batch of batches) {
       const bytes = batch.takeBytes();
-      if (bytes === undefined) batch.settle(notWritten("an earlier batch of this connection has failed, or the producer has given up"));
+      if (bytes === undefined)
+        batch.settle(notWritten("an earlier batch has failed, the producer has given up, or the copy no longer follows here"));
       else sent.set(batch, bytes);
     }
     if (sent.size === 0) return;

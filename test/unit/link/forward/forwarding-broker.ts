@@ -61,6 +61,7 @@ export class ForwardingBroker extends ApiHarness {
   readonly connections: { isOpen: boolean }[] = [];
   leaderPort = 1;
   isFollowing = true;
+  connecting = Promise.resolve();
   loginTrouble: Trouble | undefined;
   settle: (topicId: string) => Promise<boolean> = () => Promise.reject(new Error("nothing was registered"));
   log!: PartitionLog;
@@ -175,7 +176,7 @@ export class ForwardingBroker extends ApiHarness {
     return {
       metadata,
       close: () => {},
-      options: { openConnection: async (place: Place) => this.#connect(place) },
+      options: { openConnection: (place: Place) => this.connecting.then(() => this.#connect(place)) },
     } as unknown as KafkaClient;
   }
 

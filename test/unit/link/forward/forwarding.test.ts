@@ -21,6 +21,13 @@ const codeOf = ({ answers }: Sent) => answers?.[0]?.errorCode;
 const offsetOf = ({ answers }: Sent) => Number(answers?.[0]?.baseOffset);
 const reconnect = ({ connection }: ForwardingBroker) => ({ ...connection, closed: new AbortController().signal });
 
+/** From then on, the connection's batches are pipelined. */
+async function writeFirst(broker: ForwardingBroker): Promise<void> {
+  await broker.produce({ t: plain() });
+  await broker.requests[0]!.answer({ baseOffset: 0n });
+  await broker.copy(plain());
+}
+
 describe("a forwarded batch", () => {
   test("keeps the client's bytes, and is acknowledged only when the copy has it", async () => {
     const broker = await ForwardingBroker.start({ "message.timestamp.type": "LogAppendTime" });
@@ -108,11 +115,12 @@ describe("a forwarded batch", () => {
 
   test("has one pipelined connection for each client, which ends with it or when idle", async () => {
     const broker = await ForwardingBroker.start();
+    await writeFirst(broker);
     await broker.produce({ t: plain() });
     await broker.produce({ t: plain() });
     await broker.produce({ t: plain() }, {}, reconnect(broker));
-    expect([broker.requests.length, broker.connections.length]).toEqual([3, 2]);
-    for (const [index, request] of broker.requests.entries()) {
+    expect([broker.requests.length, broker.connections.length]).toEqual([4, 2]);
+    for (const [index, request] of broker.requests.entries().drop(1)) {
       await request.answer({ baseOffset: BigInt(index) });
       await broker.copy(plain());
     }
@@ -124,10 +132,13 @@ describe("a forwarded batch", () => {
   });
 });
 
-describe("no batch overtakes a failed one of its connection", () => {
-  test("a new producer's second batch waits for the first, and is refused after its failure", async () => {
+describe("way 13: no batch overtakes a failed one of its connection", () => {
+  test.each([
+    ["with", numbered(0), numbered(1)],
+    ["without", plain(), plain()],
+  ])("the second batch of a new producer %s idempotence waits for the first, and is refused after its failure", async (_, one, two) => {
     const broker = await ForwardingBroker.start();
-    const [first, second] = [await broker.produce({ t: numbered(0) }), await broker.produce({ t: numbered(1) })];
+    const [first, second] = [await broker.produce({ t: one }), await broker.produce({ t: two })];
     await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
     expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS, 1]);
     expect(broker.connectionEnds).toContain(0);
@@ -143,6 +154,42 @@ describe("no batch overtakes a failed one of its connection", () => {
     broker.isFollowing = true;
     expect(codeOf(await broker.produce({ t: plain() }))).toBe(NOT_ENOUGH_REPLICAS);
     expect([broker.connectionEnds, broker.requests]).toEqual([[0], []]);
+  });
+
+  test("a producer is not told to retry while the source can still append the batch behind the retry", async () => {
+    const broker = await ForwardingBroker.start();
+    const sent = await broker.produce({ t: plain() }, { timeoutMs: 2_000 });
+    await broker.advance(5_000);
+    expect(sent.answers).toBeUndefined();
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    await broker.advance(100);
+    await broker.copy(plain());
+    expect(codeOf(sent)).toBe(NONE);
+  });
+
+  test("a batch whose time is over before the source is connected is never sent, nor is the next", async () => {
+    const broker = await ForwardingBroker.start();
+    const connecting = Promise.withResolvers<void>();
+    broker.connecting = connecting.promise;
+    const [first, second] = [await broker.produce({ t: plain() }, { timeoutMs: 2_000 }), await broker.produce({ t: plain() })];
+    await broker.advance(2_000);
+    connecting.resolve();
+    await broker.runPromises();
+    expect([codeOf(first), codeOf(second), broker.requests]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS, []]);
+  });
+
+  test.each([
+    ["the source refuses", { errorCode: NOT_ENOUGH_REPLICAS }],
+    ["the copy lacks", { baseOffset: 9n }],
+  ])("without idempotence, a batch that was sent behind one that %s is retried too", async (_, answer) => {
+    const broker = await ForwardingBroker.start();
+    await writeFirst(broker);
+    const [first, second] = [await broker.produce({ t: plain("a") }), await broker.produce({ t: plain("b") })];
+    await broker.requests[1]!.answer(answer);
+    await broker.requests[2]!.answer({ baseOffset: 1n });
+    await broker.copy(plain("b"));
+    await broker.advance(30_000);
+    expect([codeOf(first) === NONE, codeOf(second)]).toEqual([false, REQUEST_TIMED_OUT]);
   });
 
   test("a relay's lane ends", async () => {
@@ -179,6 +226,8 @@ describe("a switch", () => {
     expect(broker.requests).toEqual([]);
     broker.setTopic({ state: "copying" });
     await broker.runPromises();
+    await broker.requests[0]!.answer({ baseOffset: 0n });
+    await broker.copy(plain("a"));
     expect(broker.requests.flatMap(({ batches }) => batches)).toEqual([plain("a"), plain("b")].map((bytes) => Uint8Array.from(bytes)));
   });
 
@@ -212,7 +261,7 @@ describe("a switch", () => {
   });
 });
 
-describe("a move", () => {
+describe("way 14: a move", () => {
   test("waits for forwarded batches, and holds new ones", async () => {
     const broker = await ForwardingBroker.start();
     const first = await broker.produce({ t: plain() });
@@ -228,6 +277,17 @@ describe("a move", () => {
     expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NONE, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 1]);
   });
 
+  test("ends the sending of batches that still wait for their connection", async () => {
+    const broker = await ForwardingBroker.start();
+    const connecting = Promise.withResolvers<void>();
+    broker.connecting = connecting.promise;
+    const sent = await broker.produce({ t: plain() });
+    broker.isFollowing = false;
+    connecting.resolve();
+    await broker.runPromises();
+    expect([codeOf(sent), broker.requests]).toEqual([NOT_ENOUGH_REPLICAS, []]);
+  });
+
   test("does not wait for a silent source longer than a second", async () => {
     const broker = await ForwardingBroker.start();
     await broker.produce({ t: plain() });
@@ -237,7 +297,7 @@ describe("a move", () => {
   });
 });
 
-describe("a producer id that both clusters have assigned", () => {
+describe("way 1: a producer id that both clusters have assigned", () => {
   test("is replaced in forwarded batches, and other ids pass", async () => {
     const broker = await ForwardingBroker.start();
     await broker.produce({ t: numbered(0, 7) });
