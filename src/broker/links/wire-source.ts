@@ -33,7 +33,7 @@ export function wireRights(
     hasUser: (name) => security.credentials.has(name),
     translate: (settings) => translateSettings(config, metadata.image, settings),
     checkReach: (link) => reach.check(link),
-    getBytesPerSecondLimit: () => Number.POSITIVE_INFINITY,
+    getBackfillLimit: () => ({ brokerCount: listBrokers().length, bytesPerSecond: config.getNumber("link.bytes.per.second") }),
   };
   ports.plan = (link, isDryRun) => {
     const { planLink }: typeof import("../../link/plan/plan-link.ts") = require("../../link/plan/plan-link.ts");

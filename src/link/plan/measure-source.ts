@@ -12,6 +12,12 @@ export interface ReadSample {
   readonly elapsedMs: number;
 }
 
+export interface BackfillLimit {
+  readonly brokerCount: number;
+  /** For each broker. 0: there is no limit. */
+  readonly bytesPerSecond: number;
+}
+
 const SAMPLE_MS = 1_000;
 const SAMPLE_FETCHES = 8;
 const FETCH_BYTES = 8 * 1024 ** 2;
@@ -64,14 +70,14 @@ export async function measureRead(source: KafkaClient, { topics, starts, ends }:
 }
 
 /** The speed is that of one connection, so several brokers may need less. null: a size or the speed is not known. */
-export function estimateSeconds(
-  topics: readonly PlannedTopic[],
-  sample: ReadSample | undefined,
-  bytesPerSecondLimit: number,
-): number | null {
+export function estimateSeconds(topics: readonly PlannedTopic[], sample: ReadSample | undefined, limit: BackfillLimit): number | null {
   const filled = topics.filter(({ records }) => records > 0);
   if (filled.length === 0) return 0;
   if (sample === undefined || sample.bytes === 0 || filled.some(({ sizeBytes }) => sizeBytes === null)) return null;
-  const bytesPerSecond = Math.min((1000 * sample.bytes) / Math.max(1, sample.elapsedMs), bytesPerSecondLimit);
-  return Math.ceil(filled.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0) / bytesPerSecond);
+  const bytes = filled.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
+  const readSeconds = (bytes * Math.max(1, sample.elapsedMs)) / (1000 * sample.bytes);
+  if (limit.bytesPerSecond === 0) return Math.ceil(readSeconds);
+  // One partition is copied by one broker.
+  const brokerBytes = filled.reduce((most, topic) => Math.max(most, (topic.sizeBytes ?? 0) / topic.partitions), bytes / limit.brokerCount);
+  return Math.ceil(Math.max(readSeconds, brokerBytes / limit.bytesPerSecond));
 }

@@ -16,7 +16,7 @@ import type { LinkSources } from "../source/link-sources.ts";
 import { troubleAsProblem } from "../source/source-troubles.ts";
 import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
 import type { Findings } from "./findings.ts";
-import { estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
+import { type BackfillLimit, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
 import { planRights, type RightsPlanOptions } from "./plan-rights.ts";
 
 export interface PlanOptions extends RightsPlanOptions {
@@ -25,8 +25,7 @@ export interface PlanOptions extends RightsPlanOptions {
   readonly translate: Translate;
   /** Has every broker connect to the source. */
   checkReach(link: PlannedLink): Promise<Findings>;
-  /** Of all brokers together. Infinity: there is no limit. */
-  getBytesPerSecondLimit(): number;
+  getBackfillLimit(): BackfillLimit;
 }
 
 /** Rejects with a Trouble if the source cannot be asked. Only a dry run makes the checks that take time. */
@@ -78,7 +77,7 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
     take(await checkGroupAccess(source, listings).catch(noteMissing));
     take(await checkTransactions(source).catch(noteMissing));
     const sample = await measureRead(source, bounds).catch(noteMissing);
-    estimatedSeconds = estimateSeconds(planned, sample, options.getBytesPerSecondLimit());
+    estimatedSeconds = estimateSeconds(planned, sample, options.getBackfillLimit());
   }
   const { aclCount, quotaCount } = rights;
   return { sourceClusterId: clusterId, topics: planned, groups, aclCount, quotaCount, estimatedSeconds, warnings, obstacles };
