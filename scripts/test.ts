@@ -12,6 +12,7 @@
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { S3_SERVERS } from "../test/support/s3-servers.ts";
 import { addCounts, type Counts, formatCounts, noTests, parseCargoOutput, parseJunit } from "./lib/counts.ts";
 import { bunFailures, cargoFailures } from "./lib/failures.ts";
 import { listFastTests } from "./lib/fast-tests.ts";
@@ -38,6 +39,8 @@ const SUITES: readonly Suite[] = [
   { name: "conformance", lanes: 3, isComputing: false, listArguments: () => ["./test/conformance"] },
   { name: "long", lanes: 2, isComputing: false, listArguments: () => ["./test/long"] },
 ];
+
+const SUITES_WITH_S3 = ["chaos", "conformance", "long"];
 
 /** Default limit of one test. It is generous because the machine may be busy, and only ends a hang. */
 const TIMEOUT_MS = 300_000;
@@ -100,6 +103,13 @@ async function runInTurn(suites: readonly Suite[], isBackground: boolean): Promi
   return outcomes;
 }
 
+/** On a new machine that takes minutes, more than a test may. If a build fails, the tests that need the server say so. */
+async function buildS3Servers(): Promise<void> {
+  if (Bun.which("go") === null) return;
+  for (const server of S3_SERVERS)
+    await runProgram(["test/support/s3/start-s3.sh", "--server", server, "--install-only"], repositoryRoot, false);
+}
+
 function chooseSuites(args: readonly string[]): readonly Suite[] {
   if (args.length === 0) return SUITES.filter(({ name }) => name !== "fast" && name !== "long");
   const paths = args.filter((arg) => !SUITES.some(({ name }) => name === arg));
@@ -110,6 +120,7 @@ function chooseSuites(args: readonly string[]): readonly Suite[] {
 await runMain(async () => {
   mkdirSync("build/test", { recursive: true });
   const suites = chooseSuites(process.argv.slice(2));
+  if (suites.some(({ name }) => SUITES_WITH_S3.includes(name))) await buildS3Servers();
   const waiting = suites.filter(({ isComputing }) => !isComputing);
   const computing = suites.filter(({ isComputing }) => isComputing);
   const outcomes = (await Promise.all([runInTurn(computing, waiting.length > 0), runInTurn(waiting, false)])).flat();
