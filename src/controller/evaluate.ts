@@ -34,7 +34,7 @@ import {
   type UncleanedRelease,
 } from "./changes.ts";
 import { findForkError } from "./fork-check.ts";
-import { editLinks, forgetLinkedTopic, raiseFirstTerms } from "./links/link-rules.ts";
+import { editLinks, forgetLinkedTopic, noteLostWal, raiseFirstTerms } from "./links/link-rules.ts";
 import { pageIn, pageOut, refuseUsedKey } from "./page-rules.ts";
 import { type IsAbsent, type Loads, PartitionPlacer } from "./placement/placement.ts";
 import { type DraftEditor, tryRaiseFormat } from "./registration.ts";
@@ -445,6 +445,7 @@ export class Evaluation implements DraftEditor {
     const lost = this.draft.getWal(lostWalId);
     if (lost?.nodeId !== nodeId || lostWalId === walId)
       return refused("wal-not-lost", `WAL ${lostWalId} is no former WAL of broker ${nodeId}`);
+    noteLostWal(this, lostWalId);
     this.moveToWal(lostWalId, nodeId, walId);
     FORMER_WAL_PLACES.remove(this, lostWalId);
     retireWal(this, lostWalId);

@@ -26,8 +26,11 @@ export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }:
 /** The end of the newest gap that the leader epochs show, or 0. */
 export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
   const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean => {
-    const markerCount = startOffset - (epochs[index - 1]?.startOffset ?? startOffset) - SKIPPED_OFFSETS;
-    return markerCount >= 0 && markerCount <= MAX_PRODUCERS_PER_PARTITION;
+    const length = startOffset - (epochs[index - 1]?.startOffset ?? startOffset);
+    // A failed-over topic skips twice as far.
+    return [length - SKIPPED_OFFSETS, length - 2 * SKIPPED_OFFSETS].some(
+      (markers) => markers >= 0 && markers <= MAX_PRODUCERS_PER_PARTITION,
+    );
   };
   return epochs.findLast(isBehindGap)?.startOffset ?? 0;
 }

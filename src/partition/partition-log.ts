@@ -312,7 +312,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Before `startServing`. */
   beginCopy(firstTerm: number): void {
     const store = this.#storeCopied.bind(this);
-    const access = { crc32c: this.#crc32c, epochs: this.#epochs, store, settle: this.#settle.bind(this) };
+    const access = { crc32c: this.#crc32c, epochs: this.#epochs, store };
     this.#copy = new LogCopy(this, access, firstTerm);
   }
 
@@ -337,9 +337,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#copy?.noteSourceLogStart(offset);
   }
 
-  /** Both are of one fetch. Call it after its batches and its log start. */
-  noteSourceEnd(highWatermark: number, lastStableOffset: number): void {
-    this.#findWritableCopy()?.noteSourceEnd(highWatermark, lastStableOffset);
+  /** The source has no record at the log's end. `reservation` covers a marker. False: the log is closed, frozen or no copy any more. */
+  abortCopied(open: OpenTransaction, reservation: Reservation, nowMs: number): boolean {
+    const copy = this.#findWritableCopy();
+    copy?.abort(open, reservation, nowMs);
+    return copy !== undefined;
   }
 
   #findWritableCopy(): LogCopy | undefined {
@@ -355,14 +357,6 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.traffic.countAppend(end - start);
     this.flow.countProduced(end - start, batch.recordCount);
     this.replayBatch(batch, source, nowMs);
-  }
-
-  #settle(producerId: number): void {
-    const entry = this.#producers.get(producerId)!;
-    this.#transactions.end(producerId, entry.transactionFirstOffset, this.logEndOffset - 1, false);
-    entry.transactionFirstOffset = NO_OFFSET;
-    this.requireCheckpoint();
-    this.onReleased();
   }
 
   // --- transactions ---

@@ -22,7 +22,7 @@ import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { listServing } from "../metadata/broker-status.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { findCopy } from "../metadata/links/link-tables.ts";
+import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { findWalPlace } from "../metadata/tables/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
@@ -43,12 +43,12 @@ import { Liveness } from "./liveness.ts";
 import { listOpenTransactions, type TransactionAtGap } from "./open-transactions.ts";
 import { findRecoverable, type RecoverableWal } from "./remote-remains.ts";
 
-export { SKIPPED_OFFSETS };
-
 export interface LostPartition extends StreamId {
   readonly topic: string;
   /** Records from here on are lost, if there were any. */
   readonly committedEndOffset: number;
+  /** The length of its gap. */
+  readonly skippedOffsets: number;
 }
 
 export interface Loss {
@@ -204,9 +204,17 @@ function findWal(image: ClusterImage, walId: string): WalState {
 export function listPartitions(image: ClusterImage, walId: string): readonly LostPartition[] {
   return [...image.topics()].flatMap(({ topicId, name: topic, partitions }) =>
     partitions.flatMap(({ ownerWalId, committedEndOffset }, partition) =>
-      ownerWalId === walId ? [{ topicId, topic, partition, committedEndOffset }] : [],
+      ownerWalId === walId ? [{ topicId, topic, partition, committedEndOffset, skippedOffsets: countSkippedOffsets(image, topicId) }] : [],
     ),
   );
+}
+
+function countSkippedOffsets(image: ClusterImage, topicId: string): number {
+  const entry = LINKED_TOPICS.get(image, topicId);
+  // A copy fetches the lost records again, at the same offsets.
+  if (hasOnlyCopies(entry)) return 0;
+  // The WAL may have held the gap of the failover, and records behind it.
+  return (entry?.resync?.before ?? entry)?.state === "failed-over" ? 2 * SKIPPED_OFFSETS : SKIPPED_OFFSETS;
 }
 
 /** Partitions that depend on another WAL of the broker count too. */
@@ -226,8 +234,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const view = metadata.image.getPartition(topicId, partition);
   // Deleted meanwhile.
   if (view === undefined) return;
-  // A copy fetches the lost records again, at the same offsets.
-  if (findCopy(metadata.image, topicId) !== undefined) return;
+  const skippedOffsets = countSkippedOffsets(metadata.image, topicId);
+  if (skippedOffsets === 0) return;
   const { term, committedEndOffset } = view;
   // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
@@ -243,7 +251,7 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
     stream.append({ ...place, source, start: 0, end: source.length }, reservation);
     reservation.release();
   };
-  while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS) {
+  while (stream.nextOffset < committedEndOffset + skippedOffsets) {
     const batch = makeEmptyBatch({ baseOffset: stream.nextOffset, offsets: MAX_EMPTY_OFFSETS, term }, world.crc32c);
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }

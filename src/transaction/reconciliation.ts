@@ -17,7 +17,7 @@ import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
-import { findCopy } from "../metadata/links/link-tables.ts";
+import { LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
 import type { Ownership } from "../partition/ownership.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
@@ -131,8 +131,9 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // A copy grows by the source's gaps.
-      if (findCopy(before, topicId) !== undefined) continue;
+      // The source's gaps and that of a failover may be uploaded after the switch.
+      const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
+      if (entry !== undefined && entry.hasLostWal !== true) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
       for (const partition of image.listChangedPartitions(before, topicId)) {
         if (partition >= partitionCount) break;

@@ -1,5 +1,5 @@
 /** `weir wal abandon ID`: says what is lost with a WAL, and with --accept-data-loss opens its partitions again (`recovery/abandonment.ts`). */
-import { abandonWal, type Loss, SKIPPED_OFFSETS } from "../../recovery/abandonment.ts";
+import { abandonWal, type Loss } from "../../recovery/abandonment.ts";
 import { lossNotAccepted, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
@@ -27,11 +27,11 @@ function describe(walId: string, { nodeId, partitions, transactions, recoverable
   const commits = transactions.filter(({ outcome }) => outcome === "commit");
   const countMarkers = (topic: string, partition: number): number =>
     commits.filter((commit) => commit.topic === topic && commit.partition === partition).length;
-  const rows = partitions.map(({ topic, partition, committedEndOffset }) => [
+  const rows = partitions.map(({ topic, partition, committedEndOffset, skippedOffsets }) => [
     topic,
     partition,
     committedEndOffset,
-    committedEndOffset + SKIPPED_OFFSETS + countMarkers(topic, partition),
+    committedEndOffset + skippedOffsets + countMarkers(topic, partition),
   ]);
   const table = renderTable(["topic", "partition", "lost from", "continues at"], rows);
   return `WAL ${walId} of broker ${nodeId}: records that were not uploaded are lost\n${table}${describeTransactions(transactions)}`.trimEnd();

@@ -6,6 +6,7 @@ import {
   DELETED_AFTER_SWITCH,
   EARLY_PRODUCER_IDS,
   findCopy,
+  hasOnlyCopies,
   isCopy,
   LINKED_GROUPS,
   LINKED_TOPICS,
@@ -64,6 +65,20 @@ export function raiseFirstTerms(editor: DraftEditor, topicId: string, first: num
   if (term === undefined) return;
   for (const [partition, { ownerNodeId: nodeId, ownerWalId: walId }] of [...editor.draft.getTopic(topicId)!.partitions.entries()]) {
     if (partition >= first) editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, term });
+  }
+}
+
+/** For a WAL that this slot abandons, before its partitions move. */
+export function noteLostWal(editor: DraftEditor, walId: string): void {
+  const afterLoss = (entry: LinkedTopic): LinkedTopic => {
+    const { followingAtMs: _, resync, ...kept } = entry;
+    const held = resync && { resync: { ...resync, before: resync.before && afterLoss(resync.before) } };
+    return { ...kept, ...held, ...(!hasOnlyCopies(entry) && { hasLostWal: true }) };
+  };
+  for (const topicId of [...LINKED_TOPICS.resources(editor.draft)]) {
+    const entry = LINKED_TOPICS.get(editor.draft, topicId);
+    const isAffected = editor.draft.getTopic(topicId)?.partitions.some(({ ownerWalId }) => ownerWalId === walId);
+    if (entry !== undefined && isAffected) editor.add(LINKED_TOPICS.record(topicId, afterLoss(entry)));
   }
 }
 

@@ -6,6 +6,7 @@ import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_
 import { FOLLOWING_LAG_MS } from "../link-ports.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { CopyOptions } from "./copy-context.ts";
+import { abortInGap, findRemoved, getGapEnd } from "./lost-markers.ts";
 import { compactedAway } from "./stops.ts";
 
 export interface AppendTurns {
@@ -13,6 +14,8 @@ export interface AppendTurns {
   isWanted(): boolean;
   /** Awaited after each share of the bytes, so that other work has its turn. */
   pause(): Promise<void>;
+  /** The source's batches from this offset on. Rejects with a Trouble. */
+  fetchAt(offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
   readonly signal: AbortSignal;
 }
@@ -34,7 +37,7 @@ export function findNextOffset(records: Uint8Array, fetchOffset: number): number
   return next;
 }
 
-/** Rejects with a Trouble if the WAL has failed, and with `signal.reason`. */
+/** Rejects with a Trouble if the WAL or the source has failed, and with `signal.reason`. */
 export async function appendFetched(
   options: CopyOptions,
   copy: CopiedPartition,
@@ -47,12 +50,21 @@ export async function appendFetched(
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.latestWallMs()];
   const exceededMs = findExceededRetention(options, copy);
   let [bytes, offsets, shareBytes] = [0, 0, 0];
+  // What this answer holds of a transaction shows that the source still had its marker.
+  let uncheckedBelow = log.logEndOffset;
   try {
     for (let at = 0; ; ) {
       const batch = checkCopiedBatch(records, at, context);
       if (batch === "incomplete") return "done";
       if (batch.kind === "refused") return batch;
       if (exceededMs !== undefined && showsCompaction(batch, copy)) return compactedAway(copy, exceededMs);
+      if (uncheckedBelow > 0 && getGapEnd(batch) > log.logEndOffset) {
+        const open = log.listOpenTransactions().filter(({ firstOffset }) => firstOffset < uncheckedBelow);
+        uncheckedBelow = 0;
+        const removed = await findRemoved(options, copy, open, turns.fetchAt);
+        const ended = await abortInGap(options, copy, removed, getGapEnd(batch), turns);
+        if (ended !== "done") return ended;
+      }
       const sizeBytes = batch.end - at;
       at = batch.end;
       const reservation = storage.tryReserve(sizeBytes, 1) ?? (await storage.reserve(sizeBytes, 1, turns.signal));

@@ -42,6 +42,8 @@ export interface LaneOwner {
   seat(copy: CopiedPartition, isBackfill: boolean): void;
   /** The source has no batch below this offset, and the copy is to go on there. */
   skip(copy: CopiedPartition, offset: number): void;
+  /** On another connection. Rejects with a Trouble. */
+  fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
   onEnded(lane: FetchLane): void;
 }
@@ -298,6 +300,7 @@ export class FetchLane {
     const turns: AppendTurns = {
       isWanted: () => this.#has(seat),
       pause: () => this.#pause(),
+      fetchAt: (offset) => this.#owner.fetchAt(copy, offset),
       countBytes: (bytes) => this.#owner.countBytes(bytes),
       signal: this.#closing.signal,
     };
@@ -318,7 +321,6 @@ export class FetchLane {
       copy.sourceStartOffset = logStartOffset;
       log.noteSourceLogStart(logStartOffset);
     }
-    log.noteSourceEnd(highWatermark, toOffset(row.lastStableOffset) ?? 0);
     if (this.#belongsElsewhere(seat) && this.remove(copy)) this.#owner.seat(copy, !this.kind.isBackfill);
   }
 

@@ -11,6 +11,7 @@ import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer, toProblem } from "./copy-context.ts";
 import { FetchLane, type LaneBudget, type LaneOwner } from "./fetch-lane.ts";
+import { abortInGap } from "./lost-markers.ts";
 import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";
 import { recreated, truncated } from "./stops.ts";
 
@@ -141,6 +142,10 @@ export class LinkCopier implements LaneOwner {
     copy.phase = "checking";
     const skipping = this.#skipTo(copy, offset).then((isSkipped) => isSkipped && this.retry(copy));
     skipping.catch(this.#options.onBug);
+  }
+
+  async fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array> {
+    return this.#getQuestions().fetchAt(copy, offset);
   }
 
   countBytes(bytes: number): void {
@@ -279,14 +284,19 @@ export class LinkCopier implements LaneOwner {
     if (isChecking(copy)) this.seat(copy, copy.lagMs === undefined && end > log.logEndOffset);
   }
 
-  /** False: the partition is tried again, or has left. */
+  /** The source has removed the records of all open transactions. False: the partition is tried again, or has left. */
   async #skipTo(copy: CopiedPartition, offset: number): Promise<boolean> {
     const { storage, onBug } = this.#options;
     let outcome: ReturnType<NonNullable<CopiedPartition["log"]>["skipCopyTo"]>;
     try {
+      const log = copy.log!;
+      const ended = await abortInGap(this.#options, copy, log.listOpenTransactions(), offset, { isWanted: () => isChecking(copy) });
+      if (ended === "not-owner") this.retry(copy);
+      else if (ended !== "done") this.refuse(copy, ended);
+      if (ended !== "done") return false;
       const reservation = storage.tryReserve(BATCH_HEADER_BYTES, 1) ?? (await storage.reserve(BATCH_HEADER_BYTES, 1));
       try {
-        outcome = isChecking(copy) ? copy.log!.skipCopyTo(offset, reservation) : "not-owner";
+        outcome = isChecking(copy) ? log.skipCopyTo(offset, reservation) : "not-owner";
       } finally {
         reservation.release();
       }

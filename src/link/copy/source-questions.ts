@@ -2,6 +2,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
+import { fetchFrom } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
@@ -24,6 +25,8 @@ export const LATEST = -1n;
 export const EARLIEST = -2n;
 /** A longer throttle time is taken for a fault of the source. */
 export const MAX_THROTTLE_MS = 300_000;
+/** A source may have to load the records first. */
+const SMALL_FETCH = { maxWaitMs: 500, maxBytes: 256 * 1024, partitionMaxBytes: 256 * 1024, isCommitted: false };
 
 export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble {
   if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) {
@@ -94,6 +97,14 @@ export class SourceQuestions {
     const answer = await this.#ask(async () => (await this.#client.broker(nodeId)).request(offsetForLeaderEpochApi, request));
     const rows = indexRows(answer.topics.map(({ topic, partitions }) => [topic, partitions.map((row) => [row.partition, row])]));
     return collect(copies, rows, ({ endOffset }) => toOffset(endOffset) ?? -1);
+  }
+
+  /** Some batches from `offset` on, unchecked. */
+  async fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array> {
+    const ask = { ...SMALL_FETCH, topic: copy.topic, offsets: [[copy.partition, BigInt(offset)] as const] };
+    const [row] = (await this.#ask(() => fetchFrom(this.#client, copy.leader.nodeId, ask))).partitions;
+    if (row !== undefined && row.errorCode !== ErrorCodes.NONE) throw sourceTrouble(row.errorCode, copy);
+    return row?.records instanceof Uint8Array ? row.records : new Uint8Array(0);
   }
 
   async #ask<Answer extends { readonly throttleTimeMs: number }>(send: () => Promise<Answer>): Promise<Answer> {

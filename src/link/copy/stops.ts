@@ -20,3 +20,8 @@ export function compactedAway(copy: CopiedPartition, retentionMs: number): LinkS
   const cause = `The copy of ${copy.name} was behind for longer than delete.retention.ms (${retentionMs}).`;
   return stop(copy, "source-compacted", `${cause} The source may have removed tombstones or markers that were not copied.`);
 }
+
+export function markersLost(copy: CopiedPartition): LinkStop {
+  const message = `The source has removed records of several transactions that are open in the copy of ${copy.name}. They cannot be ended here.`;
+  return stop(copy, "source-markers-lost", message);
+}

@@ -50,8 +50,10 @@ export interface LinkedTopic {
   readonly sourceTopicId: string | null;
   /** The term with which each partition began. It is `TERM_DISTANCE` above the source's highest leader epoch at that time. */
   readonly firstTerm: number;
-  /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. */
+  /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. A lost WAL removes it. */
   readonly followingAtMs?: number;
+  /** A WAL was abandoned while the topic had records of this cluster. Without it, a jump of offsets is the source's or the failover's. */
+  readonly hasLostWal?: true;
   /** In the state "stopped". */
   readonly stop?: LinkStop;
   /** In the state "promoted": the source's end of each partition at the switch. */
@@ -127,6 +129,11 @@ export function isCopy(entry: LinkedTopic | undefined): entry is LinkedTopic {
 export function findCopy(source: ConfigSource, topicId: string): LinkedTopic | undefined {
   const entry = LINKED_TOPICS.get(source, topicId);
   return isCopy(entry) ? entry : undefined;
+}
+
+/** All its records are the source's. An ordinary topic that a resync has stopped has records of its own. */
+export function hasOnlyCopies(entry: LinkedTopic | undefined): boolean {
+  return isCopy(entry?.resync === undefined ? entry : (entry.resync.before ?? undefined));
 }
 
 export function listLinks(source: ResourceSource): Link[] {

@@ -8,7 +8,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
 import { makeMarker } from "../batch/control-batch.ts";
-import { type EmptyBatch, MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../batch/empty-batch.ts";
+import { type EmptyBatch, MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../batch/empty-batch.ts";
 import type { EpochEnd, LeaderEpochs } from "../leader-epochs.ts";
 import type { OpenTransaction } from "../transaction-ports.ts";
 import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
@@ -31,8 +31,6 @@ export interface CopyAccess {
   readonly epochs: LeaderEpochs;
   /** Appends the batch as it is, and notes what it says of producers, transactions and epochs. */
   store(batch: StoredBatch, bytes: Uint8Array, reservation: Reservation, nowMs: number): void;
-  /** Ends the producer's open transaction as committed, without a marker. */
-  settle(producerId: number): void;
 }
 
 export class LogCopy {
@@ -96,6 +94,17 @@ export class LogCopy {
     return "appended";
   }
 
+  /** The marker takes an offset at which the source has no record. It has no time, so a search by time finds what it finds at the source. */
+  abort(open: OpenTransaction, reservation: Reservation, nowMs: number): void {
+    this.#storeOwn(this.#makeAbort(open, NO_TIMESTAMP, this.#log.epochOf(this.#log.logEndOffset) ?? -1), reservation, nowMs);
+  }
+
+  #makeAbort(open: OpenTransaction, timestampMs: number, leaderEpoch: number): Uint8Array {
+    const bytes = makeMarker({ ...open, isCommit: false, transactionVersion: 0 }, timestampMs, false, this.#access.crc32c);
+    patchOffsetAndEpoch(bytes, this.#log.logEndOffset, leaderEpoch);
+    return bytes;
+  }
+
   #storeEmpty(batch: EmptyBatch, reservation: Reservation): void {
     this.#storeOwn(makeEmptyBatch(batch, this.#access.crc32c), reservation, 0);
   }
@@ -128,9 +137,7 @@ export class LogCopy {
       if (open.firstOffset >= gapStartOffset) continue;
       const room = reserve();
       if (room === undefined) return false;
-      const bytes = makeMarker({ ...open, isCommit: false, transactionVersion: 0 }, nowMs, false, this.#access.crc32c);
-      patchOffsetAndEpoch(bytes, log.logEndOffset, log.term);
-      this.#storeOwn(bytes, room, nowMs);
+      this.#storeOwn(this.#makeAbort(open, nowMs, log.term), room, nowMs);
       room.release();
     }
     return true;
@@ -153,19 +160,5 @@ export class LogCopy {
 
   noteSourceLogStart(offset: number): void {
     if (offset > this.#sourceLogStartOffset && offset <= MAX_COPIED_OFFSET) this.#sourceLogStartOffset = offset;
-  }
-
-  /**
-   * Log compaction at a Weir source removes the marker of a committed transaction before its records. So a transaction counts as committed
-   * if the source has decided it, and the copy has reached the source's end without its marker.
-   */
-  noteSourceEnd(highWatermark: number, lastStableOffset: number): void {
-    const log = this.#log;
-    if (log.logEndOffset < highWatermark) return;
-    for (const { producerId, firstOffset } of log.listOpenTransactions()) {
-      if (firstOffset >= Math.min(lastStableOffset, highWatermark)) continue;
-      // The source's retention may have deleted an abort marker. The records must be gone here too.
-      if (Math.max(firstOffset, log.logStartOffset) >= this.#sourceLogStartOffset) this.#access.settle(producerId);
-    }
   }
 }

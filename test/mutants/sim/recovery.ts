@@ -41,7 +41,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     name: "abandon-without-gap",
     harm: "a partition continues at its committed end, so that offsets of lost records are assigned again",
     file: ABANDONMENT,
-    find: "while (stream.nextOffset < committedEndOffset + SKIPPED_OFFSETS)",
+    find: "while (stream.nextOffset < committedEndOffset + skippedOffsets)",
     replace: "while (stream.nextOffset < committedEndOffset)",
   },
   {

@@ -7,6 +7,7 @@
  *   duplicate, nonmonotonic-send  as in `checkers/history.ts`
  *   different-logs        a copy that has caught up is not the source's log
  */
+import { MAX_TIMESTAMP_AT } from "../../../src/protocol/record-batch.ts";
 import type { History } from "../checkers/history.ts";
 import type { Place, ReadLog } from "./link-reads.ts";
 
@@ -47,7 +48,8 @@ export class LinkModel {
     this.#readEnds.set(`${region} ${nameOf(place)}`, log.endOffset);
     for (const { baseOffset, bytes, records } of log.batches) {
       for (const { offset, value } of records) this.#note(place, offset, value);
-      if (place.topic === COMPACTED) continue;
+      // A copy writes markers without a time at offsets that its source has deleted.
+      if (place.topic === COMPACTED || (records.length === 0 && bytes.readBigInt64BE(MAX_TIMESTAMP_AT) < 0n)) continue;
       const at = `${nameOf(place)}@${baseOffset}`;
       if (!this.#batches.getOrInsert(at, bytes).equals(bytes)) this.#history.find("different-bytes", `${at} in ${region}`);
     }

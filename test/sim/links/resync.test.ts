@@ -76,8 +76,7 @@ test("two clusters never copy one topic from each other, also if both ask at onc
 
 function crashInResync(): Region {
   const { west } = start(["a"], ["a", "stranded"]);
-  const process = west.brokers.makeProcess("operator", "client");
-  process.post(0, "test.ask", () => void askLinks(west.openClient(process), RESYNC).catch(() => {}));
+  west.startLinkCommand(RESYNC);
   west.runUntil("the topic is stopped", () => getEntry(west)?.resync !== undefined);
   west.kill(1);
   west.start(1);

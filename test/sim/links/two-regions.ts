@@ -64,6 +64,12 @@ export class Region extends ScriptedCluster {
     return this.withClient((client) => askLinks(client, question));
   }
 
+  /** As `command`, but no time passes, and the answer is dropped. */
+  startLinkCommand(question: LinkQuestion): void {
+    const process = this.brokers.makeProcess("operator", "client");
+    process.post(0, "test.ask", () => void askLinks(this.openClient(process), question).catch(() => {}));
+  }
+
   /** The link has the name of its source. */
   linkFrom(source: Region, wish: LinkWish = {}): void {
     this.command({ verb: "create", name: source.name, wish: { from: source.address, ...wish }, isDryRun: false });

@@ -119,15 +119,11 @@ test("a bad batch is a refusal, and mutated batches reach no assertion", async (
   expect((await cluster.drive((await restart()).open(topicId, 0))).highWatermark).toBe(log.highWatermark);
 });
 
-test("only the source ends a copied transaction, also without a marker", async () => {
+test("no coordinator of this cluster ends a copied transaction", async () => {
   const { log, copy, withRoom } = await startCopy();
   await copy(batchAt(0, 3, 7));
   expect((await withRoom((room) => log.appendMarker(ABORT, room, BASE_TIME))).kind).toBe("appended");
-  log.noteSourceEnd(1, 0);
-  log.noteSourceEnd(2, 2);
   expect([log.logEndOffset, log.lastStableOffset]).toEqual([1, 0]);
-  log.noteSourceEnd(1, 1);
-  expect([log.lastStableOffset, log.listAborted(0, 1)]).toEqual([1, []]);
 });
 
 test("the log start follows the source's, up to the committed end", async () => {

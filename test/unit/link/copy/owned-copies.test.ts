@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { patchOffsetAndEpoch } from "../../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
+import { TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 import { CopyWorld, type CopyWorldOptions } from "./copy-world.ts";
@@ -131,6 +132,28 @@ for (const [awayMs, removed, state] of [
     expect([world.entry.state, world.report.endOffset]).toEqual([state, state === "stopped" ? 2 : 3 + removed]);
   });
 }
+
+/** Each producer has an open transaction with one copied record. The source then removes `removed`, and the offset behind its end. */
+async function removeBehindCopy(producerIds: readonly bigint[], removed: readonly number[]) {
+  const world = new CopyWorld({ topicConfigs: COMPACTED });
+  const [log, atSource] = [world.logs[0]!, world.source.logs[0]!];
+  for (const producerId of producerIds) world.source.write(0, "open", { producerId, producerEpoch: 0, attributes: TRANSACTIONAL_BIT });
+  await world.run(200);
+  atSource.batches = atSource.batches.filter(({ offset }) => !removed.includes(offset));
+  atSource.end += 1;
+  world.source.write(0, "later");
+  await world.run(1_000);
+  const aborted = log.listAborted(0, log.logEndOffset).map(({ producerId }) => producerId);
+  return { aborted, open: log.listOpenTransactions().map(({ producerId }) => producerId), stop: world.entry.stop?.code };
+}
+
+test("at a gap, a transaction is aborted only if the source has none of its copied records", async () => {
+  expect(await removeBehindCopy([7n, 8n, 9n], [1])).toEqual({ aborted: [8], open: [7, 9], stop: undefined });
+});
+
+test("a gap that is too short for the markers stops the topic", async () => {
+  expect(await removeBehindCopy([7n, 8n], [0, 1])).toEqual({ aborted: [], open: [7, 8], stop: "source-markers-lost" });
+});
 
 test("the lag grows while the source is away, and a restart does not lower it", async () => {
   const world = await following();

@@ -172,7 +172,7 @@ export class ScriptedSource implements Pick<Transport, "connect"> {
   #findError(nodeId: number, log: SourceLog, { currentLeaderEpoch, fetchOffset }: fetch.FetchPartition): number {
     if (!this.hasTopic || this.topicId !== SOURCE_TOPIC_ID) return ErrorCodes.UNKNOWN_TOPIC_ID;
     if (log.leaderId !== nodeId) return ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-    if (currentLeaderEpoch !== log.epoch) return ErrorCodes.FENCED_LEADER_EPOCH;
+    if (currentLeaderEpoch >= 0 && currentLeaderEpoch !== log.epoch) return ErrorCodes.FENCED_LEADER_EPOCH;
     return fetchOffset < log.start || fetchOffset > log.end ? ErrorCodes.OFFSET_OUT_OF_RANGE : ErrorCodes.NONE;
   }
 }
