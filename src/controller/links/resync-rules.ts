@@ -55,7 +55,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   if (topic === undefined || entry?.resync?.attemptId !== edit.attemptId)
     return refused("link-conflict", "The resync took too long, or another one has replaced it.");
   const { name, partitions, replicationFactor } = topic;
-  if (isRegistryTopic(topic) || partitions.some(({ committedEndOffset }, index) => committedEndOffset !== endOffsets[index]))
+  if (partitions.some(({ committedEndOffset }, index) => committedEndOffset !== endOffsets[index]))
     return refused("link-conflict", `The topic ${name} has changed during the resync.`);
   const partitionCount = partitions.length;
   const whole = { sourceTopicId: topicId, endOffsets };
@@ -69,6 +69,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const configs = new Map([...topic.configs].filter(([key]) => key !== REGISTRY_SETTING));
   const alike = { name, partitionCount, replicationFactor, configs };
   const keptName = findKeptName(name, (each) => draft.getTopicByName(each) !== undefined);
+  // The registry's own topic can be neither forked nor deleted.
+  if (isRegistryTopic(topic)) editor.add({ type: "topic-config", topicId, name: REGISTRY_SETTING, value: "false" });
   expectDone(topics.create(keptId, { ...alike, name: keptName, fork: whole }));
   expectDone(topics.delete(topicId));
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };

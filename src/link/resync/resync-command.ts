@@ -5,20 +5,17 @@
 import type { Clock } from "../../base/clock.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { flattenCommitted, readCommitted } from "../../client/admin/groups/committed-offsets.ts";
-import { readListings } from "../../client/admin/groups/group-listing.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { askLinks } from "../../client/links/ask-links.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit } from "../../metadata/links/link-edits.ts";
 import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
-import { isRegistryTopic } from "../../metadata/registry-notes.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
+import { listTopicsOf, readSourceGroups } from "../groups/source-groups.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
-import { releaseSchemas } from "../schemas/linked-schemas.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
 
 export interface ResyncParts extends OwnerParts {
@@ -121,7 +118,6 @@ export class Resync implements KeeperDuty {
       throw new Trouble({ code: "link-topic-invalid", message, retryable: false });
     }
     const ends = await this.#askOwners(topicId, attemptId);
-    if (isRegistryTopic(topic)) await releaseSchemas(metadata, EDIT_DEADLINE_MS);
     const [keptId, copyId] = [randomUuid(random), randomUuid(random)];
     await this.#edit({
       op: "finish-resync",
@@ -202,13 +198,14 @@ async function readLinks(source: KafkaClient) {
   }
 }
 
-/** The source's groups that have offsets in each topic. */
+/** The source's groups that read each topic. */
 async function readGroupsByTopic(source: KafkaClient): Promise<ReadonlyMap<string, readonly string[]>> {
   const readers = new Map<string, string[]>();
-  for (const { groupId, groupType } of await readListings(source, undefined)) {
-    if (groupType === "share") continue;
-    const topics = new Set(flattenCommitted(await readCommitted(source, groupId)).map(({ topic }) => topic));
-    for (const topic of topics) readers.getOrInsertComputed(topic, () => []).push(groupId);
+  const groups = await readSourceGroups(source, (trouble) => {
+    throw trouble;
+  });
+  for (const group of groups.values()) {
+    for (const topic of listTopicsOf(group)) readers.getOrInsertComputed(topic, () => []).push(group.groupId);
   }
   return readers;
 }

@@ -1,5 +1,9 @@
 /** A failover and the way back, with real copies. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { alterShareStarts, readShareStarts } from "../../../src/client/admin/groups/share-offsets.ts";
+import { deleteTopic } from "../../../src/client/admin/topic-changes.ts";
+import { askOverKafka } from "../../../src/client/registry/over-kafka.ts";
+import { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { endTransaction, joinTransaction, openProducer, sendRecord } from "./link-clients.ts";
 import { readLog } from "./link-reads.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
@@ -37,15 +41,19 @@ function resync(copy: Region, source: Region) {
   return result!;
 }
 
-test("a transaction that the failover has aborted is aborted after the resync, although the former source has committed it", () => {
-  const regions = start();
-  const { east, west } = regions;
-  const producer = east.withClient(async (client) => {
+function openTransaction(region: Region) {
+  return region.withClient(async (client) => {
     const opened = await client.retrying(() => openProducer(client, "id"));
     await joinTransaction(client, opened, PLACE);
     await sendRecord(client, opened, PLACE, "in doubt");
     return opened;
   });
+}
+
+test("way 20: a transaction that the failover has aborted is aborted after the resync, although the former source has committed it", () => {
+  const regions = start();
+  const { east, west } = regions;
+  const producer = openTransaction(east);
   failOver(regions, () => east.withClient((client) => endTransaction(client, producer, true)));
   expect(resync(east, west).commonEnds).toEqual([1]);
   expect([readCommitted(west), readCommitted(east)]).toEqual([["first"], ["first"]]);
@@ -68,4 +76,86 @@ test("the way to the second region and back works twice in a row", () => {
     expect([readCommitted(east), readCommitted(west)]).toEqual([values, values]);
   }
   expect(east.history.findings).toEqual([]);
+});
+
+test("a resync gives a share group the source's start offset, also a lower one", () => {
+  const regions = start();
+  const { east, west } = regions;
+  const setStart = (region: Region, offset: bigint) =>
+    region.withClient((client) => client.retrying(() => alterShareStarts(client, "queue", [{ ...PLACE, offset }], "reset")));
+  const readStart = (region: Region) => region.withClient((client) => client.retrying(() => readShareStarts(client, "queue")))[0]?.start;
+  failOver(regions, () => {
+    east.produce("t", "stranded");
+    setStart(east, 2n);
+  });
+  setStart(west, 1n);
+  resync(east, west);
+  east.run(10_000);
+  expect([east.readStatus(west).groups.map(({ state }) => state), readStart(east)]).toEqual([["copying"], 1n]);
+});
+
+/** The answer's JSON. */
+function askRegistry(region: Region, method: string, target: string, type?: string) {
+  const body = type === undefined ? new Uint8Array() : Buffer.from(JSON.stringify({ schema: `"${type}"` }));
+  return JSON.parse(Buffer.from(region.withClient((client) => askOverKafka(client)({ method, target, body })).body).toString());
+}
+
+const register = (region: Region, type: string) => askRegistry(region, "POST", `/subjects/${type}/versions`, type);
+
+function failOverSchemas(): TwoRegions {
+  const regions = start();
+  const { east, west } = regions;
+  expect(register(east, "int")).toMatchObject({ id: 1 });
+  west.awaitState(east, "_schemas", "following");
+  failOver(regions, () => expect(register(east, "float")).toMatchObject({ id: 2 }));
+  expect(register(west, "long")).toMatchObject({ id: 10_002 });
+  return regions;
+}
+
+test("way 18: the registry goes to the second region and back, and no id gets a second schema", () => {
+  const { east, west } = failOverSchemas();
+  expect(resync(east, west)).toMatchObject({ topic: "_schemas", commonEnds: [1] });
+  expect(askRegistry(east, "GET", "/schemas/ids/10002")).toMatchObject({ schema: '"long"' });
+  expect([askRegistry(east, "GET", "/subjects"), register(east, "string").error_code]).toEqual([["int", "long"], 42205]);
+  east.command({ verb: "promote", name: "west", topics: ["*"], isDryRun: false, isForced: true });
+  expect(register(east, "string")).toMatchObject({ id: 10_003 });
+  resync(west, east);
+  expect(askRegistry(west, "GET", "/schemas/ids/10003")).toMatchObject({ schema: '"string"' });
+  expect(east.history.findings).toEqual([]);
+});
+
+test("the registry takes schemas again after a resync that has failed in its last step", () => {
+  const { east, west } = failOverSchemas();
+  const { editLinks } = BrokerMetadata.prototype;
+  using _refusing = spyOn(BrokerMetadata.prototype, "editLinks").mockImplementation(function (this: BrokerMetadata, edit, deadlineMs) {
+    return editLinks.call(this, edit.op === "finish-resync" ? { ...edit, endOffsets: [-1] } : edit, deadlineMs);
+  });
+  expect(east.command({ verb: "resync", name: west.name, topics: ["_schemas"] }).topics).toMatchObject([{ outcome: "refused" }]);
+  expect(register(east, "string")).toMatchObject({ id: 3 });
+});
+
+test("way 12: a resync inside a transaction that the source has committed does not abort it", () => {
+  const regions = start();
+  const { east, west } = regions;
+  const producer = openTransaction(east);
+  failOver(regions, () => east.withClient((client) => endTransaction(client, producer, true)));
+  expect([readCommitted(west), resync(west, east).commonEnds]).toEqual([["first"], [2]]);
+  expect(readCommitted(west)).toEqual(["first", "in doubt"]);
+});
+
+test("way 6: a topic that the source has created again stops alone, and a resync copies the new one", () => {
+  const { east, west } = start();
+  east.command({ verb: "delete", name: "west", deletesTopics: false });
+  east.createTopic(1, "other", 1);
+  west.awaitState(east, "other", "following");
+  east.withClient((client) => deleteTopic(client, "t"));
+  east.createTopic(1, "t", 1);
+  for (const topic of ["t", "t", "other"]) east.produce(topic, "new");
+  west.awaitState(east, "t", "stopped");
+  east.produce("other", "later");
+  west.run(1_000);
+  expect([readCommitted(west), readCommitted(west, "other")]).toEqual([["first"], ["new", "later"]]);
+  west.command({ verb: "resync", name: "east", topics: ["t"] });
+  west.awaitState(east, "t", "following");
+  expect([readCommitted(west), readCommitted(west, "t.before-resync")]).toEqual([["new", "new"], ["first"]]);
 });

@@ -161,6 +161,22 @@ test("a failover adds one gap and the aborts, also to a partition that is opened
   expect((await cluster.drive(again.open(topicId, 1))).logEndOffset).toBe(SKIPPED_OFFSETS);
 });
 
+test.each([1, 2, 3])("way 19: the next owner completes a failover of which %d of 4 batches were written", async (written) => {
+  const { cluster, broker, topicId, copy, setState, restart } = await startCopy();
+  for (const producerId of [7, 8]) await copy(batchAt(producerId, 3, producerId));
+  const { storage } = broker;
+  const tryReserve = storage.tryReserve.bind(storage);
+  let left = written;
+  storage.tryReserve = (...size) => (left-- > 0 ? tryReserve(...size) : undefined);
+  await setState("failed-over");
+  await cluster.drive(storage.whenDurable());
+  const next = await restart();
+  const log = await cluster.drive(next.open(topicId, 0));
+  await cluster.drive(next.storage.whenDurable());
+  const end = 9 + SKIPPED_OFFSETS + 2;
+  expect([log.logEndOffset, log.lastStableOffset, log.listAborted(0, end).map(({ producerId }) => producerId)]).toEqual([end, end, [7, 8]]);
+});
+
 test.each([
   ["copying", ErrorCodes.NONE],
   ["promoted", ErrorCodes.OFFSET_OUT_OF_RANGE],

@@ -1,7 +1,7 @@
 /** The registry while `_schemas` is a copy, and after its switch. */
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
-import { releaseSchemas, shareNextRun } from "../../../../src/link/schemas/linked-schemas.ts";
+import { shareNextRun } from "../../../../src/link/schemas/linked-schemas.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LINKED_TOPICS } from "../../../../src/metadata/links/link-tables.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../../src/metadata/registry-notes.ts";
@@ -31,8 +31,6 @@ test.each([
   expect(isAdopted()).toBe(true);
   const assign = () => drive(clock, new SchemaIds(metadata).assign(7));
   expect([await assign(), await assign()]).toEqual([nextId, nextId + 1]);
-  await drive(clock, releaseSchemas(metadata, DEADLINE_MS));
-  expect(isAdopted()).toBe(false);
 });
 
 test("a request for an unknown id waits for the copy of _schemas", async () => {
