@@ -338,7 +338,11 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
         // The runtime's last compiler costs a quarter of the CPU time at first. Only workers of several brokers live long enough to gain from it.
-        env: { ...process.env, ...WORKER_ENVIRONMENT, BUN_JSC_useFTLJIT: kind === KINDS.all || kind === KINDS.pages ? "0" : "1" },
+        env: {
+          ...process.env,
+          ...WORKER_ENVIRONMENT,
+          BUN_JSC_useFTLJIT: [KINDS.all, KINDS.pages, KINDS.links].some((each) => each === kind) ? "0" : "1",
+        },
       });
       let seed = 0;
       let left = SEEDS_PER_WORKER;

@@ -112,6 +112,16 @@ export class Disasters {
     }
   }
 
+  /** In place of `run`: one disaster. It ends when all brokers serve again. */
+  async strikeOnce(): Promise<void> {
+    const { process, cluster } = this.#options;
+    await this.#strike();
+    while (!cluster.isWhole || (await this.#listLostWals()).length > 0) {
+      await process.clock.sleep(LOOK_MS);
+      await this.#abandonLostWals();
+    }
+  }
+
   async #strike(): Promise<void> {
     const { plan, process, cluster, history } = this.#options;
     const node = process.random.pick(cluster.nodes);

@@ -74,7 +74,7 @@ export class NodeNemesis {
     this.isOver = true;
   }
 
-  private act(action: keyof NodeActions | undefined, node: SimNode): void {
+  act(action: keyof NodeActions | undefined, node: SimNode): void {
     const { scheduler, random, faults, network, cluster, history } = this.options;
     const process = node.current?.process;
     if (action === undefined || process === undefined) return;

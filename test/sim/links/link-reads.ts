@@ -27,6 +27,7 @@ export interface ReadBatch extends BatchHead {
 }
 
 export interface ReadLog {
+  /** Where the read began. */
   readonly startOffset: number;
   /** Where the next read begins. */
   readonly endOffset: number;
@@ -38,25 +39,45 @@ export function expectNoError(errorCode: number | undefined, what: string): void
   if (errorCode !== 0) throw new Trouble({ code: `error-${errorCode}`, message: `${what}: error ${errorCode}`, retryable: true });
 }
 
-export async function findLeader(client: KafkaClient, { topic, partition }: Place): Promise<number> {
-  return (await client.topics([topic]))[0]?.partitions[partition]?.leaderId ?? -1;
+const routes = new WeakMap<KafkaClient, Map<string, number>>();
+
+/** From now on the client asks once for each leader and coordinator, until this is called again. Other clients ask each time. */
+export function resetRoutes(client: KafkaClient): void {
+  routes.set(client, new Map());
+}
+
+export async function findRoute(client: KafkaClient, key: string, ask: () => Promise<number>): Promise<number> {
+  const nodeId = routes.get(client)?.get(key) ?? (await ask());
+  routes.get(client)?.set(key, nodeId);
+  return nodeId;
+}
+
+export function findLeader(client: KafkaClient, { topic, partition }: Place): Promise<number> {
+  return findRoute(client, `${topic}-${partition}`, async () => (await client.topics([topic]))[0]?.partitions[partition]?.leaderId ?? -1);
+}
+
+async function readStart(client: KafkaClient, leaderId: number, { topic, partition }: Place): Promise<number> {
+  const partitions = [newListOffsetsPartition({ partitionIndex: partition, timestamp: EARLIEST, currentLeaderEpoch: -1 })];
+  const request = newListOffsetsRequest({ replicaId: -1, topics: [newListOffsetsTopic({ name: topic, partitions })] });
+  const start = (await (await client.broker(leaderId)).request(listOffsetsApi, request, { max: 7 })).topics[0]?.partitions[0];
+  expectNoError(start?.errorCode, "ListOffsets");
+  return Number(start!.offset);
 }
 
 /** From `fromOffset` or the log start to the end that the first answer names. Rejects with a Trouble. */
 export async function readLog(client: KafkaClient, place: Place, fromOffset = 0, isCommitted = false): Promise<ReadLog> {
   const { topic, partition } = place;
   const leaderId = await findLeader(client, place);
-  const partitions = [newListOffsetsPartition({ partitionIndex: partition, timestamp: EARLIEST, currentLeaderEpoch: -1 })];
-  const request = newListOffsetsRequest({ replicaId: -1, topics: [newListOffsetsTopic({ name: topic, partitions })] });
-  const start = (await (await client.broker(leaderId)).request(listOffsetsApi, request, { max: 7 })).topics[0]?.partitions[0];
-  expectNoError(start?.errorCode, "ListOffsets");
-  const startOffset = Number(start!.offset);
+  const startOffset = fromOffset > 0 ? fromOffset : await readStart(client, leaderId, place);
   const batches: ReadBatch[] = [];
-  let next = Math.max(fromOffset, startOffset);
+  let next = startOffset;
   for (let end = Number.POSITIVE_INFINITY; next < end; ) {
     const ask = { topic, offsets: [[partition, BigInt(next)] as const], maxWaitMs: 0, maxBytes: 65_536, partitionMaxBytes: 65_536 };
     const [found] = (await fetchFrom(client, leaderId, { ...ask, isCommitted })).partitions;
-    if (found?.errorCode === OFFSET_OUT_OF_RANGE && fromOffset > 0) break;
+    if (found?.errorCode === OFFSET_OUT_OF_RANGE && fromOffset > 0) {
+      next = Math.max(next, await readStart(client, leaderId, place));
+      break;
+    }
     expectNoError(found?.errorCode, "Fetch");
     const { records, abortedTransactions, highWatermark, lastStableOffset } = found!;
     end = Math.min(end, Number(isCommitted ? lastStableOffset : highWatermark));

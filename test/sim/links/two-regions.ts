@@ -14,6 +14,8 @@ const PATIENCE_MS = 120_000;
 export interface RegionsOptions {
   /** In each cluster. Default 1. */
   readonly brokers?: number;
+  /** Default: `brokers`. */
+  readonly westBrokers?: number;
   readonly seed?: number;
   readonly sizes?: Sizes;
 }
@@ -48,10 +50,12 @@ export class Region extends ScriptedCluster {
   }
 
   /** Lets time pass until `talk` has ended, and throws what it rejects with. */
-  withClient<Answer>(talk: (client: KafkaClient) => Promise<Answer>): Answer {
+  withClient<Answer>(talk: (client: KafkaClient) => Promise<Answer>, requestTimeoutMs?: number): Answer {
     const process = this.brokers.makeProcess("operator", "client");
     const outcomes: PromiseSettledResult<Answer>[] = [];
-    process.post(0, "test.ask", async () => outcomes.push(...(await Promise.allSettled([talk(this.openClient(process))]))));
+    process.post(0, "test.ask", async () =>
+      outcomes.push(...(await Promise.allSettled([talk(this.openClient(process, requestTimeoutMs))]))),
+    );
     this.runUntil("the operator is done", () => outcomes.length > 0);
     process.kill("done");
     const outcome = outcomes[0]!;
@@ -93,10 +97,10 @@ export class TwoRegions {
   readonly west: Region;
 
   constructor(options: RegionsOptions = {}) {
-    const { seed = SCRIPTED_SEED } = options;
+    const { seed = SCRIPTED_SEED, brokers = 1, westBrokers = brokers } = options;
     const surroundings = makeSurroundings(seed);
     this.east = new Region("east", 2 * seed, surroundings, options);
-    this.west = new Region("west", 2 * seed + 1, surroundings, options);
+    this.west = new Region("west", 2 * seed + 1, surroundings, { ...options, brokers: westBrokers });
   }
 
   /** No packet passes between the brokers of the two regions. Clients reach both. */

@@ -41,6 +41,8 @@ export class SimNetwork {
   private nextPort = 40_000;
   readonly #silent = new Set<string>();
   readonly #shut = new Map<string, "refuse" | "drop">();
+  /** By way. */
+  readonly #distancesMs = new Map<string, number>();
 
   constructor(faults: Faults) {
     this.faults = faults;
@@ -67,6 +69,11 @@ export class SimNetwork {
   /** Packets in this direction wait until then. */
   cutOneWay(from: string, to: string, untilMs: number): void {
     this.cut(wayOf(from, to), untilMs);
+  }
+
+  /** Each packet between these two takes so much longer. */
+  setDistance(hostA: string, hostB: string, oneWayMs: number): void {
+    this.#distancesMs.set(wayOf(hostA, hostB), oneWayMs).set(wayOf(hostB, hostA), oneWayMs);
   }
 
   /** No packet passes from or to this address ever again. */
@@ -96,9 +103,10 @@ export class SimNetwork {
 
   waitOf(from: string, to: string, nowMs: number): number {
     if (this.#silent.has(from) || this.#silent.has(to)) return NEVER_MS;
-    if (nowMs >= this.allReachedMs) return 0;
+    const distanceMs = this.#distancesMs.size === 0 ? 0 : (this.#distancesMs.get(wayOf(from, to)) ?? 0);
+    if (nowMs >= this.allReachedMs) return distanceMs;
     const untilMs = [from, to, wayOf(from, to)].map((place) => this.cutOffUntilMs.get(place) ?? 0);
-    return Math.max(0, Math.max(...untilMs) - nowMs);
+    return distanceMs + Math.max(0, Math.max(...untilMs) - nowMs);
   }
 
   /** Resets up to `count` connections. */
