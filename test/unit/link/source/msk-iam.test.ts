@@ -1,6 +1,6 @@
 /** MSK's IAM login, against a stand-in that computes the signature again with the AWS SDK's signer. Not run on the real service. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { S3Client } from "@aws-sdk/client-s3";
+import { readIamToken, signIamToken } from "../../../support/iam-tokens.ts";
 import { SourceRig, troubleOf } from "./fake-source.ts";
 
 const KEYS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret/key", sessionToken: "a+session/token=(1)" };
@@ -35,23 +35,7 @@ function open(rig: SourceRig, host: string, login: string) {
 }
 
 async function expectSigned(login: string | undefined, region: string, wallMs: number): Promise<void> {
-  const url = new URL(Buffer.from(/auth=Bearer ([\w-]+)/.exec(login ?? "")?.[1] ?? "", "base64url").toString());
-  const hostname = `kafka.${region}.amazonaws.com`;
-  const request = {
-    method: "GET",
-    protocol: "https:",
-    hostname,
-    path: "/",
-    headers: { host: hostname },
-    query: { Action: "kafka-cluster:Connect" },
-  };
-  const signer = await new S3Client({ region, credentials: KEYS }).config.signer();
-  const options = { signingDate: new Date(wallMs), expiresIn: 900, signingService: "kafka-cluster", signingRegion: region };
-  const { query } = await (signer as unknown as { presign(request: object, options: object): Promise<{ query: object }> }).presign(
-    request,
-    options,
-  );
-  expect([url.host, Object.fromEntries(url.searchParams)]).toEqual([hostname, { ...query, "User-Agent": "weir" }]);
+  expect(readIamToken(login ?? "")).toEqual(await signIamToken(KEYS, region, wallMs));
 }
 
 test.each(FILES)("each login has a newly signed token for the region of the brokers (%#)", async (file) => {
