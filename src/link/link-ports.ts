@@ -37,6 +37,9 @@ export interface PartitionCopy extends StreamId {
   readonly problem: LinkProblem | null;
 }
 
+/** For a change of the tables of links. */
+export const EDIT_DEADLINE_MS = 10_000;
+
 /** A partition follows while its lag is below this. */
 export const FOLLOWING_LAG_MS = 5_000;
 
@@ -44,7 +47,7 @@ export const FOLLOWING_LAG_MS = 5_000;
 export interface LocalCopies {
   isFollowing(id: StreamId): boolean;
   /** A batch is sent to the source now. Its copy may arrive before its acknowledgement. */
-  noteForwarding?(id: StreamId): void;
+  noteForwarding(id: StreamId): void;
   /** The source has acknowledged a batch that this broker forwarded. It is no direct write, even if it was copied before this call. */
   noteForwarded(id: StreamId, baseOffset: number, endOffset: number): void;
   /** Resolves with true when the copy is durable up to the offset, and with false at the deadline or when the partition is lost. */

@@ -1,9 +1,9 @@
-/** What a broker has for links. `broker/links/wire-links.ts` fills it in, and the handlers find it in `ApiServices.links`. */
+/** What a broker has for links. `broker/links/wire-links.ts` constructs it, and the handlers find it in `ApiServices.links`. */
 import type { Link } from "../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkQuestion, TopicResult } from "../protocol/links/link-call.ts";
 import type { LinkPlan } from "../protocol/links/link-reports.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
-import type { ClusterCopies, KeeperDuty, LocalCopies, Sources, SwitchedGroups } from "./link-ports.ts";
+import type { ClusterCopies, KeeperDuty, Sources, SwitchedGroups } from "./link-ports.ts";
 
 /** A link that does not exist yet has no cluster id. */
 export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "forwards" | "acls"> & { readonly sourceClusterId?: string };
@@ -15,25 +15,20 @@ export interface LinkCommands {
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
 }
 
-/** The parts need each other, so they are set one by one. Read a field when it is used, not when a part is constructed. */
-export interface LinkPorts {
-  readonly sources: Sources;
-  /** The keeper runs each of them on its own, beside its duty for the topics. */
-  readonly duties: KeeperDuty[];
-  commands?: LinkCommands;
-
-  localCopies?: LocalCopies;
-  clusterCopies?: ClusterCopies;
-
-  forwarder?: Forwarder;
-
-  switchedGroups?: SwitchedGroups;
-
-  /** What `create` and `update` would do. Rejects with a Trouble. With it, a duty must set the link's `hasCopiedRights`. */
-  plan?: (link: PlannedLink, isDryRun: boolean) => Promise<LinkPlan>;
-
-  /** `patterns` choose among the link's topics. Rejects with a Trouble, which refuses the whole command. */
-  resync?: (link: Link, patterns: readonly string[]) => Promise<readonly TopicResult[]>;
+export interface LinkServices {
+  readonly commands: LinkCommands;
+  readonly forwarder: Forwarder;
 }
 
-export type LinkServices = Readonly<LinkPorts>;
+/** What the keeper and the commands use of the other parts. */
+export interface LinkPorts {
+  readonly sources: Sources;
+  /** The keeper runs each of them on its own, beside its duty for the topics. One of them sets the link's `hasCopiedRights`. */
+  readonly duties: readonly KeeperDuty[];
+  readonly clusterCopies: ClusterCopies;
+  readonly switchedGroups: SwitchedGroups;
+  /** What `create` and `update` would do. Rejects with a Trouble. */
+  plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
+  /** `patterns` choose among the link's topics. Rejects with a Trouble, which refuses the whole command. */
+  resync(link: Link, patterns: readonly string[]): Promise<readonly TopicResult[]>;
+}

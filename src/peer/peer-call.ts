@@ -29,7 +29,7 @@ export const PEER_CALL_KINDS = [
   "share-state",
   "dead-letters",
   "registry",
-  "link-keeper",
+  "link-status",
   "link-groups",
   "check",
   "link-report",

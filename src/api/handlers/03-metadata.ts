@@ -146,7 +146,7 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
     }
     // A link is about to copy such a topic.
-    const reserved = this.services.links?.commands?.findReserved([...plans.keys()]);
+    const reserved = this.services.links?.commands.findReserved([...plans.keys()]);
     if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);
     if (plans.size === 0) return;
     try {

@@ -1,7 +1,7 @@
 /** The commands of `weir link`. A status needs DESCRIBE on the cluster, and everything else ALTER. */
-import { keepTrouble } from "../../base/trouble.ts";
+
 import { checkQuestion } from "../../link/admin/link-questions.ts";
-import { toProblem } from "../../link/keeper/source-topics.ts";
+import { toProblem } from "../../link/link-problems.ts";
 import { LINK_CALL, type LinkAnswer, type LinkQuestion } from "../../protocol/links/link-call.ts";
 import type { LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { RequestContext } from "../handler.ts";
@@ -22,7 +22,7 @@ export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
     try {
       question = checkQuestion(unchecked);
     } catch (error) {
-      return { kind: "refused", problem: toProblem(keepTrouble(error)) };
+      return { kind: "refused", problem: toProblem(error) };
     }
     const answer = await commands.answer(question);
     if (answer.kind !== "status") {

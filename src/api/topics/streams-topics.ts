@@ -76,7 +76,7 @@ export class StreamsTopics {
   async #submit(plans: readonly NewTopic[], pauseMs: number): Promise<void> {
     for (const { name } of plans) this.#creating.add(name);
     try {
-      const reserving = this.#services.links?.commands?.findReserved(plans.map(({ name }) => name));
+      const reserving = this.#services.links?.commands.findReserved(plans.map(({ name }) => name));
       const reserved = reserving && (await reserving);
       for (const [name, link] of reserved ?? []) this.#fail(name, reservedByLink(name, link), pauseMs);
       const free = plans.filter(({ name }) => reserved?.has(name) !== true);

@@ -2,15 +2,19 @@
 import { FollowingTimes } from "../../link/copy/following-times.ts";
 import { OwnedCopies } from "../../link/copy/owned-copies.ts";
 import { PeerCopies } from "../../link/copy/peer-copies.ts";
-import type { LinkPorts } from "../../link/link-services.ts";
+import type { Sources } from "../../link/link-ports.ts";
 import { type ServingParts, toCommonOptions } from "../parts.ts";
-import type { Service } from "../services.ts";
+import type { Services } from "../services.ts";
 
-export function wireCopy(parts: ServingParts, ports: LinkPorts): Service {
+export interface Copies {
+  readonly localCopies: OwnedCopies;
+  readonly clusterCopies: PeerCopies;
+  readonly followingTimes: FollowingTimes;
+}
+
+export function wireCopy(parts: ServingParts, sources: Sources, services: Services): Copies {
   const options = toCommonOptions(parts);
-  const owned = new OwnedCopies({ ...options, sources: ports.sources });
-  ports.localCopies = owned;
-  ports.clusterCopies = new PeerCopies({ ...options, owned, peers: parts.peers });
-  ports.duties.push(new FollowingTimes({ ...options, copies: ports.clusterCopies }));
-  return owned;
+  const owned = services.add("answered", new OwnedCopies({ ...options, sources }));
+  const clusterCopies = new PeerCopies({ ...options, owned, peers: parts.peers });
+  return { localCopies: owned, clusterCopies, followingTimes: new FollowingTimes({ ...options, copies: clusterCopies }) };
 }

@@ -10,19 +10,19 @@ import type { ServingParts } from "../parts.ts";
 import type { Services } from "../services.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
 
-export function wireGroups(inputs: ServingParts & { readonly coordinators: Coordinators }, ports: LinkPorts, services: Services): void {
+export function wireGroups(
+  inputs: ServingParts & { readonly coordinators: Coordinators },
+  { sources, clusterCopies }: Pick<LinkPorts, "sources" | "clusterCopies">,
+  services: Services,
+): GroupDuty {
   const { world, config, metadata, peers } = inputs;
   const { clock, logger, metrics } = world;
   const { groups } = inputs.coordinators;
-  const getCopies = () => ports.clusterCopies;
-  const pool = services.add("answered", new SourcePool(ports.sources, clock));
-  const holds = new GroupHolds({ clock, logger, metadata, groups, pool, getCopies });
+  const pool = services.add("answered", new SourcePool(sources, clock));
+  const holds = new GroupHolds({ clock, logger, metadata, groups, pool, clusterCopies });
   groups.gate = holds;
   peers.handle(LINK_GROUPS, (_, orders) => holds.serve(orders));
   const sender = new OrderSender({ nodeId: config.nodeId, clock, metadata, groups, peers, serveLocally: (orders) => holds.serve(orders) });
-  const duty = new GroupDuty({ metadata, sender, getCopies });
-  ports.duties.push(duty);
-  ports.switchedGroups = duty;
   metrics.observedSeries("weir_link_groups", "Groups of a link, by state. Every broker reports the same values.", ["link", "state"], () =>
     listLinks(metadata.image).flatMap(({ name }) => {
       const entries = [...listLinkedGroups(metadata.image, name).values()];
@@ -32,4 +32,5 @@ export function wireGroups(inputs: ServingParts & { readonly coordinators: Coord
       }));
     }),
   );
+  return new GroupDuty({ metadata, sender, clusterCopies });
 }

@@ -5,9 +5,9 @@ import { LinkKeeper } from "../../link/keeper/link-keeper.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import type { ServingParts } from "../parts.ts";
-import type { Service } from "../services.ts";
+import type { Services } from "../services.ts";
 
-export function wireKeeper({ config, world, metadata, peers }: ServingParts, ports: LinkPorts): Service {
+export function wireKeeper({ config, world, metadata, peers }: ServingParts, ports: LinkPorts, services: Services): LinkAdmin {
   const { clock, random, logger, metrics, onBug } = world;
   const common = { clock, random, logger, metadata, ports };
   const findTopicError = (topic: NewTopic): string | undefined => {
@@ -15,7 +15,6 @@ export function wireKeeper({ config, world, metadata, peers }: ServingParts, por
     const planned = planTopic({ config, metadata }, { ...topic, assignments: [], configs }, () => false);
     return "code" in planned ? (planned.message ?? `error ${planned.code}`) : undefined;
   };
-  const keeper = new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError });
-  ports.commands = new LinkAdmin({ ...common, askKeeper: keeper.ask });
-  return keeper;
+  const keeper = services.add("handed-over", new LinkKeeper({ ...common, config, metrics, onBug, peers, findTopicError }));
+  return new LinkAdmin({ ...common, askKeeper: keeper.ask });
 }

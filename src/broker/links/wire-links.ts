@@ -1,8 +1,10 @@
-/** Constructs what a broker does for links. Each part has a `wire-` file of its own, and one line here. */
+/** Constructs what a broker does for links. */
 import type { LinkPorts, LinkServices } from "../../link/link-services.ts";
+import { Resync } from "../../link/resync/resync-command.ts";
+import { RightsDuty } from "../../link/rights/rights-duty.ts";
 import type { FetchWaiters } from "../../partition/fetch-waiters.ts";
 import type { Registry } from "../../registry/registry.ts";
-import type { ServingParts } from "../parts.ts";
+import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Services } from "../services.ts";
 import type { Cluster } from "../wire-cluster.ts";
 import type { Coordinators } from "../wire-coordinators.ts";
@@ -11,8 +13,7 @@ import { wireCopy } from "./wire-copy.ts";
 import { wireForwarder } from "./wire-forward.ts";
 import { wireGroups } from "./wire-groups.ts";
 import { wireKeeper } from "./wire-keeper.ts";
-import { wireResync } from "./wire-resync.ts";
-import { wireRights, wireSources } from "./wire-source.ts";
+import { wirePlan, wireSchemas, wireSources } from "./wire-source.ts";
 
 export interface LinkInputs extends ServingParts {
   readonly cluster: Cluster;
@@ -24,25 +25,21 @@ export interface LinkInputs extends ServingParts {
 
 /** A part that runs in the background adds itself to `services`. */
 export function wireLinks(inputs: LinkInputs, services: Services): LinkServices {
+  const { world, metadata, peers, security, registry } = inputs;
   const sources = wireSources(inputs);
-  const ports: LinkPorts = { sources, duties: [] };
-
-  // The records.
-  services.add("answered", wireCopy(inputs, ports));
-
-  // The producers.
-  ports.forwarder = wireForwarder(inputs, ports, services);
-
-  // The groups.
-  wireGroups(inputs, ports, services);
-
-  // The rights and the plan.
-  wireRights(inputs, sources, ports);
-
-  // The way back from a failover.
-  wireResync(inputs, ports);
-
-  // The keeper and the commands.
-  services.add("handed-over", wireKeeper(inputs, ports));
-  return ports;
+  const { localCopies, clusterCopies, followingTimes } = wireCopy(inputs, sources, services);
+  const forwarder = wireForwarder(inputs, sources, localCopies, services);
+  const groups = wireGroups(inputs, { sources, clusterCopies }, services);
+  const rights = new RightsDuty({ metadata, authorizer: security.authorizer, logger: world.logger });
+  const resync = new Resync({ ...toCommonOptions(inputs), peers, sources });
+  wireSchemas(registry, clusterCopies);
+  const ports: LinkPorts = {
+    sources,
+    duties: [followingTimes, groups, rights, resync],
+    clusterCopies,
+    switchedGroups: groups,
+    plan: wirePlan(inputs, sources),
+    resync: (link, patterns) => resync.run(link, patterns),
+  };
+  return { commands: wireKeeper(inputs, ports, services), forwarder };
 }

@@ -1,12 +1,12 @@
-/** Constructs the way to the sources of links, their plans, and the copy of their rights and schemas. */
+/** Constructs the way to the sources of links, their plans, and what the registry asks of a copy. */
 import { ignoreTrouble } from "../../base/trouble.ts";
+import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
 import { translateSettings } from "../../link/keeper/copied-settings.ts";
+import type { ClusterCopies } from "../../link/link-ports.ts";
 import type { LinkPorts } from "../../link/link-services.ts";
 import type { PlanOptions } from "../../link/plan/plan-link.ts";
 import { ReachCheck } from "../../link/plan/reach-check.ts";
-import { RightsDuty } from "../../link/rights/rights-duty.ts";
-import { shareNextRun } from "../../link/schemas/linked-schemas.ts";
 import { LinkSources } from "../../link/source/link-sources.ts";
 import type { Registry } from "../../registry/registry.ts";
 import type { ServingParts } from "../parts.ts";
@@ -18,12 +18,10 @@ export function wireSources({ world, config, metadata }: ServingParts): LinkSour
   return new LinkSources({ ...world, nodeId: config.nodeId, directory: config.get("link.dir"), ownClusterId: metadata.image.clusterId });
 }
 
-export function wireRights(
-  { world, config, metadata, peers, security, registry }: ServingParts & { readonly security: Security; readonly registry: Registry },
+export function wirePlan(
+  { config, metadata, peers, security }: ServingParts & { readonly security: Security },
   sources: LinkSources,
-  ports: LinkPorts,
-): void {
-  ports.duties.push(new RightsDuty({ metadata, authorizer: security.authorizer, logger: world.logger }));
+): LinkPorts["plan"] {
   const listBrokers = (): number[] => metadata.image.brokers().flatMap(({ nodeId, isFenced }) => (isFenced ? [] : [nodeId]));
   const reach = new ReachCheck({ nodeId: config.nodeId, peers, sources, listBrokers });
   const options: PlanOptions = {
@@ -35,12 +33,15 @@ export function wireRights(
     checkReach: (link) => reach.check(link),
     getBackfillLimit: () => ({ brokerCount: listBrokers().length, bytesPerSecond: config.getNumber("link.bytes.per.second") }),
   };
-  ports.plan = (link, isDryRun) => {
+  return (link, isDryRun) => {
     const { planLink }: typeof import("../../link/plan/plan-link.ts") = require("../../link/plan/plan-link.ts");
     return planLink(options, link, isDryRun);
   };
-  registry.catchUpCopy = shareNextRun(async (topicId) => {
-    const copies = await ports.clusterCopies?.catchUp([topicId], SCHEMAS_WAIT_MS).catch(ignoreTrouble);
+}
+
+export function wireSchemas(registry: Registry, clusterCopies: ClusterCopies): void {
+  registry.catchUpCopy = shareNextRun(async (topicId: string) => {
+    const copies = await clusterCopies.catchUp([topicId], SCHEMAS_WAIT_MS).catch(ignoreTrouble);
     return copies !== undefined && copies.length > 0;
   });
 }

@@ -1,4 +1,5 @@
 /** What the commands for links share. They run at the broker that was asked. */
+
 import type { Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -10,14 +11,15 @@ import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { AskKeeper } from "../keeper/keeper-call.ts";
 import type { PartitionCopy } from "../link-ports.ts";
-import type { LinkServices } from "../link-services.ts";
+import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import type { LinkPorts } from "../link-services.ts";
 
 export interface AdminParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly metadata: ClusterMetadata & LinkEditor;
-  readonly ports: LinkServices;
+  readonly ports: LinkPorts;
   readonly askKeeper: AskKeeper;
 }
 
@@ -28,7 +30,6 @@ export interface NamedTopic {
   readonly entry: LinkedTopic;
 }
 
-export const EDIT_DEADLINE_MS = 10_000;
 /** For the answers of the keeper and the owners, which do not ask the source for them. */
 export const REPORT_DEADLINE_MS = 1_500;
 
@@ -75,7 +76,7 @@ export function groupCopies(copies: readonly PartitionCopy[]): Map<string, Parti
 }
 
 export async function reportCopies({ ports }: AdminParts, link: Link): Promise<Map<string, PartitionCopy[]>> {
-  return groupCopies((await ports.clusterCopies?.report(link.name, REPORT_DEADLINE_MS)) ?? []);
+  return groupCopies(await ports.clusterCopies.report(link.name, REPORT_DEADLINE_MS));
 }
 
 /** Reads what other brokers have just changed. An object store that is unavailable does not hold up a status. */

@@ -33,9 +33,9 @@ export async function moveGroups(
   link: Link,
   source: KafkaClient | undefined,
 ): Promise<void> {
-  const moving = ports.switchedGroups?.afterSwitch(LINKS.get(metadata.image, link.name) ?? link, source).catch((error: unknown) => {
+  const moving = ports.switchedGroups.afterSwitch(LINKS.get(metadata.image, link.name) ?? link, source).catch((error: unknown) => {
     const { code, message } = keepTrouble(error);
     logger.warn("link.problem", `the groups were not moved after a switch: ${message}`, { link: link.name, code });
   });
-  if (moving !== undefined) await withDeadline(clock, GROUPS_WAIT_MS, moving);
+  await withDeadline(clock, GROUPS_WAIT_MS, moving);
 }

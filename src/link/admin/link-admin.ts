@@ -1,9 +1,10 @@
 /** Answers the questions of `weir link`. The caller has checked the question and the client's rights. */
-import { ignoreTrouble, keepTrouble } from "../../base/trouble.ts";
+
+import { ignoreTrouble } from "../../base/trouble.ts";
 import { DELETED_AFTER_SWITCH, LINKS, type Link, listLinks } from "../../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkQuestion } from "../../protocol/links/link-call.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { toProblem } from "../keeper/source-topics.ts";
+import { toProblem } from "../link-problems.ts";
 import type { LinkCommands } from "../link-services.ts";
 import { type AdminParts, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
 import { failOver } from "./failover.ts";
@@ -19,7 +20,7 @@ export class LinkAdmin implements LinkCommands {
   }
 
   answer(question: LinkQuestion): Promise<LinkAnswer> {
-    return this.#answer(question).catch((error: unknown) => ({ kind: "refused", problem: toProblem(keepTrouble(error)) }));
+    return this.#answer(question).catch((error: unknown) => ({ kind: "refused", problem: toProblem(error) }));
   }
 
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined {
@@ -56,7 +57,6 @@ export class LinkAdmin implements LinkCommands {
       case "failover":
         return { kind: "topics", topics: await failOver(parts, link, question.topics, question.acceptsLoss) };
       case "resync":
-        if (parts.ports.resync === undefined) throw refusal("link-resync-unsupported", "this broker cannot resync topics");
         return { kind: "topics", topics: await parts.ports.resync(link, question.topics) };
       case "delete":
         return { kind: "topics", topics: await deleteLink(parts, link, question.deletesTopics) };

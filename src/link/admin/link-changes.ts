@@ -1,14 +1,16 @@
 /** Creates, updates and deletes links. Each function rejects with a Trouble that says why it was refused. */
+
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import { isCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkWish, TopicResult } from "../../protocol/links/link-call.ts";
-import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
+import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { POLL_WAIT_MS } from "../keeper/kept-link.ts";
+import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { type AdminParts, EDIT_DEADLINE_MS, edit, listTopics, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
+import { type AdminParts, edit, listTopics, REPORT_DEADLINE_MS, readOnBriefly, refusal } from "./admin-parts.ts";
 
 const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
 const DELETED_TOGETHER = 500;
@@ -42,7 +44,7 @@ export async function createLink(parts: AdminParts, name: string, wish: LinkWish
   const wanted = { ...DEFAULTS, ...wish, name };
   const existing = LINKS.get(metadata.image, name);
   if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
-  const plan = await planChange(parts, existing ?? wanted, isDryRun);
+  const plan = await parts.ports.plan(existing ?? wanted, isDryRun);
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
   if (existing === undefined) {
     const { sourceClusterId } = plan;
@@ -50,7 +52,7 @@ export async function createLink(parts: AdminParts, name: string, wish: LinkWish
       ...wanted,
       sourceClusterId,
       createdAtMs: clock.wallMs(),
-      hasCopiedRights: parts.ports.plan === undefined,
+      hasCopiedRights: false,
       hasSwitched: false,
     };
     const refused = await metadata.editLinks({ op: "create", link, producerIdFloor: drawProducerIdFloor(random) }, EDIT_DEADLINE_MS);
@@ -67,7 +69,7 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   const wanted = { ...link, ...wish };
   // An address without a cluster id is refused if the link has a file.
   if (wish.from !== undefined) parts.ports.sources.open({ name, from: wish.from }).close();
-  const planned = await planChange(parts, wanted, isDryRun);
+  const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
   const kept = topics
     .filter((topic) => isCopy(topic.entry) && !isChosen(wanted, topic.name))
@@ -85,7 +87,7 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
   // Another mode has rights to copy that the former one may have left out.
-  const again = parts.ports.plan !== undefined && wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
+  const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
   await edit(parts, { op: "update", name, set: { ...wish, ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
   parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(wish).join(",") });
@@ -98,27 +100,6 @@ export async function pollNow(parts: AdminParts, link: string, topics: readonly 
   const report = await parts.askKeeper({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
   await readOnBriefly(parts);
   return report;
-}
-
-/** The source's client refuses a source that is this cluster. */
-function planChange(parts: AdminParts, link: PlannedLink, isDryRun: boolean): Promise<LinkPlan> {
-  return parts.ports.plan?.(link, isDryRun) ?? readClusterId(parts, link);
-}
-
-async function readClusterId({ ports }: AdminParts, link: PlannedLink): Promise<LinkPlan> {
-  const source = ports.sources.open(link);
-  const { clusterId } = await source.metadata([]).finally(() => source.close());
-  if (clusterId === null) throw refusal("source-too-old", "the source has no cluster id", "use Kafka 2.1 or newer as the source");
-  return {
-    sourceClusterId: clusterId,
-    topics: [],
-    groups: [],
-    aclCount: 0,
-    quotaCount: 0,
-    estimatedSeconds: null,
-    warnings: [],
-    obstacles: [],
-  };
 }
 
 /** Only copies are deleted with it. Promoted topics stay. */

@@ -58,7 +58,7 @@ function describeTopic(topic: NamedTopic, copies: readonly PartitionCopy[], isKe
 
 function reportSilence({ message }: Trouble): KeeperReport {
   const problem = {
-    code: "link-keeper-silent",
+    code: "link-controller-silent",
     message: `the controller has not reported on the link: ${message}`,
     remedy: "if this lasts, check that all brokers run",
   };

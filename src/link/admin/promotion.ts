@@ -9,6 +9,7 @@
  *
  * Each write names the revision that it has seen, so a promotion that the keeper has ended cannot be completed late.
  */
+
 import { ignoreTrouble, keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -18,8 +19,9 @@ import type { TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { DOUBT_MS } from "../forward/doubts.ts";
-import { listSourceTopics, toProblem } from "../keeper/source-topics.ts";
+import { listSourceTopics } from "../keeper/source-topics.ts";
 import type { PartitionCopy } from "../link-ports.ts";
+import { toProblem } from "../link-problems.ts";
 import { type AdminParts, chooseTopics, edit, groupCopies, listTopics, type NamedTopic, refusal, reportCopies } from "./admin-parts.ts";
 import { moveGroups } from "./failover.ts";
 import { pollNow } from "./link-changes.ts";
@@ -78,7 +80,7 @@ export class Promotion {
     const link = this.#link;
     const names = listTopics(metadata.image, link).flatMap(({ name }) => (matchesAny(this.#wish.topics, name) ? name : []));
     const report = await pollNow(this.#parts, link.name, names);
-    if (report === undefined) throw refusal("link-keeper-silent", "the controller has not reported on the link", "repeat the command");
+    if (report === undefined) throw refusal("link-controller-silent", "the controller has not reported on the link", "repeat the command");
     const linked = listTopics(metadata.image, link);
     const unlinked = report.unlinked.map(({ topic, problem }) => ({ name: topic, problem }));
     return chooseTopics(link, [...unlinked, ...linked], this.#wish.topics).flatMap((topic) => {
@@ -138,7 +140,7 @@ export class Promotion {
     const names = topics.map(({ name }) => name);
     const asking = Promise.all([
       listSourceTopics(source, names),
-      this.#wish.isForced ? undefined : ports.switchedGroups?.findReaders(source, names),
+      this.#wish.isForced ? undefined : ports.switchedGroups.findReaders(source, names),
     ]);
     const late = () => refusal("source-slow", "the source has not answered in time", "if it is lost, use `weir link failover`");
     const answer = await withDeadline(clock, PREPARE_MS, asking.catch(keepTrouble), late);
@@ -164,7 +166,7 @@ export class Promotion {
 
   async #catchUp(topics: readonly NamedTopic[], deadlineMs: number): Promise<Map<string, PartitionCopy[]>> {
     const topicIds = topics.map(({ topicId }) => topicId);
-    return groupCopies(topics.length === 0 ? [] : ((await this.#parts.ports.clusterCopies?.catchUp(topicIds, deadlineMs)) ?? []));
+    return groupCopies(topics.length === 0 ? [] : await this.#parts.ports.clusterCopies.catchUp(topicIds, deadlineMs));
   }
 
   #findObstacle(topic: NamedTopic, all: ReadonlyMap<string, readonly PartitionCopy[]>): LinkProblem | undefined {

@@ -9,7 +9,6 @@ import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import type { Ownership } from "../../partition/ownership.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../../partition/topic-rules.ts";
-import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
@@ -30,13 +29,6 @@ export interface CopyOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
-}
-
-/** Any other error than a Trouble is a bug, and is thrown again. */
-export function toProblem(error: unknown): LinkProblem {
-  if (!(error instanceof Trouble)) throw error;
-  const { code, message, remedy } = error;
-  return remedy === undefined ? { code, message } : { code, message, remedy };
 }
 
 /** An offset of the source. Undefined: no log has such an offset. */

@@ -5,6 +5,7 @@
  * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the lane, and what was
  * fetched behind them is dropped.
  */
+
 import type { Pacer } from "../../base/rates/pacer.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
@@ -15,9 +16,10 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { type FetchResponse, fetchApi, type PartitionData } from "../../protocol/messages/fetch.ts";
 import { FOLLOWING_LAG_MS } from "../link-ports.ts";
+import { toProblem } from "../link-problems.ts";
 import { type AppendTurns, appendFetched, findNextOffset } from "./append-fetched.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
-import { type CopyOptions, invalidAnswer, toOffset, toProblem } from "./copy-context.ts";
+import { type CopyOptions, invalidAnswer, toOffset } from "./copy-context.ts";
 import { type FetchLimits, FetchSession, type Seat } from "./fetch-session.ts";
 import { MAX_THROTTLE_MS, sourceTrouble } from "./source-questions.ts";
 

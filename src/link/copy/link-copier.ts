@@ -2,14 +2,16 @@
  * Copies this broker's partitions of one link. Before a partition is fetched, and after each failure, its leader is looked up and its log is
  * compared with the source's. It then gets a seat in a lane of that leader (`fetch-lane.ts`).
  */
+
 import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import type { Link, LinkStop } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
+import { toProblem } from "../link-problems.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
-import { type CopyOptions, invalidAnswer, toProblem } from "./copy-context.ts";
+import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { FetchLane, type LaneBudget, type LaneOwner } from "./fetch-lane.ts";
 import { abortInGap } from "./lost-markers.ts";
 import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";

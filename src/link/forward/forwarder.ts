@@ -22,8 +22,7 @@ import { SourceRoutes, type SourceRoutesOptions } from "./source-routes.ts";
 
 export interface ForwarderOptions extends SourceRoutesOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange">;
-  /** Absent: this broker copies nothing, so no partition follows. */
-  readonly copies: LocalCopies | undefined;
+  readonly copies: LocalCopies;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
@@ -74,7 +73,7 @@ export class Forwarder {
     };
     metadata.onChange(follow);
     follow();
-    copies?.beforePromotion(
+    copies.beforePromotion(
       (topicId) => this.#settle(topicId),
       (topicId) => this.#getDoubtMs(topicId),
     );
@@ -85,7 +84,7 @@ export class Forwarder {
   }
 
   isFollowing(id: StreamId): boolean {
-    return this.#options.copies?.isFollowing(id) === true;
+    return this.#options.copies.isFollowing(id);
   }
 
   isMoving(id: StreamId): boolean {
@@ -172,13 +171,13 @@ export class Forwarder {
     const { link, entry, topicName, log, batch } = forward;
     const [begunMs, endBefore, sizeBytes] = [clock.monotonicMs(), log.logEndOffset, batch.bytes.length];
     const answered = Promise.withResolvers<ForwardOutcome>();
-    copies?.noteForwarding?.(log);
+    copies.noteForwarding(log);
     let [isSent, isOver] = [false, false];
     const settle = (said: ForwardOutcome, isInTransit = false): void => {
       if (said.kind === "unknown") this.#doubts.note(log, batch, isInTransit, clock.monotonicMs());
       if (said.kind === "written") {
         this.#doubts.noteWritten(log, batch, begunMs, said.baseOffset >= endBefore);
-        copies?.noteForwarded(log, said.baseOffset, said.baseOffset + batch.recordCount);
+        copies.noteForwarded(log, said.baseOffset, said.baseOffset + batch.recordCount);
       }
       if (isFailure(said) && !isOver) forward.onFailure();
       answered.resolve(said);
@@ -231,7 +230,7 @@ export class Forwarder {
     const isOld = said.kind === "duplicate" || said.baseOffset < endBefore;
     if (isOld && !log.hasSequenceOf(batch)) return unknown("the source names a place for the batch at which the copy does not have it");
     const endOffset = said.kind === "written" ? said.baseOffset + batch.recordCount : log.logEndOffset;
-    if ((await this.#options.copies?.awaitCopied(log, endOffset, leftMs)) !== true)
+    if (!(await this.#options.copies.awaitCopied(log, endOffset, leftMs)))
       return unknown("the source has the batch, and the copy does not yet");
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, log.topicId);
     // After a switch the log also grows by its own records and by a failover's gap.

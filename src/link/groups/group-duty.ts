@@ -4,11 +4,13 @@
  *
  * Neighbours: `source-groups.ts` (the reading), `group-orders.ts` (the way to the coordinators), `group-mover.ts` (what they do).
  */
+
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { LINKS, type Link, type LinkedGroup, listLinkedGroups, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { ClusterCopies, DutyReport, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
+import { toProblem } from "../link-problems.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
 import { type GroupMetadata, writeEntries } from "./group-entries.ts";
 import { offsetsRefused } from "./group-mover.ts";
@@ -19,7 +21,7 @@ import { listTopicsOf, readSourceGroups, type SourceGroup, type SourceOffset } f
 export interface GroupDutyOptions {
   readonly metadata: GroupMetadata;
   readonly sender: OrderSender;
-  getCopies(): ClusterCopies | undefined;
+  readonly clusterCopies: ClusterCopies;
 }
 
 /** What this keeper knows of a group from its earlier polls. */
@@ -51,8 +53,8 @@ function listProblems(groupIds: readonly string[], { code, message, remedy }: Li
   return rest === 0 ? named : [...named, { ...common, message: `The same holds for ${rest} more groups.` }];
 }
 
-function toProblem({ code, message, remedy }: Trouble, subject: string): LinkProblem {
-  return { code, message: `${subject}: ${message}.`, ...(remedy === undefined ? {} : { remedy }) };
+function describeFailure(trouble: Trouble, subject: string): LinkProblem {
+  return { ...toProblem(trouble), message: `${subject}: ${trouble.message}.` };
 }
 
 function throwTrouble(trouble: Trouble): never {
@@ -76,7 +78,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
     const unread: Trouble[] = [];
     const onMissing = (trouble: Trouble): undefined => void unread.push(trouble);
     const groups = await readSourceGroups(source, onMissing).catch((error) => onMissing(keepTrouble(error)));
-    if (unread[0] !== undefined) problems.push(toProblem(unread[0], "Groups of the source cannot be read"));
+    if (unread[0] !== undefined) problems.push(describeFailure(unread[0], "Groups of the source cannot be read"));
     try {
       if (groups !== undefined && !signal.aborted) {
         warnings.push(...(await this.#note(link, groups)));
@@ -84,7 +86,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
         problems.push(...(await this.#copy(link, groups, before)));
       }
     } catch (error) {
-      problems.push(toProblem(keepTrouble(error), "Offsets are not copied"));
+      problems.push(describeFailure(keepTrouble(error), "Offsets are not copied"));
     }
     if (!signal.aborted) await this.#release(link);
     problems.push(...(await sender.listHolds(link.name)));
@@ -153,7 +155,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
 
   /** `before`: the entries at the time when `groups` were read. Gives the problems. */
   async #copy(link: Link, groups: ReadonlyMap<string, SourceGroup>, before: ReadonlyMap<string, LinkedGroup>): Promise<LinkProblem[]> {
-    const { metadata, sender, getCopies } = this.#options;
+    const { metadata, sender, clusterCopies } = this.#options;
     const due = [...listLinkedGroups(metadata.image, link.name)].flatMap(([groupId, entry]) => {
       const group = groups.get(groupId);
       const memory = this.#recall(link, groupId, entry);
@@ -163,7 +165,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
       return changed.length === 0 ? [] : [{ group, memory, changed }];
     });
     if (due.length === 0) return [];
-    const caughtUp = await catchUpTopics(metadata.image, link, getCopies());
+    const caughtUp = await catchUpTopics(metadata.image, link, clusterCopies);
     const copies = due.flatMap(({ group: { groupId, isShare }, memory, changed }) => {
       const offsets = pickOffsets(metadata.image, link, changed, caughtUp);
       const order = { op: "copy", groupId, revision: memory.revision, isShare, offsets } as const;

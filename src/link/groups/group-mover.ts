@@ -28,7 +28,7 @@ export interface GroupMoverOptions {
   readonly metadata: GroupMetadata;
   readonly groups: GroupCoordinator;
   readonly pool: SourcePool;
-  getCopies(): ClusterCopies | undefined;
+  readonly clusterCopies: ClusterCopies;
 }
 
 export const MEMBERS_AT_SOURCE = "link-group-at-source";
@@ -112,7 +112,7 @@ export class GroupMover {
 
   /** Gives the topics that have caught up. */
   async #awaitReady(link: Link, group: SourceGroup): Promise<ReadonlySet<string>> {
-    const { metadata, pool, getCopies } = this.#options;
+    const { metadata, pool, clusterCopies } = this.#options;
     const { groupId, memberCount, unstableTopics } = group;
     if (memberCount > 0)
       throw hold(MEMBERS_AT_SOURCE, "it has members at the source", "stop them, or restart them with this cluster's address");
@@ -121,7 +121,7 @@ export class GroupMover {
     const { topics } = await pool.use(link, (source) => source.metadata(null));
     const read = new Set(listTopicsOf(group));
     const needed = topics.map(({ name }) => name ?? "").filter((name) => read.has(name) || isStreamsTopic(groupId, name));
-    const caughtUp = await catchUpTopics(metadata.image, link, getCopies());
+    const caughtUp = await catchUpTopics(metadata.image, link, clusterCopies);
     const { image } = metadata;
     const isBehind = (name: string): boolean => {
       const state = getTopicState(image, link, name);

@@ -48,12 +48,11 @@ export function isStreamsTopic(groupId: string, name: string): boolean {
  * Waits until every topic that is past its backfill has what the source had before this call, and gives their names. Offsets that were
  * read before then do not run ahead of what their group has written. Rejects with Trouble "link-copy-behind".
  */
-export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies | undefined): Promise<ReadonlySet<string>> {
+export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies): Promise<ReadonlySet<string>> {
   const active = [...listLinkedTopics(image, link.name)].flatMap(([topicId, entry]) => {
     const topic = image.getTopicById(topicId);
     return topic !== undefined && isCopy(entry) && entry.state !== "stopped" ? [{ topic, entry }] : [];
   });
-  if (copies === undefined) return new Set();
   const isInDoubt = active.some(({ entry }) => entry.followingAtMs === undefined);
   const reported = isInDoubt ? await copies.report(link.name, REPORT_MS) : [];
   const following = countByTopic(reported.filter(({ lagMs }) => lagMs !== null && lagMs < FOLLOWING_LAG_MS));

@@ -1,9 +1,10 @@
 /** Runs one duty for one link, never twice at once, with a client of its own. So a slow duty delays no other. */
-import { keepTrouble } from "../../base/trouble.ts";
+
+import { shareNextRun } from "../../base/waits/share-next-run.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Link } from "../../metadata/links/link-tables.ts";
 import type { DutyReport, KeeperDuty, Sources } from "../link-ports.ts";
-import { toProblem } from "./source-topics.ts";
+import { toProblem } from "../link-problems.ts";
 
 export interface DutyRunnerOptions {
   readonly sources: Sources;
@@ -18,8 +19,6 @@ export class DutyRunner {
   readonly #duty: KeeperDuty;
   readonly #options: DutyRunnerOptions;
   #source: KafkaClient | undefined;
-  #last: Promise<void> = Promise.resolve();
-  #queued: Promise<void> | undefined;
 
   constructor(duty: KeeperDuty, options: DutyRunnerOptions) {
     this.#duty = duty;
@@ -34,14 +33,7 @@ export class DutyRunner {
   }
 
   /** Resolves when a poll that began after this call has ended. */
-  run(): Promise<void> {
-    this.#queued ??= this.#last.then(() => {
-      this.#queued = undefined;
-      return this.#poll();
-    });
-    this.#last = this.#queued;
-    return this.#queued;
-  }
+  readonly run = shareNextRun(() => this.#poll());
 
   async #poll(): Promise<void> {
     const { signal, getLink, onReport } = this.#options;
@@ -52,7 +44,7 @@ export class DutyRunner {
       this.report = await this.#duty.poll(getLink(), source, signal);
     } catch (error) {
       // What was known stays, so that an outage of the source ends no alert.
-      if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(keepTrouble(error))] };
+      if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
       // The next client reads the link's file again.
       this.#disconnect();
     }

@@ -26,7 +26,7 @@ export interface KeeperReport {
   readonly found?: readonly string[];
 }
 
-export const KEEPER_CALL = peerCall<KeeperQuestion, KeeperReport>("link-keeper");
+export const KEEPER_CALL = peerCall<KeeperQuestion, KeeperReport>("link-status");
 
 /** Rejects with a Trouble. */
 export type AskKeeper = (question: KeeperQuestion, deadlineMs: number) => Promise<KeeperReport>;

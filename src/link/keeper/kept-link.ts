@@ -6,7 +6,7 @@ import { LINKS, type Link } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { KeeperDuty } from "../link-ports.ts";
-import type { LinkServices } from "../link-services.ts";
+import type { LinkPorts } from "../link-services.ts";
 import { DutyRunner } from "./duty-runner.ts";
 import type { KeeperReport } from "./keeper-call.ts";
 import { listSourceTopics } from "./source-topics.ts";
@@ -14,7 +14,7 @@ import { SOURCE_IN_USE, SourceUseDuty } from "./source-use.ts";
 import { TopicDuty, type TopicDutyOptions } from "./topic-duty.ts";
 
 export interface KeptLinkOptions extends TopicDutyOptions {
-  readonly ports: LinkServices;
+  readonly ports: LinkPorts;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
 }

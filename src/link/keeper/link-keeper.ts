@@ -75,7 +75,7 @@ export class LinkKeeper {
     const nodeId = findKeeper(metadata.image);
     if (nodeId !== config.nodeId) return peers.request(nodeId, KEEPER_CALL, question, deadlineMs);
     return withDeadline(clock, deadlineMs, this.#answer(question), () => {
-      throw new Trouble({ code: "link-keeper-silent", message: "the controller has not answered in time", retryable: true });
+      throw new Trouble({ code: "link-controller-silent", message: "the controller has not answered in time", retryable: true });
     });
   };
 
@@ -83,8 +83,8 @@ export class LinkKeeper {
     this.#follow();
     const kept = this.#kept.get(question.link);
     if (kept === undefined) {
-      const message = `broker ${this.#options.config.nodeId} does not keep the link at present`;
-      throw new Trouble({ code: "link-keeper-silent", message, retryable: true });
+      const message = `broker ${this.#options.config.nodeId} is not the controller at present, or does not know the link yet`;
+      throw new Trouble({ code: "link-controller-silent", message, retryable: true });
     }
     if (question.op === "find")
       return { problems: [], warnings: [], groups: [], unlinked: [], found: await kept.findAtSource(question.topics) };

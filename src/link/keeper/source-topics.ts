@@ -5,14 +5,19 @@ import { LATEST } from "../../client/consumer.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import type { LinkProblem } from "../../protocol/links/link-reports.ts";
-import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
+import {
+  type DescribeConfigsResourceResult,
+  describeConfigsApi,
+  newDescribeConfigsRequest,
+  newDescribeConfigsResource,
+} from "../../protocol/messages/describe-configs.ts";
 import {
   listOffsetsApi,
   newListOffsetsPartition,
   newListOffsetsRequest,
   newListOffsetsTopic,
 } from "../../protocol/messages/list-offsets.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { SourceSetting } from "./copied-settings.ts";
 
 export interface SourceTopic {
@@ -24,13 +29,8 @@ export interface SourceTopic {
   readonly highestEpoch: number;
 }
 
-const NO_TOPIC_ID = /^A*$/;
 /** DescribeConfigsResponse.ConfigSource. */
 const SET_FOR_TOPIC = 1;
-
-export function toProblem({ code, message, remedy }: Trouble): LinkProblem {
-  return { code, message, ...(remedy === undefined ? {} : { remedy }) };
-}
 
 /** null: all. A topic that the source answers with an error is left out. */
 export async function listSourceTopics(source: KafkaClient, names: readonly string[] | null): Promise<Map<string, SourceTopic>> {
@@ -39,13 +39,17 @@ export async function listSourceTopics(source: KafkaClient, names: readonly stri
     if (name === null || errorCode !== ErrorCodes.NONE || partitions.length === 0) continue;
     found.set(name, {
       name,
-      topicId: NO_TOPIC_ID.test(topicId) ? null : topicId,
+      topicId: topicId === ZERO_UUID ? null : topicId,
       partitions: partitions.map(({ partitionIndex, leaderId }) => ({ partitionIndex, leaderId })),
       replicationFactor: Math.max(1, partitions[0]!.replicaNodes.length),
       highestEpoch: partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
     });
   }
   return found;
+}
+
+export function toSourceSetting({ name, value, configSource }: DescribeConfigsResourceResult): SourceSetting {
+  return { name, value, isOwn: configSource === SET_FOR_TOPIC };
 }
 
 /** Each name has an entry. */
@@ -59,8 +63,7 @@ export async function readSourceSettings(
   const byName = new Map(results.map((result) => [result.resourceName, result]));
   const read = (topic: string): readonly SourceSetting[] | Trouble => {
     const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, configs = [] } = byName.get(topic) ?? {};
-    if (errorCode === ErrorCodes.NONE)
-      return configs.map(({ name, value, configSource }) => ({ name, value, isOwn: configSource === SET_FOR_TOPIC }));
+    if (errorCode === ErrorCodes.NONE) return configs.map(toSourceSetting);
     const { message } = kafkaTrouble(errorCode, `the source does not show the settings of ${topic}`);
     const remedy = "check that the link's user has DESCRIBE_CONFIGS on the topic";
     return new Trouble({ code: "link-settings-unreadable", message, remedy, retryable: true });

@@ -4,18 +4,18 @@ import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
-import type { LinkServices } from "../link-services.ts";
+import type { LinkPorts } from "../link-services.ts";
 import { listSourceTopics, readSourceEnds } from "./source-topics.ts";
 
 export const SOURCE_IN_USE = "link-source-in-use";
 
 export class SourceUseDuty implements KeeperDuty {
   readonly #metadata: Pick<ClusterMetadata, "image">;
-  readonly #ports: Pick<LinkServices, "switchedGroups">;
+  readonly #ports: Pick<LinkPorts, "switchedGroups">;
   /** A failover knows no ends of the source, so the first ones that this keeper sees count. By topic id and partition. */
   readonly #firstEnds = new Map<string, Map<number, number>>();
 
-  constructor(metadata: Pick<ClusterMetadata, "image">, ports: Pick<LinkServices, "switchedGroups">) {
+  constructor(metadata: Pick<ClusterMetadata, "image">, ports: Pick<LinkPorts, "switchedGroups">) {
     this.#metadata = metadata;
     this.#ports = ports;
   }
@@ -33,7 +33,7 @@ export class SourceUseDuty implements KeeperDuty {
       switched.map(({ name }) => name),
     );
     const ends = await readSourceEnds(source, [...listed.values()]);
-    const readers = await this.#ports.switchedGroups?.findReaders(source, [...listed.keys()]);
+    const readers = await this.#ports.switchedGroups.findReaders(source, [...listed.keys()]);
     const warnings: LinkProblem[] = [];
     for (const { name: topic, topicId, endOffsets } of switched) {
       const first = this.#firstEnds.get(topicId) ?? new Map<number, number>();
@@ -46,7 +46,7 @@ export class SourceUseDuty implements KeeperDuty {
         const message = `${topic} has grown at the source by ${written} since its switch, and those records are not copied`;
         warnings.push({ code: SOURCE_IN_USE, message, remedy: "restart its producers with this cluster's address", topic });
       }
-      for (const group of readers?.get(topic) ?? []) {
+      for (const group of readers.get(topic) ?? []) {
         const message = `the group ${group} still reads ${topic} at the source, which gets no new records`;
         warnings.push({ code: SOURCE_IN_USE, message, remedy: "restart its members with this cluster's address", topic, group });
       }

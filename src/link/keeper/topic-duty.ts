@@ -1,4 +1,5 @@
 /** The keeper's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
+
 import type { Clock } from "../../base/clock.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -17,9 +18,11 @@ import {
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import { toProblem } from "../link-problems.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
 import type { UnlinkedTopic } from "./keeper-call.ts";
-import { listSourceTopics, readSourceSettings, type SourceTopic, toProblem } from "./source-topics.ts";
+import { listSourceTopics, readSourceSettings, type SourceTopic } from "./source-topics.ts";
 
 export interface TopicDutyOptions {
   readonly config: Config;
@@ -30,7 +33,6 @@ export interface TopicDutyOptions {
   findTopicError(topic: NewTopic): string | undefined;
 }
 
-const EDIT_DEADLINE_MS = 10_000;
 /** So many topics are created together. */
 const NEW_TOPICS = 50;
 /** The settings of so many linked topics are compared in one poll. The topics take turns. */

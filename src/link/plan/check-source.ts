@@ -1,4 +1,5 @@
 /** The dry run's questions to the source: what the link may do there, and what will not move. Each function rejects with a Trouble. */
+
 import { expectNone } from "../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -10,6 +11,7 @@ import { listTransactionsApi, newListTransactionsRequest } from "../../protocol/
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../protocol/messages/metadata.ts";
 import { nameOf, Operation } from "../../security/authorizer.ts";
 import type { CopiedSettings, SourceSetting } from "../keeper/copied-settings.ts";
+import { toSourceSetting } from "../keeper/source-topics.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { listSome } from "../rights/source-rights.ts";
 import type { Findings } from "./findings.ts";
@@ -18,7 +20,6 @@ const TOPICS_PER_REQUEST = 200;
 /** Kafka 2.3 has added the authorized operations of topics, and the list of the cluster's ends with version 10. */
 const OPERATIONS_VERSIONS = { min: 8, max: 10 };
 const OPERATIONS_OMITTED = -(2 ** 31);
-const SET_FOR_TOPIC = 1;
 
 const allows = (operations: number, operation: number): boolean =>
   operations === OPERATIONS_OMITTED || (operations & (1 << operation)) !== 0;
@@ -44,7 +45,7 @@ export async function checkAccess(
     const { results } = await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }));
     for (const { errorCode, resourceName, configs } of results) {
       if (errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) lacking.get(Operation.DESCRIBE_CONFIGS)?.push(resourceName);
-      const settings = configs.map(({ name, value, configSource }) => ({ name, value, isOwn: configSource === SET_FOR_TOPIC }));
+      const settings = configs.map(toSourceSetting);
       for (const { name, reason } of translate(settings).dropped) dropped.push(`${name} of ${resourceName} (${reason})`);
     }
     if (!tells) continue;

@@ -1,6 +1,6 @@
 /** What `create` and `update` would do, and what stands in their way. It changes nothing on either side. */
 
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { Trouble } from "../../base/trouble.ts";
 import { readListings } from "../../client/admin/groups/group-listing.ts";
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../client/admin/groups/partition-bounds.ts";
@@ -10,10 +10,10 @@ import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";
+import { toProblem } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { listSome } from "../rights/source-rights.ts";
 import type { LinkSources } from "../source/link-sources.ts";
-import { troubleAsProblem } from "../source/source-troubles.ts";
 import { checkAccess, checkGroupAccess, checkTransactions, type Translate } from "./check-source.ts";
 import type { Findings } from "./findings.ts";
 import { type BackfillLimit, estimateSeconds, measureRead, readSizes } from "./measure-source.ts";
@@ -47,7 +47,7 @@ async function makePlan(options: PlanOptions, link: PlannedLink, source: KafkaCl
     obstacles.push(...(found?.obstacles ?? []));
   };
   const noteMissing = (error: unknown): undefined => {
-    const { message, ...problem } = troubleAsProblem(keepTrouble(error));
+    const { message, ...problem } = toProblem(error);
     if (!warnings.some(({ code }) => code === problem.code)) warnings.push({ ...problem, message: `the plan is incomplete: ${message}` });
   };
   const { clusterId, topics: listed } = await source.metadata(null);

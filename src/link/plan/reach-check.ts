@@ -1,11 +1,12 @@
 /** Has each broker of this cluster connect to each broker of a source, with its own file. */
+
 import { keepTrouble } from "../../base/trouble.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { SourceAddress } from "../link-ports.ts";
+import { toProblem } from "../link-problems.ts";
 import type { LinkSources } from "../source/link-sources.ts";
-import { troubleAsProblem } from "../source/source-troubles.ts";
 import type { Findings } from "./findings.ts";
 
 export const REACH_CALL = peerCall<SourceAddress, Findings>("link-reach");
@@ -56,7 +57,7 @@ export class ReachCheck {
       }
       return { warnings };
     } catch (error) {
-      return { warnings, obstacles: [troubleAsProblem(keepTrouble(error))] };
+      return { warnings, obstacles: [toProblem(error)] };
     }
   }
 }

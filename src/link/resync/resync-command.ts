@@ -2,6 +2,7 @@
  * `weir link resync`. One slot stops a topic, the owners upload and compare (`resync-owner.ts`), and a second slot exchanges the topic for
  * a copy (`controller/links/resync-rules.ts`). A resync that fails between them is cancelled: at once, or by the keeper after a crash.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -13,9 +14,11 @@ import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { listTopicsOf, readSourceGroups } from "../groups/source-groups.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
+import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
 
 export interface ResyncParts extends OwnerParts {
@@ -26,14 +29,12 @@ export interface ResyncParts extends OwnerParts {
   readonly logger: Logger;
 }
 
-const EDIT_DEADLINE_MS = 10_000;
 const OWNER_DEADLINE_MS = 45_000;
 const OWNER_TRIES = 4;
 const OWNER_PAUSE_MS = 1_000;
 const ABANDONED_AFTER_MS = 120_000;
 const TOPICS_AT_ONCE = 16;
 const MAX_SOURCE_PARTITIONS = 100_000;
-const NO_TOPIC_ID = /^[0A-]*$/;
 
 export class Resync implements KeeperDuty {
   readonly #parts: ResyncParts;
@@ -124,7 +125,7 @@ export class Resync implements KeeperDuty {
       ...{ topicId, attemptId, keptId, copyId, sourcePartitionCount, groupIds, nowMs: clock.wallMs() },
       endOffsets: ends.map(({ endOffset }) => endOffset),
       commonEnds: sourcePartitionCount < ends.length ? null : ends.map(({ commonEnd }) => commonEnd),
-      sourceTopicId: NO_TOPIC_ID.test(atSource.topicId) ? null : atSource.topicId,
+      sourceTopicId: atSource.topicId === ZERO_UUID ? null : atSource.topicId,
       sourceEpoch: atSource.partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
     });
     const keptAs = metadata.image.getTopicById(keptId)?.name ?? "";

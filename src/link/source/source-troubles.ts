@@ -2,7 +2,6 @@
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { escapeControls, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut } from "../../client/client-troubles.ts";
-import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 
 const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
 const TLS_FAILURE = /cannot connect: .*(?:TLS|SSL|cert|handshake)/i;
@@ -51,8 +50,4 @@ export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): 
       ? `if the source needs TLS, a client certificate or a login, put its address and those settings into ${fileName}`
       : "check that the source is running, and that every broker here reaches the addresses that it advertises";
   return reword("source-unreachable", "cannot reach the source", remedy);
-}
-
-export function troubleAsProblem({ code, message, remedy }: Trouble): LinkProblem {
-  return { code, message, ...(remedy === undefined ? {} : { remedy }) };
 }

@@ -167,10 +167,13 @@ test("a promotion moves groups with their last offsets, also share groups", () =
   setStart("idle", 8n);
   const promote = (isForced: boolean) =>
     west.command({ verb: "promote", name: "east", topics: ["*"], isDryRun: false, isForced }).topics[0]!;
-  expect(promote(false)).toMatchObject({ outcome: "refused" });
+  expect(promote(false)).toMatchObject({ outcome: "refused", problem: { code: "link-source-read" } });
   expect(promote(true)).toMatchObject({ outcome: "done" });
   expect(["g", "queue", "idle"].map((groupId) => stateOf(west, groupId))).toEqual(["moved", "moved", "moved"]);
   expect([readOffset(west, "g")?.committedOffset, readStart("idle"), joinShare(west)]).toEqual([6n, 8n, NONE]);
+  // Way 15.
+  west.run(POLL_MS);
+  expect(west.readStatus(east).warnings).toContainEqual(expect.objectContaining({ code: "link-source-in-use", group: "g" }));
 });
 
 test("after a resync, a group's offsets fall back to the source's", () => {

@@ -66,6 +66,7 @@ const partitionCopy = {
   ...{
     directWriteAgeMs: 300,
     watchedMs: 5_000,
+    doubtMs: 700,
     hasOpenTransaction: false,
     problem: { code: "slow", message: "no answer", remedy: "wait", topic: "orders", group: "g" },
   },

@@ -8,6 +8,7 @@ import { connectionTrouble } from "../../../../src/client/client-troubles.ts";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { Forwarder } from "../../../../src/link/forward/forwarder.ts";
 import type { LocalCopies } from "../../../../src/link/link-ports.ts";
+import type { LinkCommands } from "../../../../src/link/link-services.ts";
 import {
   EARLY_PRODUCER_IDS,
   LINKED_TOPICS,
@@ -87,6 +88,7 @@ export class ForwardingBroker extends ApiHarness {
     metadata.setPartition(this.topicId, 0, { term: TERM_DISTANCE });
     const copies: LocalCopies = {
       isFollowing: () => this.isFollowing,
+      noteForwarding: () => {},
       noteForwarded: () => {},
       awaitCopied: (_id, endOffset, deadlineMs) =>
         new Promise((resolve) => {
@@ -101,7 +103,7 @@ export class ForwardingBroker extends ApiHarness {
     };
     const sources = { open: () => this.#makeClient() };
     this.forwarder = new Forwarder({ metadata, clock, logger, onBug, metrics: NO_METRICS, sources, copies });
-    this.#handler = new ProduceHandler({ ...this.services, links: { sources, duties: [], forwarder: this.forwarder } });
+    this.#handler = new ProduceHandler({ ...this.services, links: { commands: {} as LinkCommands, forwarder: this.forwarder } });
   }
 
   setLink(fields: Partial<Link>): void {

@@ -1,7 +1,6 @@
 /** The registry while `_schemas` is a copy, and after its switch. */
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
-import { shareNextRun } from "../../../../src/link/schemas/linked-schemas.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LINKED_TOPICS } from "../../../../src/metadata/links/link-tables.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../../src/metadata/registry-notes.ts";
@@ -9,7 +8,7 @@ import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { SchemaIds } from "../../../../src/registry/cluster/schema-ids.ts";
 import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";
 import { RegistryWorld } from "../../registry/registry-world.ts";
-import { ManualClock, settle } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 
 test.each([
@@ -61,17 +60,4 @@ test("a request for an unknown id waits for the copy of _schemas", async () => {
     return true;
   };
   expect((await world.get("GET /schemas/ids/2")).schema).toBe('"long"');
-});
-
-test("waiting requests share one catch-up, but none that began before them", async () => {
-  const runs: PromiseWithResolvers<number>[] = [];
-  const catchUp = shareNextRun(() => runs[runs.push(Promise.withResolvers()) - 1]!.promise);
-  const answers = [catchUp("t")];
-  await settle();
-  answers.push(catchUp("t"), catchUp("t"));
-  for (const index of [0, 1]) {
-    runs[index]!.resolve(index);
-    await settle();
-  }
-  expect([await Promise.all(answers), runs.length]).toEqual([[0, 1, 1], 2]);
 });

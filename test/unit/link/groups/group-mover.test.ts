@@ -1,0 +1,82 @@
+/** Way 17: offsets that a keeper has read earlier arrive late at the coordinator. */
+import { expect, test } from "bun:test";
+import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
+import type { CopiedOffset } from "../../../../src/link/groups/group-call.ts";
+import { GroupMover } from "../../../../src/link/groups/group-mover.ts";
+import { SourcePool } from "../../../../src/link/groups/source-pool.ts";
+import type { ClusterCopies } from "../../../../src/link/link-ports.ts";
+import type { ConfigChange } from "../../../../src/metadata/cluster-metadata.ts";
+import { LINKED_GROUPS, LINKED_TOPICS, LINKS, type Link, type LinkedGroup } from "../../../../src/metadata/links/link-tables.ts";
+import { ApiHarness } from "../../support/api-harness.ts";
+import { settle } from "../../support/manual-clock.ts";
+
+const LINK: Link = {
+  ...{ name: "old", from: "source:1", sourceClusterId: "s", topics: [], excludes: [], forwards: false, acls: "none" },
+  ...{ createdAtMs: 0, hasCopiedRights: true, hasSwitched: true },
+};
+const AT = { topic: "t", partition: 0 };
+
+/** The group "g" has the offset 5. Its topic has failed over, so it can move without a source. */
+async function start() {
+  const { metadata, storage, clock, logger, services } = new ApiHarness();
+  const { groups } = services;
+  const { topicId } = metadata.addTopic("t");
+  const setEntry = (entry: Partial<LinkedGroup>) =>
+    metadata.alterConfigs(LINKED_GROUPS.planChanges(metadata.image, [["g", { link: "old", state: "copying", ...entry }]]));
+  const topic = { link: "old", state: "failed-over", revision: 0, changedAtMs: 0, sourceTopicId: null, firstTerm: 0 } as const;
+  await metadata.alterConfigs([
+    ...LINKS.planChanges(metadata.image, [["old", LINK]]),
+    ...LINKED_TOPICS.planChanges(metadata.image, [[topicId, topic]]),
+  ]);
+  await setEntry({});
+  const finish = async <Result>(work: Promise<Result>): Promise<Result> => {
+    for (let round = 0; round < 20 && Bun.peek.status(work) === "pending"; round++) {
+      await settle();
+      storage.release();
+    }
+    return work;
+  };
+  await finish(groups.findCoordinator("g"));
+  const read = () => groups.withShard("g", (shard) => shard.offsets.get("g", AT)?.offset);
+  await finish(read());
+  await settle();
+
+  const writing = Promise.withResolvers<void>();
+  const slowMetadata = {
+    get image() {
+      return metadata.image;
+    },
+    alterConfigs: (changes: readonly ConfigChange[]) => writing.promise.then(() => metadata.alterConfigs(changes)),
+  };
+  const pool = new SourcePool({ open: () => ({}) as KafkaClient }, clock);
+  const mover = new GroupMover({ clock, logger, metadata: slowMetadata, groups, pool, clusterCopies: {} as ClusterCopies });
+  /** Gives the refusal, and the offset afterwards. */
+  const copy = async (offset: number, fields: Partial<CopiedOffset> = {}) => {
+    const offsets = [{ ...AT, offset, leaderEpoch: 0, metadata: "", ...fields }];
+    return [await finish(mover.copy("old", { op: "copy", groupId: "g", revision: 0, isShare: false, offsets })), await read()];
+  };
+  expect(await copy(5)).toEqual([undefined, 5n]);
+  return { mover, copy, setEntry, finish, endWriting: writing.resolve };
+}
+
+test("way 17: an offset is lowered only if the keeper saw the source lower it", async () => {
+  const { copy } = await start();
+  expect(await copy(3)).toEqual([undefined, 5n]);
+  expect(await copy(3, { mayLower: true })).toEqual([undefined, 3n]);
+});
+
+test("way 17: late offsets are refused during the group's move, and after it", async () => {
+  const { mover, copy, finish, endWriting } = await start();
+  const moving = mover.move(LINK, "g", ["t"]);
+  await settle();
+  expect(await copy(3, { mayLower: true })).toEqual(["moved", 5n]);
+  endWriting();
+  await finish(moving);
+  expect(await copy(3, { mayLower: true })).toEqual(["moved", 5n]);
+});
+
+test("way 17: offsets from before a resync or a return are refused", async () => {
+  const { copy, setEntry } = await start();
+  await setEntry({ revision: 1 });
+  expect(await copy(9)).toEqual(["moved", 5n]);
+});
