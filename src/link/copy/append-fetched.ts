@@ -6,16 +6,12 @@ import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, CONTROL_BIT, LAST_OFFSET_DELTA_
 import { FOLLOWING_LAG_MS } from "../link-ports.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { CopyOptions } from "./copy-context.ts";
-import { abortInGap, findRemoved, getGapEnd } from "./lost-markers.ts";
+import { type GapTurns, getGapEnd, LostMarkers } from "./lost-markers.ts";
 import { compactedAway } from "./stops.ts";
 
-export interface AppendTurns {
-  /** Appending ends when it returns false. */
-  isWanted(): boolean;
+export interface AppendTurns extends GapTurns {
   /** Awaited after each share of the bytes, so that other work has its turn. */
   pause(): Promise<void>;
-  /** The source's batches from this offset on. Rejects with a Trouble. */
-  fetchAt(offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
   readonly signal: AbortSignal;
 }
@@ -50,21 +46,16 @@ export async function appendFetched(
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.latestWallMs()];
   const exceededMs = findExceededRetention(options, copy);
   let [bytes, offsets, shareBytes] = [0, 0, 0];
-  // What this answer holds of a transaction shows that the source still had its marker.
-  let uncheckedBelow = log.logEndOffset;
+  const lostMarkers = new LostMarkers(options, copy, turns);
   try {
     for (let at = 0; ; ) {
       const batch = checkCopiedBatch(records, at, context);
       if (batch === "incomplete") return "done";
       if (batch.kind === "refused") return batch;
       if (exceededMs !== undefined && showsCompaction(batch, copy)) return compactedAway(copy, exceededMs);
-      if (uncheckedBelow > 0 && getGapEnd(batch) > log.logEndOffset) {
-        const open = log.listOpenTransactions().filter(({ firstOffset }) => firstOffset < uncheckedBelow);
-        uncheckedBelow = 0;
-        const removed = await findRemoved(options, copy, open, turns.fetchAt);
-        const ended = await abortInGap(options, copy, removed, getGapEnd(batch), turns);
-        if (ended !== "done") return ended;
-      }
+      const passing = lostMarkers.passGap(getGapEnd(batch));
+      const passed = passing === undefined ? "done" : await passing;
+      if (passed !== "done") return passed;
       const sizeBytes = batch.end - at;
       at = batch.end;
       const reservation = storage.tryReserve(sizeBytes, 1) ?? (await storage.reserve(sizeBytes, 1, turns.signal));

@@ -13,7 +13,7 @@ import { toProblem } from "../link-problems.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { FetchLane, type LaneBudget, type LaneOwner } from "./fetch-lane.ts";
-import { abortInGap } from "./lost-markers.ts";
+import { LostMarkers } from "./lost-markers.ts";
 import { type Answers, EARLIEST, LATEST, SourceQuestions } from "./source-questions.ts";
 import { recreated, truncated } from "./stops.ts";
 
@@ -292,7 +292,8 @@ export class LinkCopier implements LaneOwner {
     let outcome: ReturnType<NonNullable<CopiedPartition["log"]>["skipCopyTo"]>;
     try {
       const log = copy.log!;
-      const ended = await abortInGap(this.#options, copy, log.listOpenTransactions(), offset, { isWanted: () => isChecking(copy) });
+      const turns = { isWanted: () => isChecking(copy), fetchAt: (at: number) => this.fetchAt(copy, at) };
+      const ended = await new LostMarkers(this.#options, copy, turns).skipTo(offset);
       if (ended === "not-owner") this.retry(copy);
       else if (ended !== "done") this.refuse(copy, ended);
       if (ended !== "done") return false;

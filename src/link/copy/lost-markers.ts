@@ -3,66 +3,144 @@
  * Weir source. Such a transaction would stay open here, until a later marker of its producer decided it.
  *
  * A source keeps a marker as long as a record of its transaction. So a transaction is in doubt only if the source has none of its copied
- * records any more. They are aborted, superseded or deleted there, and an abort is right in each case. Its marker takes an offset of the gap.
- * If the transaction goes on behind the gap, that part is a new one here, and the source's marker decides it.
+ * records any more. They are aborted, superseded or deleted there, and an abort is right in each case. Its marker takes an offset of a gap.
+ * If the transaction goes on behind that gap, the rest is a new transaction here, and the source's marker decides it.
+ *
+ * Nothing is stored but the markers. A transaction is left open at a gap only if a later one has room before its producer's next batch. So the
+ * next owner finds it in time.
  */
 import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import { viewOf } from "../../partition/batch/batch-layout.ts";
+import { readMarker } from "../../partition/batch/control-batch.ts";
 import { type CopiedBatch, checkCopiedBatch } from "../../partition/copies/copied-batch.ts";
 import { MARKER_BATCH_BYTES, type OpenTransaction } from "../../partition/transaction-ports.ts";
+import { CONTROL_BIT } from "../../protocol/record-batch.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer } from "./copy-context.ts";
 import { markersLost } from "./stops.ts";
 
-/** Where the offsets without records end, if the batch is the log's next one. An empty batch can stand for a marker. */
+export interface GapTurns {
+  /** Appending ends when it returns false. */
+  isWanted(): boolean;
+  /** The source's batches from this offset on. Rejects with a Trouble. */
+  fetchAt(offset: number): Promise<Uint8Array>;
+  readonly signal?: AbortSignal;
+}
+
+export type GapOutcome = "done" | "not-owner" | LinkStop;
+
+/** Where the offsets without records end that lie before the batch. An empty batch can stand for a marker. */
 export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch): number {
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
 
-/** Those of `open` of which the source has no copied record. `fetchAt` gives the source's batches from an offset on. Rejects with a Trouble. */
-export async function findRemoved(
-  { crc32c }: CopyOptions,
-  copy: CopiedPartition,
-  open: readonly OpenTransaction[],
-  fetchAt: (offset: number) => Promise<Uint8Array>,
-): Promise<OpenTransaction[]> {
-  const { logEndOffset } = copy.log!;
-  const context = { crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
-  const unseen = new Map(open.map((transaction) => [transaction.producerId, transaction]));
-  for (let position = copy.sourceStartOffset ?? 0; ; ) {
-    const firstOffset = unseen.values().reduce((lowest, each) => Math.min(lowest, each.firstOffset), logEndOffset);
-    const fromOffset = Math.max(position, firstOffset);
-    if (fromOffset >= logEndOffset) return [...unseen.values()];
-    const records = await fetchAt(fromOffset);
+/** For the gaps of one answer of the source. Its methods reject with a Trouble, and with `signal.reason`. */
+export class LostMarkers {
+  readonly #options: CopyOptions;
+  readonly #copy: CopiedPartition;
+  readonly #turns: GapTurns;
+  /** A transaction that begins in the answer still had its marker when the answer was read. */
+  readonly #answerOffset: number;
+  /** Undefined: the source was not asked yet. */
+  #removed: OpenTransaction[] | undefined;
+
+  constructor(options: CopyOptions, copy: CopiedPartition, turns: GapTurns) {
+    this.#options = options;
+    this.#copy = copy;
+    this.#turns = turns;
+    this.#answerOffset = copy.log!.logEndOffset;
+  }
+
+  /** Compaction has removed the records between the log's end and `gapEnd`. Undefined: nothing is to be done. */
+  passGap(gapEnd: number): Promise<GapOutcome> | undefined {
+    return gapEnd <= this.#copy.log!.logEndOffset || this.#removed?.length === 0 ? undefined : this.#passGap(gapEnd);
+  }
+
+  /** The source has no record of any open transaction below `offset`, where the copy is to go on. */
+  async skipTo(offset: number): Promise<GapOutcome> {
+    const log = this.#copy.log!;
+    const open = log.listOpenTransactions();
+    return open.length > Math.max(0, offset - log.logEndOffset) ? markersLost(this.#copy) : this.#abort(open);
+  }
+
+  async #passGap(gapEnd: number): Promise<GapOutcome> {
+    const log = this.#copy.log!;
+    const removed = this.#removed ?? (await this.#findRemoved());
+    const openOffsets = new Set(log.listOpenTransactions().map(({ firstOffset }) => firstOffset));
+    const open = removed.filter(({ firstOffset }) => openOffsets.has(firstOffset));
+    const room = gapEnd - log.logEndOffset;
+    const ordered = open.length <= room ? open : await this.#orderByUrgency(open);
+    if (ordered === undefined) return markersLost(this.#copy);
+    this.#removed = ordered.slice(room);
+    return this.#abort(ordered.slice(0, room));
+  }
+
+  /** The open transactions of which the source has no copied record. */
+  async #findRemoved(): Promise<OpenTransaction[]> {
+    const log = this.#copy.log!;
+    const { logEndOffset } = log;
+    const earlier = log.listOpenTransactions().filter(({ firstOffset }) => firstOffset < this.#answerOffset);
+    const unseen = new Map(earlier.map((open) => [open.producerId, open]));
+    for (let position = this.#copy.sourceStartOffset ?? 0; ; ) {
+      const firstOffset = unseen.values().reduce((lowest, open) => Math.min(lowest, open.firstOffset), logEndOffset);
+      position = Math.max(position, firstOffset);
+      if (position >= logEndOffset) return [...unseen.values()];
+      for (const { producerId, baseOffset, lastOffset, recordCount } of await this.#read(position)) {
+        const isOfTransaction = baseOffset >= (unseen.get(producerId)?.firstOffset ?? logEndOffset) && baseOffset < logEndOffset;
+        if (isOfTransaction && recordCount > 0) unseen.delete(producerId);
+        position = lastOffset + 1;
+      }
+    }
+  }
+
+  /** In the order of their producers' next batches, without those that the source aborts. Undefined: the gaps before one are too short. */
+  async #orderByUrgency(removed: readonly OpenTransaction[]): Promise<OpenTransaction[] | undefined> {
+    const unseen = new Map(removed.map((open) => [open.producerId, open]));
+    const ordered: OpenTransaction[] = [];
+    let room = 0;
+    for (let position = this.#copy.log!.logEndOffset; position < (this.#copy.sourceEndOffset ?? 0); ) {
+      for (const batch of await this.#read(position)) {
+        room += Math.max(0, getGapEnd(batch) - position);
+        position = batch.lastOffset + 1;
+        const open = unseen.get(batch.producerId);
+        if (open !== undefined && !isAbortMarker(batch)) ordered.push(open);
+        unseen.delete(batch.producerId);
+        if (room < ordered.length) return undefined;
+        if (room >= ordered.length + unseen.size) return [...ordered, ...unseen.values()];
+      }
+    }
+    return undefined;
+  }
+
+  /** At least one batch, each of which ends behind the one before. */
+  async #read(offset: number): Promise<CopiedBatch[]> {
+    const context = { crc32c: this.#options.crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
+    const records = await this.#turns.fetchAt(offset);
+    const batches: CopiedBatch[] = [];
     for (let at = 0; ; ) {
       const batch = checkCopiedBatch(records, at, context);
       if (batch === "incomplete" || batch.kind === "refused") break;
-      const { producerId, baseOffset, lastOffset, recordCount } = batch;
-      const isOfTransaction = baseOffset >= (unseen.get(producerId)?.firstOffset ?? logEndOffset) && baseOffset < logEndOffset;
-      if (isOfTransaction && recordCount > 0) unseen.delete(producerId);
-      position = Math.max(position, lastOffset + 1);
+      if (batch.lastOffset > (batches.at(-1)?.lastOffset ?? offset - 1)) batches.push(batch);
       at = batch.end;
     }
-    if (position <= fromOffset) throw invalidAnswer(`no batch at offset ${fromOffset} of ${copy.name}`);
+    if (batches.length === 0) throw invalidAnswer(`no batch at offset ${offset} of ${this.#copy.name}`);
+    return batches;
+  }
+
+  async #abort(transactions: readonly OpenTransaction[]): Promise<GapOutcome> {
+    const { storage, clock } = this.#options;
+    for (const open of transactions) {
+      const reservation = storage.tryReserve(MARKER_BATCH_BYTES, 1) ?? (await storage.reserve(MARKER_BATCH_BYTES, 1, this.#turns.signal));
+      try {
+        if (!this.#turns.isWanted() || !this.#copy.log!.abortCopied(open, reservation, clock.latestWallMs())) return "not-owner";
+      } finally {
+        reservation.release();
+      }
+    }
+    return "done";
   }
 }
 
-/** The source has no record between the log's end and `gapEnd`. Rejects with a Trouble if the WAL has failed, and with `signal.reason`. */
-export async function abortInGap(
-  { storage, clock }: CopyOptions,
-  copy: CopiedPartition,
-  removed: readonly OpenTransaction[],
-  gapEnd: number,
-  turns: { isWanted(): boolean; readonly signal?: AbortSignal },
-): Promise<"done" | "not-owner" | LinkStop> {
-  const log = copy.log!;
-  if (removed.length > Math.max(0, gapEnd - log.logEndOffset)) return markersLost(copy);
-  for (const transaction of removed) {
-    const reservation = storage.tryReserve(MARKER_BATCH_BYTES, 1) ?? (await storage.reserve(MARKER_BATCH_BYTES, 1, turns.signal));
-    try {
-      if (!turns.isWanted() || !log.abortCopied(transaction, reservation, clock.latestWallMs())) return "not-owner";
-    } finally {
-      reservation.release();
-    }
-  }
-  return "done";
+function isAbortMarker(batch: CopiedBatch): boolean {
+  return (batch.attributes & CONTROL_BIT) !== 0 && readMarker(batch.bytes, viewOf(batch.bytes), batch)?.isCommit === false;
 }

@@ -133,15 +133,17 @@ for (const [awayMs, removed, state] of [
   });
 }
 
-/** Each producer has an open transaction with one copied record. The source then removes `removed`, and the offset behind its end. */
-async function removeBehindCopy(producerIds: readonly bigint[], removed: readonly number[]) {
+/** Each producer has an open transaction with one copied record. The source then removes `removed`, and writes a batch for each of `later`, behind a gap of one offset. */
+async function removeBehindCopy(producerIds: readonly bigint[], removed: readonly number[], later = [-1n]) {
   const world = new CopyWorld({ topicConfigs: COMPACTED });
   const [log, atSource] = [world.logs[0]!, world.source.logs[0]!];
   for (const producerId of producerIds) world.source.write(0, "open", { producerId, producerEpoch: 0, attributes: TRANSACTIONAL_BIT });
   await world.run(200);
   atSource.batches = atSource.batches.filter(({ offset }) => !removed.includes(offset));
-  atSource.end += 1;
-  world.source.write(0, "later");
+  for (const producerId of later) {
+    atSource.end += 1;
+    world.source.write(0, "later", { producerId, producerEpoch: 0 });
+  }
   await world.run(1_000);
   const aborted = log.listAborted(0, log.logEndOffset).map(({ producerId }) => producerId);
   return { aborted, open: log.listOpenTransactions().map(({ producerId }) => producerId), stop: world.entry.stop?.code };
@@ -149,6 +151,10 @@ async function removeBehindCopy(producerIds: readonly bigint[], removed: readonl
 
 test("at a gap, a transaction is aborted only if the source has none of its copied records", async () => {
   expect(await removeBehindCopy([7n, 8n, 9n], [1])).toEqual({ aborted: [8], open: [7, 9], stop: undefined });
+});
+
+test("short gaps go to the transactions in the order of their producers' next batches", async () => {
+  expect(await removeBehindCopy([7n, 8n, 9n], [0, 1, 2], [9n, -1n, 8n])).toEqual({ aborted: [9, 8, 7], open: [], stop: undefined });
 });
 
 test("a gap that is too short for the markers stops the topic", async () => {
