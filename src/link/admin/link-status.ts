@@ -2,6 +2,7 @@
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { isCopy, LINKED_GROUPS, type Link } from "../../metadata/links/link-tables.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkProblem, LinkStatus } from "../../protocol/links/link-reports.ts";
+import { isDeletedAtSource } from "../copy/stops.ts";
 import type { KeeperReport } from "../keeper/keeper-call.ts";
 import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
 import { type AdminParts, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
@@ -77,7 +78,7 @@ export async function readStatus(parts: AdminParts, link: Link): Promise<LinkSta
   await readOnBriefly(parts);
   const linked = listTopics(parts.metadata.image, link);
   const names = new Set(linked.map((topic) => topic.name));
-  const copied = linked.filter(({ entry }) => isCopy(entry));
+  const copied = linked.filter(({ entry }) => isCopy(entry) && !isDeletedAtSource(entry));
   const partitionCount = copied.reduce((sum, topic) => sum + topic.partitionCount, 0);
   return {
     ...{ name, from, sourceClusterId, topicPatterns: link.topics, excludePatterns: link.excludes, forwards, acls },

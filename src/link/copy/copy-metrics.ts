@@ -1,21 +1,23 @@
 /** The metrics of the copies, for each link that has had partitions at this broker. */
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { LinkCopier } from "./link-copier.ts";
+import { isDeletedAtSource } from "./stops.ts";
 
 export function observeCopies(metrics: Metrics, copiers: ReadonlyMap<string, LinkCopier>): void {
+  const listLive = ({ copies }: LinkCopier) => copies.values().filter(({ entry }) => !isDeletedAtSource(entry));
   const each = (read: (copier: LinkCopier) => number) => () =>
     [...copiers].map(([link, copier]) => ({ labels: { link }, value: read(copier) }));
   metrics.observedSeries(
     "weir_link_lag_seconds",
     "What a failover could lose, for the worst partition of this broker. It is +Inf until a first backfill has ended.",
     ["link"],
-    each(({ copies }) => copies.values().reduce((worst, { lagMs = Number.POSITIVE_INFINITY }) => Math.max(worst, lagMs), 0) / 1000),
+    each((copier) => listLive(copier).reduce((worst, { lagMs = Number.POSITIVE_INFINITY }) => Math.max(worst, lagMs), 0) / 1000),
   );
   metrics.observedSeries(
     "weir_link_lag_records",
     "Offsets between this broker's copies and the ends that the source reported last.",
     ["link"],
-    each(({ copies }) => copies.values().reduce((sum, { lagRecords }) => sum + lagRecords, 0)),
+    each((copier) => listLive(copier).reduce((sum, { lagRecords }) => sum + lagRecords, 0)),
   );
   metrics.observedSeries(
     "weir_link_copied_bytes_total",

@@ -10,6 +10,7 @@ import { newOffsetForLeaderEpochRequest, offsetForLeaderEpochApi } from "../../p
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 import { invalidAnswer, toOffset } from "./copy-context.ts";
+import { MISSING_AT_SOURCE } from "./stops.ts";
 
 /** Has every partition that was asked for. */
 export type Answers<Value> = Map<CopiedPartition, Value | Trouble>;
@@ -32,8 +33,8 @@ export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble
   if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) {
     return kafkaTrouble(errorCode, `${copy.name} at the source`);
   }
-  const remedy = "The copy is kept. Keep it for good with `weir link failover`, or exclude the topic from the link.";
-  return new Trouble({ code: "source-topic-missing", message: `the source has no partition ${copy.name}`, remedy, retryable: true });
+  const remedy = "If the topic was deleted there, the link stops its copy, and keeps it.";
+  return new Trouble({ code: MISSING_AT_SOURCE, message: `the source has no partition ${copy.name}`, remedy, retryable: true });
 }
 
 /** Each method rejects with a Trouble if the request as a whole fails. */

@@ -1,6 +1,21 @@
 /** The reasons for stopping a topic that lie in the source's history. `partition/copies/` has those that lie in a batch. */
-import type { LinkStop } from "../../metadata/links/link-tables.ts";
+import type { LinkedTopic, LinkStop } from "../../metadata/links/link-tables.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
+
+/** The problem of a partition that the source does not know. */
+export const MISSING_AT_SOURCE = "source-topic-missing";
+const DELETED_AT_SOURCE = "source-deleted";
+
+export function deletedAtSource(link: string, topic: string): LinkStop {
+  const keep = `weir link failover ${link} --topic ${topic} --accept-data-loss`;
+  const remedy = `Delete the copy with \`weir topic delete ${topic}\`, or make it an ordinary topic with \`${keep}\`.`;
+  return { code: DELETED_AT_SOURCE, message: `The topic ${topic} was deleted at the source.`, remedy };
+}
+
+/** A failover can lose nothing of such a topic, so it does not count for the link's lag. */
+export function isDeletedAtSource({ stop }: LinkedTopic): boolean {
+  return stop?.code === DELETED_AT_SOURCE;
+}
 
 function stop({ entry, topic }: CopiedPartition, code: string, message: string): LinkStop {
   return { code, message, remedy: `Run \`weir link resync ${entry.link} --topic ${topic}\`.` };

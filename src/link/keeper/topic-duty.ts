@@ -1,6 +1,5 @@
 /** The keeper's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
 
-import type { Clock } from "../../base/clock.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -21,12 +20,12 @@ import type { DutyReport, KeeperDuty } from "../link-ports.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
+import { GoneTopics, type GoneTopicsOptions } from "./gone-topics.ts";
 import type { UnlinkedTopic } from "./keeper-call.ts";
 import { listSourceTopics, readSourceSettings, type SourceTopic } from "./source-topics.ts";
 
-export interface TopicDutyOptions {
+export interface TopicDutyOptions extends GoneTopicsOptions {
   readonly config: Config;
-  readonly clock: Clock;
   readonly random: Random;
   readonly metadata: ClusterMetadata & LinkEditor;
   /** Why a client could not create this topic. */
@@ -43,6 +42,7 @@ const MAX_PARTITIONS = 100_000;
 
 export class TopicDuty implements KeeperDuty {
   readonly #options: TopicDutyOptions;
+  readonly #gone: GoneTopics;
   /** As the source has listed them last. */
   #listed = new Map<string, SourceTopic>();
   /** Why a topic could not be linked. */
@@ -53,6 +53,7 @@ export class TopicDuty implements KeeperDuty {
 
   constructor(options: TopicDutyOptions) {
     this.#options = options;
+    this.#gone = new GoneTopics(options);
   }
 
   wasListed(name: string): boolean {
@@ -81,6 +82,7 @@ export class TopicDuty implements KeeperDuty {
     const listed = await listSourceTopics(source, null);
     this.#listed = listed;
     for (const notes of [this.#refusals, this.#settingWarnings]) for (const name of notes.keys()) if (!listed.has(name)) notes.delete(name);
+    if (!signal.aborted) await this.#gone.follow(link.name, (name) => listed.has(name));
     const copies = this.#listCopies(link);
     const followed = copies.filter((copy) => this.#isFollowed(copy));
     const problems = signal.aborted ? [] : await this.#grow(followed);
@@ -189,9 +191,10 @@ export class TopicDuty implements KeeperDuty {
   }
 
   #listWarnings(link: Link): LinkProblem[] {
-    const warnings = this.#listCopies(link).flatMap(({ name: topic }): readonly LinkProblem[] => {
+    const warnings = this.#listCopies(link).flatMap(({ name: topic, topicId }): readonly LinkProblem[] => {
       if (this.#listed.has(topic)) return this.#settingWarnings.get(topic) ?? [];
-      const remedy = `the copy stays; \`weir link failover ${link.name} --topic ${topic}\` makes it an ordinary topic`;
+      if (findCopy(this.#options.metadata.image, topicId)?.state === "stopped") return [];
+      const remedy = "unless it was deleted there, check that the link's user has DESCRIBE on it";
       return [{ code: "link-topic-gone", message: `the source does not list the topic ${topic} any more`, remedy, topic }];
     });
     for (const topic of this.#listed.keys()) {

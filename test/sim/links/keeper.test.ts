@@ -1,6 +1,7 @@
 /** What the keeper does with topics and their settings, and the commands that change a link. */
 import { expect, test } from "bun:test";
 import { changeConfigs, topicResource } from "../../../src/client/admin/configs.ts";
+import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";
 import { deleteTopic, growTopic } from "../../../src/client/admin/topic-changes.ts";
 import { LINKED_TOPICS, LINKS, PRODUCER_ID_FLOOR, TERM_DISTANCE } from "../../../src/metadata/links/link-tables.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -44,9 +45,8 @@ test("a link follows topics, partitions and settings, and never a deletion", () 
   expect(plan.warnings.map(({ code }) => code)).toContain("link-topic-stays");
   expect(west.image.getTopic("private")).toBeDefined();
   east.withClient((client) => deleteTopic(client, "orders"));
-  west.run(TWO_POLLS_MS);
+  west.awaitState(east, "orders", "stopped");
   expect(west.image.getTopic("orders")?.topicId).toBe(topicId);
-  expect(listWarnings(west, east)).toContain("link-topic-gone");
 
   expect(() => west.command({ verb: "delete", name: "east", deletesTopics: false })).toThrow("still copies 2 topics");
   expect(west.command({ verb: "delete", name: "east", deletesTopics: true }).topics.map(({ topic }) => topic)).toEqual([
@@ -58,6 +58,27 @@ test("a link follows topics, partitions and settings, and never a deletion", () 
     undefined,
     "taken",
   ]);
+});
+
+test("a topic that the source has deleted holds up no group, adds no lag, and can be deleted here", () => {
+  const { east, west } = new TwoRegions();
+  for (const topic of ["kept", "gone", "again"]) east.createTopic(1, topic, 1);
+  east.produce("kept", "record");
+  west.linkFrom(east);
+  west.run(TWO_POLLS_MS);
+  for (const topic of ["gone", "again"]) east.withClient((client) => deleteTopic(client, topic));
+  east.withClient((client) => client.retrying(() => commitOffsets(client, "g", [{ topic: "kept", partition: 0, offset: 1n }], "commit")));
+  west.run(2 * TWO_POLLS_MS);
+  const [committed] = west.withClient((client) => client.retrying(() => readCommitted(client, "g")));
+  expect(committed?.partitions[0]?.committedOffset).toBe(1n);
+  expect(west.readStatus(east).lagSeconds).toBeLessThan(5);
+  const listCodes = () => west.readStatus(east).topics.map(({ problem }) => problem?.code);
+  expect(listCodes()).toEqual(["source-deleted", "source-deleted", undefined]);
+
+  west.withClient((client) => deleteTopic(client, "gone"));
+  east.createTopic(1, "again", 1);
+  west.run(TWO_POLLS_MS);
+  expect(listCodes()).toEqual(["source-recreated", undefined]);
 });
 
 test("a client cannot create a topic that the source has, and can create any other, also while the source is away", () => {
