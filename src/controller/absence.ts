@@ -64,6 +64,7 @@ export function findPresent(
 
 function mayReceive({ nodeId }: BrokerState, change: Change): boolean {
   if (change.kind === "hand-over") return (change.toNodeId ?? nodeId) === nodeId;
+  if (change.kind === "edit-links") return change.edit.op === "add-topic" || change.edit.op === "finish-resync";
   return change.kind === "create-topic" || change.kind === "create-partitions" || change.kind === "adopt";
 }
 
