@@ -1,4 +1,5 @@
 /** What the owner of a stopped topic's partitions does for a resync: it uploads their tails, and compares them with the source. */
+import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { LINKED_TOPICS, LINKS } from "../../metadata/links/link-tables.ts";
@@ -21,6 +22,9 @@ export interface PartitionEnds {
   readonly endOffset: number;
   readonly commonEnd: number;
 }
+
+/** A comparison takes three round trips or more. */
+const COMPARED_AT_ONCE = 16;
 
 export const RESYNC = peerCall<EndsRequest, readonly PartitionEnds[]>("resync");
 
@@ -49,12 +53,12 @@ export async function findEnds({ metadata, partitions, storage, sources }: Owner
   try {
     const [atSource] = await client.owners([topic]);
     const ends: PartitionEnds[] = [];
-    for (const log of stopped) {
+    await forEachAtOnce(stopped, COMPARED_AT_ONCE, async (log) => {
       const { partition, logEndOffset: endOffset } = log;
       const leaderId = atSource?.partitions[partition]?.leaderId;
       const commonEnd = leaderId === undefined ? 0 : await findCommonEnd(log, { client, topic, partition, leaderId });
       ends.push({ partition, endOffset, commonEnd });
-    }
+    });
     return ends;
   } finally {
     client.close();
