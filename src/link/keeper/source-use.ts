@@ -1,10 +1,12 @@
 /** The keeper's duty to notice clients that use the source after a switch. The source is not fenced, so they can only be reported. */
+import { ignoreTrouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { isCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
+import { readCopiedBack } from "../source/copied-back.ts";
 import { listSourceTopics, readSourceEnds } from "./source-topics.ts";
 
 export const SOURCE_IN_USE = "link-source-in-use";
@@ -51,6 +53,9 @@ export class SourceUseDuty implements KeeperDuty {
         warnings.push({ code: SOURCE_IN_USE, message, remedy: "restart its members with this cluster's address", topic, group });
       }
     }
-    return { warnings };
+    if (warnings.length === 0) return {};
+    // A copy grows with this cluster's records, and its readers get them.
+    const copiedBack = await readCopiedBack(source, image.clusterId).catch(ignoreTrouble);
+    return { warnings: warnings.filter(({ topic = "" }) => copiedBack?.has(topic) !== true) };
   }
 }

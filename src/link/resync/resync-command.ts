@@ -7,7 +7,6 @@ import type { Clock } from "../../base/clock.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
-import { askLinks } from "../../client/links/ask-links.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit } from "../../metadata/links/link-edits.ts";
 import { findCopy, type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
@@ -19,6 +18,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { listTopicsOf, readSourceGroups } from "../groups/source-groups.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import { readCopiedBack } from "../source/copied-back.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
 
 export interface ResyncParts extends OwnerParts {
@@ -158,17 +158,14 @@ export class Resync implements KeeperDuty {
   }
 
   async #expectNoCircle(source: KafkaClient, topic: string): Promise<void> {
-    const { clusterId } = this.#parts.metadata.image;
-    for (const { name, sourceClusterId, topics } of await readLinks(source)) {
-      const state = topics.find((each) => each.topic === topic)?.state;
-      if (sourceClusterId !== clusterId || !["copying", "following", "promoting", "stopped"].includes(state ?? "")) continue;
-      throw new Trouble({
-        code: "link-circle",
-        message: `the source copies ${topic} from this cluster, with its link ${name}`,
-        remedy: `run \`weir link promote ${name} --topic ${topic}\` at the source first`,
-        retryable: false,
-      });
-    }
+    const name = (await readCopiedBack(source, this.#parts.metadata.image.clusterId)).get(topic);
+    if (name === undefined) return;
+    throw new Trouble({
+      code: "link-circle",
+      message: `the source copies ${topic} from this cluster, with its link ${name}`,
+      remedy: `run \`weir link promote ${name} --topic ${topic}\` at the source first`,
+      retryable: false,
+    });
   }
 
   /** If it fails, `poll` tries again. */
@@ -186,16 +183,6 @@ export class Resync implements KeeperDuty {
   async #edit(edit: LinkEdit): Promise<void> {
     const refusal = await this.#parts.metadata.editLinks(edit, EDIT_DEADLINE_MS);
     if (refusal !== undefined) throw new Trouble({ ...refusal, retryable: false });
-  }
-}
-
-/** Kafka has none. */
-async function readLinks(source: KafkaClient) {
-  try {
-    return (await askLinks(source, { verb: "status", name: null })).links;
-  } catch (error) {
-    if (error instanceof Trouble && ["links-unsupported", "broker-too-old"].includes(error.code)) return [];
-    throw error;
   }
 }
 

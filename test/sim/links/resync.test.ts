@@ -100,3 +100,38 @@ test("producers go on if nobody repeats an interrupted resync", () => {
   expect(write(west, ["later"])).toEqual([0]);
   expect(west.fetch("t")).toEqual([["a", "stranded", "later"]]);
 });
+
+test("a new copy and a resynced one are spread over the brokers", () => {
+  const { east, west } = start(["a"], ["a"], "t", 2);
+  east.createTopic(1, "new", 2);
+  west.runUntil("it is linked", () => west.image.getTopic("new") !== undefined);
+  west.command(RESYNC);
+  for (const topic of ["new", "t", "t.before-resync"]) expect([topic, west.listOwners(topic).toSorted()]).toEqual([topic, [1, 2]]);
+});
+
+test("a resync compares many partitions with a distant source within its deadline", () => {
+  const { east, west } = new TwoRegions();
+  const partitions = Array.from({ length: 40 }, (_, partition) => partition);
+  const batch = encodeBatch({ values: ["a"], timestampMs: TIMESTAMP_MS });
+  for (const region of [east, west]) {
+    region.createTopic(1, "t", partitions.length);
+    region.ask(1, (connection) => Promise.all(partitions.map((partition) => produceBatch(connection, "t", partition, batch))));
+  }
+  east.network.setDistance(east.hosts[0]!, west.hosts[0]!, 250);
+  west.linkFrom(east);
+  expect(west.command(RESYNC).topics[0]).toMatchObject({ outcome: "done", commonEnds: partitions.map(() => 1) });
+});
+
+test("a source that copies the topic back is not reported as in use", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "t", 1);
+  west.linkFrom(east);
+  west.awaitState(east, "t", "following");
+  west.command({ verb: "failover", name: "east", topics: ["t"], acceptsLoss: true });
+  west.run(11_000);
+  east.linkFrom(west);
+  east.command({ ...RESYNC, name: "west" });
+  write(west, ["copied back"]);
+  west.run(11_000);
+  expect([east.fetch("t"), west.readStatus(east).warnings]).toEqual([[["copied back"]], []]);
+});
