@@ -1,5 +1,6 @@
 /** The copy of ACLs and quotas, into a real metadata log. */
 import { expect, test } from "bun:test";
+import { TopicDuty } from "../../../../src/link/keeper/topic-duty.ts";
 import { planRights } from "../../../../src/link/plan/plan-rights.ts";
 import { RightsDuty } from "../../../../src/link/rights/rights-duty.ts";
 import type { LinkSettings } from "../../../../src/metadata/links/link-edits.ts";
@@ -7,12 +8,25 @@ import { type AclMode, LINKS } from "../../../../src/metadata/links/link-tables.
 import { listLinkedRights } from "../../../../src/metadata/links/linked-rights.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import {
+  describeConfigsApi,
+  newDescribeConfigsResponse,
+  newDescribeConfigsResult,
+} from "../../../../src/protocol/messages/describe-configs.ts";
+import {
+  metadataApi,
+  newMetadataResponse,
+  newMetadataResponsePartition,
+  newMetadataResponseTopic,
+} from "../../../../src/protocol/messages/metadata.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { ACLS, readAcls } from "../../../../src/security/acl-store.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { QUOTAS } from "../../../../src/security/quota-entity.ts";
 import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";
+import { fakeConfig } from "../../support/fake-config.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
 import { SourceRig } from "./fake-source.ts";
 
 const LINK = { name: "old", from: "kafka", sourceClusterId: "source", topics: [], excludes: [], forwards: false };
@@ -30,9 +44,18 @@ async function setUp(acls: AclMode, isEnabled = true) {
   const link = { ...LINK, acls, createdAtMs: 1, hasCopiedRights: false, hasSwitched: false };
   await drive(clock, metadata.editLinks({ op: "create", link, producerIdFloor: 2 ** 44 }, DEADLINE_MS));
   const duty = new RightsDuty({ metadata, authorizer: { isEnabled }, logger: new RecordingLogger() });
+  const topics = new TopicDuty({
+    metadata,
+    clock,
+    config: fakeConfig(),
+    random: new SeededRandom(1),
+    findTopicError: () => undefined,
+    ports: { clusterCopies: { report: async () => [], catchUp: async () => [] } },
+  });
   const getLink = () => LINKS.get(metadata.image, "old")!;
   return {
     ...{ clock, metadata, getLink, source: rig.at("kafka") },
+    pollTopics: () => drive(clock, topics.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     poll: () => drive(clock, duty.poll(getLink(), rig.sources.open(link), new AbortController().signal)),
     update: (set: Partial<LinkSettings>) => drive(clock, metadata.editLinks({ op: "update", name: "old", set }, DEADLINE_MS)),
     listUsers: () => Array.from(readAcls(metadata.image), ({ principal }) => principal.slice(5)).sort(),
@@ -60,7 +83,7 @@ test("follow changes and removes only what the link has added", async () => {
   expect([listUsers(), [...listLinkedRights(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 
-test("follow ends at the first switch until it is renewed, and once copies once", async () => {
+test("way 16: follow ends at the first switch until it is renewed, and once copies once", async () => {
   const { source, poll, update, listUsers } = await setUp("follow");
   source.acls = [reads("a")];
   await poll();
@@ -75,15 +98,21 @@ test("follow ends at the first switch until it is renewed, and once copies once"
   expect(listUsers()).toEqual(["b"]);
 });
 
-test("no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
-  const { source, poll, update, getLink, listUsers } = await setUp("once", false);
+test("way 24: no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
+  const { metadata, source, poll, pollTopics, update, getLink, listUsers } = await setUp("once", false);
+  const topics = [newMetadataResponseTopic({ name: "t", partitions: [newMetadataResponsePartition()] })];
+  source.serve(metadataApi, 12, () => newMetadataResponse({ clusterId: "source", topics }));
+  source.serve(describeConfigsApi, 4, () => newDescribeConfigsResponse({ results: [newDescribeConfigsResult({ resourceName: "t" })] }));
   source.acls = [reads("a")];
   expect((await poll()).problems?.[0]?.code).toBe("acls-not-enforced");
   source.aclError = ErrorCodes.CLUSTER_AUTHORIZATION_FAILED;
   expect([(await poll()).problems?.[0]?.code, getLink().hasCopiedRights]).toEqual(["source-acls-unreadable", false]);
+  await pollTopics();
+  expect(metadata.image.getTopic("t")).toBeUndefined();
   await update({ acls: "none" });
   await poll();
-  expect([getLink().hasCopiedRights, listUsers()]).toEqual([true, []]);
+  await pollTopics();
+  expect([metadata.image.getTopic("t")?.name, listUsers()]).toEqual(["t", []]);
 });
 
 test("a source without an authorizer and without quotas has no rights to copy", async () => {
