@@ -5,7 +5,7 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { SourceOffset } from "./source-groups.ts";
 
 export interface CopiedOffset extends SourceOffset {
-  /** The keeper saw the source lower it. */
+  /** The keeper saw the source lower it, or does not know the former offset. */
   readonly mayLower?: true;
 }
 

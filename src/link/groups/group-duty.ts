@@ -30,6 +30,7 @@ interface Memory {
   topics: readonly string[];
   /** As the source had them when they were last copied. */
   readonly copied: Map<string, SourceOffset>;
+  polls: number;
 }
 
 const SPLIT: LinkProblem = {
@@ -43,6 +44,8 @@ const TAKEN: LinkProblem = {
   remedy: "to copy the group, delete it here with `weir group delete`",
 };
 const MAX_NAMES = 10;
+/** Unchanged offsets are sent again so often, because a lost WAL or a deleted copy removes them here. */
+const POLLS_PER_RENEWAL = 12;
 const keyOf = ({ topic, partition }: SourceOffset): string => `${partition}:${topic}`;
 
 /** One problem for each of the first groups, because the status shows a client only the groups that it may describe. */
@@ -111,7 +114,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
       this.#memories.set(name, { createdAtMs, groups: new Map() });
     }
     const { groups } = this.#memories.get(name)!;
-    if (groups.get(groupId)?.revision !== revision) groups.set(groupId, { revision, topics: [], copied: new Map() });
+    if (groups.get(groupId)?.revision !== revision) groups.set(groupId, { revision, topics: [], copied: new Map(), polls: 0 });
     return groups.get(groupId)!;
   }
 
@@ -159,7 +162,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
     const due = [...listLinkedGroups(metadata.image, link.name)].flatMap(([groupId, entry]) => {
       const group = groups.get(groupId);
       const memory = this.#recall(link, groupId, entry);
-      if (entry.state === "moved") memory.copied.clear();
+      if (entry.state === "moved" || ++memory.polls % POLLS_PER_RENEWAL === 0) memory.copied.clear();
       if (group === undefined || entry.state === "moved" || (before.get(groupId)?.revision ?? 0) !== memory.revision) return [];
       const changed = listChanged(group.offsets, memory).filter(({ topic }) => memory.topics.includes(topic));
       return changed.length === 0 ? [] : [{ group, memory, changed }];
@@ -223,6 +226,6 @@ function listChanged(offsets: readonly SourceOffset[], { copied }: Memory): Copi
   return offsets.flatMap((each): CopiedOffset[] => {
     const last = copied.get(keyOf(each));
     if (last?.offset === each.offset && last.leaderEpoch === each.leaderEpoch && last.metadata === each.metadata) return [];
-    return [last !== undefined && each.offset < last.offset ? { ...each, mayLower: true } : each];
+    return [last === undefined || each.offset < last.offset ? { ...each, mayLower: true } : each];
   });
 }

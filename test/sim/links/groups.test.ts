@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";
 import { deleteGroup } from "../../../src/client/admin/groups/group-listing.ts";
 import { alterShareStarts, readShareStarts } from "../../../src/client/admin/groups/share-offsets.ts";
+import { deleteTopic } from "../../../src/client/admin/topic-changes.ts";
 import type { ClientConnection } from "../../../src/client/client-connection.ts";
 import { LINKED_GROUPS } from "../../../src/metadata/links/link-tables.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -87,6 +88,33 @@ test("offsets follow the source, also downwards, and a group that exists here is
   for (const groupId of ["c", "d"]) commit(east, groupId, 7);
   west.run(POLL_MS);
   expect(groupIds.map((groupId) => readOffset(west, groupId)?.committedOffset)).toEqual([2n, 8n, 1n, undefined]);
+});
+
+test("offsets that the source has lowered while no keeper ran are lowered here", () => {
+  const { east, west } = setUp();
+  commit(east, "g", 8);
+  west.linkFrom(east);
+  west.run(2 * POLL_MS);
+  expect(readOffset(west, "g")?.committedOffset).toBe(8n);
+  west.kill(1);
+  commit(east, "g", 2);
+  west.start(1);
+  west.runUntil("it serves", () => west.brokers.isWhole);
+  west.run(2 * POLL_MS);
+  expect(readOffset(west, "g")?.committedOffset).toBe(2n);
+});
+
+test("the offsets of an idle group are copied again if they were lost here", () => {
+  const { east, west } = setUp();
+  commit(east, "g", 8);
+  west.linkFrom(east);
+  west.run(2 * POLL_MS);
+  const exclude = (excludes: string[]) => west.command({ verb: "update", name: "east", wish: { excludes }, isDryRun: false });
+  exclude(["orders"]);
+  west.withClient((client) => deleteTopic(client, "orders"));
+  exclude([]);
+  west.run(12 * POLL_MS);
+  expect(readOffset(west, "g")?.committedOffset).toBe(8n);
 });
 
 test("a group waits for its members at the source, continues at their last offset, and is never rewound", () => {
