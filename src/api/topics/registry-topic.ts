@@ -8,9 +8,11 @@
 
 import type { ClusterMetadata, ConfigChange, TopicView } from "../../metadata/cluster-metadata.ts";
 import { type CopyOperation, findCopyRefusal } from "../../metadata/links/copy-refusals.ts";
+import { findCopy, LINKS } from "../../metadata/links/link-tables.ts";
 import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { findTopicRefusal, type TopicOperation } from "../../metadata/topic-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import type { ApiError } from "../answers.ts";
 
 type Configs = ReadonlyMap<string, string>;
@@ -29,13 +31,16 @@ export function findPolicyError(topic: Pick<TopicView, "name" | "configs">, oper
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
-/** It also protects the copies of links. */
+/** It also protects the copies of links. One that its link no longer chooses can be deleted, because it is not linked again. */
 export function findChangeError(
   { image }: Pick<ClusterMetadata, "image">,
   topic: TopicView,
   operation: CopyOperation,
 ): ApiError | undefined {
-  const message = findCopyRefusal(image, topic, operation);
+  const copy = findCopy(image, topic.topicId);
+  const link = copy && LINKS.get(image, copy.link);
+  const isGivenUp = operation === "delete" && link !== undefined && !isChosen(link, topic.name);
+  const message = isGivenUp ? undefined : findCopyRefusal(image, topic, operation);
   return message === undefined ? findPolicyError(topic, operation) : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 

@@ -74,7 +74,7 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   const kept = topics
     .filter((topic) => isCopy(topic.entry) && !isChosen(wanted, topic.name))
     .map(({ name: topic }): LinkProblem => {
-      const remedy = "promote it, and then delete it if it is not needed";
+      const remedy = `if it is not needed, delete it with \`weir topic delete ${topic}\``;
       return {
         code: "link-topic-stays",
         message: `${topic} is not chosen any more, but it is linked already and stays a copy`,

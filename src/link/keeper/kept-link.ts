@@ -75,7 +75,7 @@ export class KeptLink {
     const ask = async () => listSourceTopics(this.#topics.source, names);
     const isAsked = this.#topics.report?.problems?.every(({ topic }) => topic !== undefined) ?? true;
     const listed = isAsked ? await withDeadline(this.#options.clock, FIND_WAIT_MS, ask().catch(ignoreTrouble)) : undefined;
-    return names.filter((name) => listed?.has(name) ?? this.#topicDuty.wasListed(name));
+    return names.filter((name) => !this.#topicDuty.isCopiedBack(name) && (listed?.has(name) ?? this.#topicDuty.wasListed(name)));
   }
 
   getReport(): KeeperReport {

@@ -1,7 +1,7 @@
 /** The keeper's duty for the topics of one link: new topics, partition counts and settings. It never deletes a topic. */
 
 import { type Random, randomUuid } from "../../base/random.ts";
-import { Trouble } from "../../base/trouble.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Config } from "../../config/config.ts";
 import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
@@ -19,6 +19,7 @@ import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import type { DutyReport, KeeperDuty } from "../link-ports.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
+import { readCopiedBack } from "../source/copied-back.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";
 import { GoneTopics, type GoneTopicsOptions } from "./gone-topics.ts";
 import type { UnlinkedTopic } from "./keeper-call.ts";
@@ -39,12 +40,15 @@ const COMPARED_TOPICS = 500;
 /** Terms have 31 bits, and must have room to rise. */
 const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
+const SHOWN_EXCLUDES = 10;
 
 export class TopicDuty implements KeeperDuty {
   readonly #options: TopicDutyOptions;
   readonly #gone: GoneTopics;
   /** As the source has listed them last. */
   #listed = new Map<string, SourceTopic>();
+  /** The source copies these from this cluster. Linking one would bring it back after its deletion here. */
+  #copiedBack: ReadonlyMap<string, string> = new Map();
   /** Why a topic could not be linked. */
   readonly #refusals = new Map<string, LinkProblem>();
   readonly #settingWarnings = new Map<string, readonly LinkProblem[]>();
@@ -60,6 +64,10 @@ export class TopicDuty implements KeeperDuty {
     return this.#listed.has(name);
   }
 
+  isCopiedBack(name: string): boolean {
+    return this.#copiedBack.has(name);
+  }
+
   /** The next poll compares the settings of these topics out of turn. */
   hurry(names: readonly string[]): void {
     for (const name of names) this.#urgent.add(name);
@@ -68,18 +76,19 @@ export class TopicDuty implements KeeperDuty {
   listUnlinked(link: Link): UnlinkedTopic[] {
     const { image } = this.#options.metadata;
     return [...this.#listed.values()].flatMap(({ name: topic, partitions: { length: partitions } }): UnlinkedTopic[] => {
-      if (!isChosen(link, topic)) return [];
+      if (!isChosen(link, topic) || this.#copiedBack.has(topic)) return [];
       const local = image.getTopic(topic);
       if (local === undefined) {
         return this.#wasDeleted(link, topic) ? [] : [{ topic, partitions, state: "waiting", problem: this.#refusals.get(topic) ?? null }];
       }
-      const owner = LINKED_TOPICS.get(image, local.topicId)?.link;
-      return owner === link.name ? [] : [{ topic, partitions, state: "conflict", problem: describeConflict(link, topic, owner) }];
+      if (LINKED_TOPICS.get(image, local.topicId)?.link === link.name) return [];
+      return [{ topic, partitions, state: "conflict", problem: describeConflict(link, topic, findCopy(image, local.topicId)?.link) }];
     });
   }
 
   async poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<DutyReport> {
     const listed = await listSourceTopics(source, null);
+    this.#copiedBack = await this.#readCopiedBack(link, source, [...listed.keys()]);
     this.#listed = listed;
     for (const notes of [this.#refusals, this.#settingWarnings]) for (const name of notes.keys()) if (!listed.has(name)) notes.delete(name);
     if (!signal.aborted) await this.#gone.follow(link.name, (name) => listed.has(name));
@@ -94,6 +103,17 @@ export class TopicDuty implements KeeperDuty {
       await Promise.all(names.map((name) => this.#add(link, listed.get(name)!, settings.get(name)!)));
     }
     return { problems, warnings: this.#listWarnings(link) };
+  }
+
+  /** The source is asked only while a topic is not linked. One that may not tell counts as having no links. */
+  async #readCopiedBack(link: Link, source: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const { image } = this.#options.metadata;
+    const isLinked = (name: string): boolean => LINKED_TOPICS.get(image, image.getTopic(name)?.topicId ?? "")?.link === link.name;
+    if (names.every((name) => !isChosen(link, name) || isLinked(name))) return new Map();
+    return readCopiedBack(source, image.clusterId).catch((error: unknown) => {
+      if (keepTrouble(error).retryable) throw error;
+      return new Map();
+    });
   }
 
   #wasDeleted(link: Link, topic: string): boolean {
@@ -212,7 +232,10 @@ export class TopicDuty implements KeeperDuty {
 }
 
 function describeConflict(link: Link, topic: string, otherLink: string | undefined): LinkProblem {
-  const exclude = `leave it out with \`weir link update ${link.name} --exclude ${topic}\``;
+  // An update replaces the whole list.
+  const kept =
+    link.excludes.length > SHOWN_EXCLUDES ? ["--exclude <each present pattern>"] : link.excludes.map((pattern) => `--exclude '${pattern}'`);
+  const exclude = `leave it out with \`${["weir link update", link.name, ...kept, "--exclude", topic].join(" ")}\``;
   if (otherLink !== undefined)
     return { code: "link-name-conflict", message: `the link ${otherLink} has a topic of this name`, remedy: exclude };
   const remedy = `delete the topic here, make it a copy with \`weir link resync ${link.name} --topic ${topic}\`, or ${exclude}`;

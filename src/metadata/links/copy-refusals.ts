@@ -5,7 +5,7 @@ import { findCopy } from "./link-tables.ts";
 
 const REMEDIES = {
   grow: "Add the partitions at the source, or promote the topic first.",
-  delete: "Promote the topic first, or run `weir link delete` with --delete-topics.",
+  delete: "Promote the topic first, or exclude it with `weir link update`.",
 } as const;
 
 export type CopyOperation = keyof typeof REMEDIES;

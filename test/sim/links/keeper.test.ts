@@ -117,6 +117,43 @@ test("a topic that is deleted after its switch is copied again only on request",
   expect(west.image.getTopic("t")).toBeDefined();
 });
 
+test("a topic does not come back from a cluster that copies it from here", () => {
+  const { east, west } = new TwoRegions();
+  west.linkFrom(east);
+  east.linkFrom(west);
+  east.createTopic(1, "t", 1);
+  west.run(TWO_POLLS_MS);
+  expect([listStates(west, east), listStates(east, west)]).toEqual([["t following"], []]);
+  east.withClient((client) => deleteTopic(client, "t"));
+  east.run(TWO_POLLS_MS);
+  expect(east.image.getTopic("t")).toBeUndefined();
+  east.createTopic(1, "t", 1);
+});
+
+test("a conflict names its cause, and a remedy that keeps the other exclusions", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "t", 1);
+  west.linkFrom(east);
+  west.command({ verb: "failover", name: "east", topics: ["t"], acceptsLoss: true });
+  west.command({ verb: "delete", name: "east", deletesTopics: false });
+  west.linkFrom(east, { excludes: ["priv*"] });
+  const { message, remedy } = west.readStatus(east).topics[0]!.problem!;
+  expect(message).toContain("an ordinary topic");
+  expect(remedy).toContain("weir link resync east --topic t");
+  expect(remedy).toContain("--exclude 'priv*' --exclude t`");
+});
+
+test("a copy can be deleted once the link no longer chooses it", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "t", 1);
+  west.linkFrom(east);
+  expect(() => west.withClient((client) => deleteTopic(client, "t"))).toThrow("is a copy");
+  west.command({ verb: "update", name: "east", wish: { excludes: ["t"] }, isDryRun: false });
+  west.withClient((client) => deleteTopic(client, "t"));
+  west.run(TWO_POLLS_MS);
+  expect([west.image.getTopic("t"), west.history.findings]).toEqual([undefined, []]);
+});
+
 test("a link is kept after the controller's broker was taken over", () => {
   const { east, west } = new TwoRegions({ brokers: 2 });
   west.linkFrom(east);
