@@ -10,7 +10,7 @@ export interface PageFile {
 }
 
 /** The first segment of every view's URL. pages/frame/routes.tsx has the views. */
-const VIEWS = /^\/(?:$|(?:topics|schemas|groups|brokers|access|login)(?:\/|$))/;
+const VIEWS = /^\/(?:$|(?:topics|schemas|groups|brokers|links|access|login)(?:\/|$))/;
 
 const SECURITY_HEADERS = {
   "content-security-policy":

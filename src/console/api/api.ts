@@ -8,6 +8,7 @@ import { addBrokerRoutes } from "./cluster/broker-routes.ts";
 import { addClusterRoutes } from "./cluster/cluster-routes.ts";
 import { addEventRoutes } from "./cluster/event-routes.ts";
 import { addGroupRoutes } from "./groups/group-routes.ts";
+import { addLinkRoutes } from "./links/link-routes.ts";
 import { ApiProblem } from "./problems.ts";
 import { addRecordRoutes } from "./records/record-routes.ts";
 import { addAccessRoutes } from "./rights/access-routes.ts";
@@ -30,6 +31,7 @@ const PARTS: readonly ((api: ApiRouter, services: ConsoleServices) => void)[] = 
   addClusterRoutes,
   addBrokerRoutes,
   addEventRoutes,
+  addLinkRoutes,
   addAccessRoutes,
   addUserRoutes,
   addRoleRoutes,
@@ -48,7 +50,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
     info: {
       title: "Weir",
       version: services.version,
-      description: "Topics, records, schemas, groups, brokers and rights of a Weir cluster.",
+      description: "Topics, records, schemas, groups, brokers, links and rights of a Weir cluster.",
     },
     servers: [{ url: API_PATH }],
     security: addSecuritySchemes(api, logins),

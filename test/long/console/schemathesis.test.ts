@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { CLIENT_ID } from "../../../src/console/visits/visits.ts";
 import { listOperations } from "../../support/api-operations.ts";
 import { schemathesis, whyNoSchemathesis } from "../../support/installed-tools.ts";
+import { LinkSource } from "../../support/link-source.ts";
 import { passwordOf, ROOT, SecuredBroker } from "../../support/secured-broker.ts";
 import { runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
@@ -43,7 +44,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
   "Schemathesis finds no fault in the API",
   async () => {
     await using broker = await SecuredBroker.start([], { "offsets.topic.num.partitions": "1" });
+    await using source = await LinkSource.start(["copied"]);
     await prepare(broker);
+    await broker.must("POST", "/links", { name: "old", from: source.weir.bootstrap });
     const operations = listOperations(await broker.must("GET", "/openapi.json"));
     // Wrong passwords ban the address for a moment. A cookie is accepted meanwhile, and a password would not be.
     const [cookie, spareCookie] = [await logIn(broker), await logIn(broker)];
@@ -58,6 +61,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
       environment: {
         SCHEMATHESIS_HOOKS: join(import.meta.dir, "schemathesis_hooks.py"),
         PYTHONDONTWRITEBYTECODE: "1",
+        LINK_SOURCE: source.weir.bootstrap,
         NO_PROXY: "127.0.0.1",
       },
       timeoutMs: TIMEOUT_MS - 60_000,

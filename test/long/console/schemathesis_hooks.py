@@ -1,5 +1,7 @@
 """What Schemathesis cannot know from the OpenAPI document. No check is switched off."""
 
+import os
+
 import schemathesis
 from schemathesis.core.failures import AcceptedNegativeData
 from schemathesis.openapi.checks import IgnoredAuth, RejectedPositiveData
@@ -22,12 +24,13 @@ BEYOND_SCHEMA = {
     "invalid-subject": "a version or a message needs its subject, and no subject has only one or two dots",
     "invalid-tombstone": "the parameter needs an empty body",
     "invalid-sequence": "the two headers need each other, and a partition",
+    "link-request-invalid": "the pattern .* is taken for a regular expression, and all patterns together have a limit",
 }
 
 INTERNAL_TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas")
 
-# The other operations need this topic and this group.
-KEPT = {"topic": "orders", "group": "billing"}
+# The other operations need this topic, this group and this link.
+KEPT = {"topic": "orders", "group": "billing", "link": "old"}
 
 
 def has_ignored_name(value):
@@ -49,11 +52,14 @@ def before_call(context, case, kwargs):
         for part, field in ((case.body, "name"), (case.body.get("entity"), "user")):
             if isinstance(part, dict) and part.get(field) == "root":
                 part[field] = "spare"
+    # The broker connects to a link's source, so it must never get an invented address. An invalid length stays invalid.
+    if isinstance(case.body, dict) and case.path == "/links" and isinstance(case.body.get("from"), str) and case.body["from"]:
+        case.body["from"] = ",".join([os.environ["LINK_SOURCE"]] * (200 if len(case.body["from"]) > 2000 else 1))
     # A valid wait is shortened. An invalid one is left as it is.
     wait = str((case.query or {}).get("waitMs", "")) if isinstance(case.query, dict) else ""
     if wait.isascii() and wait.isdigit() and 20 < int(wait) <= 30_000:
         case.query["waitMs"] = 20
-    if case.method.upper() == "DELETE" and case.operation.definition.raw["operationId"] in ("deleteTopic", "deleteGroup"):
+    if case.method.upper() == "DELETE" and case.operation.definition.raw["operationId"] in ("deleteTopic", "deleteGroup", "deleteLink"):
         for name, value in KEPT.items():
             if (case.path_parameters or {}).get(name) == value:
                 case.path_parameters[name] = "spare"

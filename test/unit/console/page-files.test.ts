@@ -11,7 +11,7 @@ test("all pages together are at most 150 kB compressed", () => {
 
 test("every view gets the page, which is not cached and may run only its own scripts", async () => {
   const page = await get("/").text();
-  for (const path of ["/", "/topics/a.b/messages?from=1", "/groups/a%2Fb", "/brokers", "/access/acls", "/login"]) {
+  for (const path of ["/", "/topics/a.b/messages?from=1", "/groups/a%2Fb", "/brokers", "/links/old", "/access/acls", "/login"]) {
     const answer = get(path);
     expect([path, answer.status, answer.headers.get("cache-control"), await answer.text()]).toEqual([path, 200, "no-cache", page]);
     expect(answer.headers.get("content-security-policy")).toStartWith("default-src 'none'; script-src 'self'; style-src 'self';");

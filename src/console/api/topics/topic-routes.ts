@@ -5,6 +5,8 @@ import { createFork } from "../../../client/admin/fork.ts";
 import { createTopic, deleteTopic } from "../../../client/admin/topic-changes.ts";
 import { findZoneWarning } from "../../../client/admin/topic-zones.ts";
 import { LATEST } from "../../../client/consumer.ts";
+import type { ImageView } from "../../../metadata/cluster-metadata.ts";
+import { findCopy, LINKS } from "../../../metadata/links/link-tables.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
@@ -34,6 +36,13 @@ export function addTopicRoutes(api: ApiRouter): void {
   addPartitionRoutes(api);
   addSettingRoutes(api);
   addDeletedRoutes(api);
+}
+
+/** Whoever may describe the topic may know this. The refusal of a write names the link too. */
+function describeCopy(image: ImageView, topicId: string): TopicDetail["copy"] {
+  const entry = findCopy(image, topicId);
+  if (entry === undefined) return null;
+  return { link: entry.link, forwards: LINKS.get(image, entry.link)?.forwards === true, isStopped: entry.state === "stopped" };
 }
 
 function addReads(api: ApiRouter): void {
@@ -76,8 +85,15 @@ function addReads(api: ApiRouter): void {
         describeSettings: onTopic(Operation.DESCRIBE_CONFIGS),
         changeSettings: onTopic(Operation.ALTER_CONFIGS),
         price: onCluster(Operation.DESCRIBE),
+        describeLinks: onCluster(Operation.DESCRIBE),
       };
-      const about = { name, id: topicId, isInternal, partitions: partitions.length };
+      const about = {
+        name,
+        id: topicId,
+        isInternal,
+        partitions: partitions.length,
+        copy: describeCopy(context.var.services.metadata.image, topicId),
+      };
       return context.json({ ...about, ...figures.get(name), allowed, missing: [...figures.missing] }, 200);
     },
   );

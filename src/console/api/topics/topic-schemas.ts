@@ -41,6 +41,10 @@ export const TopicDetail = z
   .object({
     ...TopicRow.shape,
     id: z.string(),
+    copy: z
+      .object({ link: z.string(), forwards: z.boolean(), isStopped: z.boolean() })
+      .nullable()
+      .openapi({ description: "The link that writes the topic. Null: it is an ordinary topic." }),
     allowed: z
       .object({
         read: z.boolean(),
@@ -51,6 +55,7 @@ export const TopicDetail = z
         describeSettings: z.boolean(),
         changeSettings: z.boolean(),
         price: z.boolean(),
+        describeLinks: z.boolean(),
       })
       .openapi({ description: "What the ACLs allow the visitor." }),
     missing,

@@ -13,6 +13,7 @@ const SECTIONS = [
   { href: "/schemas", label: "Schemas", icon: "schemas" },
   { href: "/groups", label: "Groups", icon: "groups" },
   { href: "/brokers", label: "Brokers", icon: "brokers" },
+  { href: "/links", label: "Links", icon: "links" },
   { href: "/access", label: "Access", icon: "access" },
 ] as const;
 

@@ -5,6 +5,8 @@ import { BrokersPage } from "../brokers/brokers-page.tsx";
 import { GroupPage } from "../groups/group-page.tsx";
 import { GroupsPage } from "../groups/groups-page.tsx";
 import { Card, Empty, LinkButton, PageHeader } from "../kit/kit.ts";
+import { LinkGroupsPage, LinkPage, LinkProblemsPage } from "../links/link-page.tsx";
+import { LinksPage } from "../links/links-page.tsx";
 import { LoginPage } from "../login/login-page.tsx";
 import { MessagesPage } from "../messages/messages-page.tsx";
 import { OverviewPage } from "../overview/overview-page.tsx";
@@ -43,6 +45,10 @@ export function Routes() {
       <Route path="/groups" component={GroupsPage} />
       <Route path="/groups/:group" component={GroupPage} />
       <Route path="/brokers" component={BrokersPage} />
+      <Route path="/links" component={LinksPage} />
+      <Route path="/links/:link" component={LinkPage} />
+      <Route path="/links/:link/groups" component={LinkGroupsPage} />
+      <Route path="/links/:link/problems" component={LinkProblemsPage} />
       <Route path="/access/:section?" component={AccessPage} />
       <Route path="/login" component={LoginPage} />
       <Route default component={NotFoundPage} />

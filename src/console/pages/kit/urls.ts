@@ -12,6 +12,10 @@ export function topicUrl(topic: string): string {
   return `/topics/${encodeURIComponent(topic)}`;
 }
 
+export function linkUrl(link: string): string {
+  return `/links/${encodeURIComponent(link)}`;
+}
+
 /** Without `version`, the latest. */
 export function subjectUrl(subject: string, version?: number): string {
   return withQuery(`/schemas/${encodeURIComponent(subject.toWellFormed())}`, { version });

@@ -60,7 +60,7 @@ function toQuery({ view, partition, offset, time, filter, regex, cursor, in: fil
   return view === "time" ? { ...common, cursor, time } : { ...common, cursor, order: "newest" };
 }
 
-function Messages({ detail: { name, partitions, allowed } }: { detail: TopicDetail }) {
+function Messages({ detail: { name, partitions, allowed, copy } }: { detail: TopicDetail }) {
   const [view, setView] = useQuery(DEFAULTS);
   const [isProducing, setProducing] = useState(false);
   const [round, setRound] = useState(0);
@@ -71,7 +71,7 @@ function Messages({ detail: { name, partitions, allowed } }: { detail: TopicDeta
   };
   const query = toQuery(view);
   const key = JSON.stringify(query);
-  const produceButton = allowed.write && (
+  const produceButton = allowed.write && (copy === null || (copy.forwards && !copy.isStopped)) && (
     <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
       Produce a record
     </Button>

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { Await, Badge, Button, Card, LinkButton, PageHeader, topicUrl, useApi, withQuery } from "../kit/kit.ts";
+import { CopyNotice } from "./notices.tsx";
 import { DeleteTopicDialog, ForkDialog } from "./topic-dialogs.tsx";
 import "./topics.css";
 
@@ -33,7 +34,7 @@ function TopicActions({ topic }: { topic: TopicDetail }) {
           Fork
         </Button>
       )}
-      {topic.allowed.delete && (
+      {topic.allowed.delete && (topic.copy?.isStopped ?? true) && (
         <Button icon="trash" onClick={() => setDialog("delete")}>
           Delete
         </Button>
@@ -60,10 +61,11 @@ export function TopicFrame({ topic, refreshMs, children }: TopicFrameProps) {
       <PageHeader
         title={topic}
         crumbs={CRUMBS}
-        badges={data?.isInternal && <Badge>Internal</Badge>}
+        badges={data?.isInternal ? <Badge>Internal</Badge> : data?.copy && <Badge tone="info">Copy</Badge>}
         actions={data && <TopicActions topic={data} />}
         {...(hasFailed ? {} : { tabs })}
       />
+      {data && <CopyNotice topic={data} />}
       {hasFailed ? <Card>{content}</Card> : content}
     </>
   );

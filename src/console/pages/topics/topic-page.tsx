@@ -114,8 +114,9 @@ function Partitions({ topic, onChanged }: { topic: TopicDetail; onChanged: () =>
       <Button kind="quiet" small icon="trash" label={`Delete records of partition ${row.partition}`} onClick={() => setDialog(row)} />
     ),
   };
-  const columns = topic.allowed.deleteRecords && !topic.isInternal ? [...COLUMNS, trim] : COLUMNS;
-  const add = topic.allowed.addPartitions && !topic.isInternal && (
+  const isOrdinary = !topic.isInternal && topic.copy === null;
+  const columns = topic.allowed.deleteRecords && isOrdinary ? [...COLUMNS, trim] : COLUMNS;
+  const add = topic.allowed.addPartitions && isOrdinary && (
     <Button small icon="plus" onClick={() => setDialog("add")}>
       Add partitions
     </Button>

@@ -1,18 +1,22 @@
 /** Rules for all operations of the OpenAPI document. A new route is tested here without a change of this file. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { type ApiDocument, listOperations, makeRequest, type Operation } from "../../../support/api-operations.ts";
+import { LinkSource } from "../../../support/link-source.ts";
+import { askUntil } from "../../../support/local-brokers.ts";
 import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
 const NOBODY = basicLogin("nobody");
-const SECRETS = { topic: "secret-topic", group: "secret-group", subject: "secret-topic-value" };
-const ABSENT = { topic: "absent-topic", group: "absent-group", subject: "absent-topic-value" };
+const SECRETS = { topic: "secret-topic", group: "secret-group", subject: "secret-topic-value", link: "secret-link" };
+const ABSENT = { topic: "absent-topic", group: "absent-group", subject: "absent-topic-value", link: "absent-link" };
 /** They begin and end a login, and are about no resource. */
 const OF_LOGINS = ["getSession", "logIn", "logOut"];
 /** Where the schema alone gives no request that would change something. */
 const FIELDS: Readonly<Record<string, object>> = {
   returnDeadLetters: { until: [{ partition: 0, offset: "1" }] },
+  failOverLink: { acceptDataLoss: true },
+  deleteLink: { deleteTopics: true },
   changePassword: { name: "secret-user" },
   deleteUser: { name: "secret-user" },
   revokeRole: { role: "viewer", principal: "User:secret-user" },
@@ -24,6 +28,7 @@ const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs)$/;
 
 const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 60_000);
 let broker: SecuredBroker;
+let source: LinkSource;
 let document: ApiDocument;
 let operations: readonly Operation[];
 
@@ -36,10 +41,16 @@ beforeAll(async () => {
   await broker.must("POST", "/access/roles/grant", { role: "viewer", principal: "User:secret-user" });
   await broker.must("PUT", "/access/quotas", { entity: { user: "secret-user" }, values: { producer_byte_rate: 1000 } });
   await broker.register(SECRETS.subject, "string");
+  source = await LinkSource.start(["secret-copy"]);
+  await broker.must("POST", "/links", { name: SECRETS.link, from: source.weir.bootstrap });
+  await askUntil(
+    () => broker.must<{ state: string }>("GET", `/links/${SECRETS.link}`),
+    ({ state }) => state === "following",
+  );
   document = await broker.must("GET", "/openapi.json");
   operations = listOperations(document);
 }, 60_000);
-afterAll(() => broker?.[Symbol.asyncDispose]());
+afterAll(() => Promise.all([broker?.[Symbol.asyncDispose](), source?.[Symbol.asyncDispose]()]));
 
 /** Of a stream, only the first event with data. */
 async function call(operation: Operation, known: Readonly<Record<string, unknown>>, login: string | null) {
@@ -124,6 +135,7 @@ check("a user without rights changes nothing", async () => {
       ...verbs.map((words) => broker.run(words)),
       ...paths.map((path) => broker.must("GET", path)),
       broker.must<{ total: number }>("GET", "/topics").then(({ total }) => total),
+      broker.must<{ copy: object }>("GET", "/topics/secret-copy").then(({ copy }) => copy),
     ]);
   const before = await readState();
   const answered = [];

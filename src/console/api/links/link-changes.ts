@@ -1,0 +1,102 @@
+/** The routes that create, promote, fail over and delete links. They need ALTER on the cluster, also for a dry run. */
+import { createRoute } from "@hono/zod-openapi";
+import type { TopicResult } from "../../../protocol/links/link-call.ts";
+import type * as Report from "../../../protocol/links/link-reports.ts";
+import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
+import { ApiProblem } from "../problems.ts";
+import { Failover, LinkDeletionQuery, LinkPath, LinkPlan, NewLink, Promotion, SwitchResult } from "./link-schemas.ts";
+import { showProblem, toInt64 } from "./link-views.ts";
+import { ask, TAGS } from "./link-visit.ts";
+
+function showPlan(plan: Report.LinkPlan): LinkPlan {
+  const { sourceClusterId, estimatedSeconds } = plan;
+  return {
+    ...{ sourceClusterId, estimatedSeconds, groups: plan.groups.length, acls: plan.aclCount, quotas: plan.quotaCount },
+    topics: plan.topics.map(({ topic, partitions, records, sizeBytes }) => ({ topic, partitions, records: String(records), sizeBytes })),
+    warnings: plan.warnings.map(showProblem),
+    obstacles: plan.obstacles.map(showProblem),
+  };
+}
+
+function showResults(results: readonly TopicResult[]): SwitchResult {
+  const topics = results.map(({ topic, outcome, problem, pauseMs = null, lossSeconds = null, lostRecords }) => {
+    return { topic, outcome, problem: problem ? showProblem(problem) : null, pauseMs, lossSeconds, lostRecords: toInt64(lostRecords) };
+  });
+  return { topics };
+}
+
+export function addLinkChanges(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/links",
+      operationId: "createLink",
+      summary: "Begin to copy topics from another cluster, or show what would move",
+      tags: TAGS,
+      request: { body: body(NewLink, "As the options of `weir link create`.") },
+      responses: { 200: answers(LinkPlan, "Of a dry run."), 201: answers(LinkPlan, "The link exists."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { name, dryRun: isDryRun, from, ...rest } = context.req.valid("json");
+      const wish = { ...rest, ...(from !== undefined && { from }) };
+      const { plan, isApplied } = await ask(context.var.kafka, { verb: "create", name, wish, isDryRun });
+      if (isApplied || isDryRun) return context.json(showPlan(plan), isApplied ? 201 : 200);
+      const { message = "the link was not created", remedy = "a dry run lists the obstacles" } = plan.obstacles[0] ?? {};
+      throw new ApiProblem(409, "link-obstructed", message, { remedy });
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "delete",
+      path: "/links/{link}",
+      operationId: "deleteLink",
+      summary: "Delete a link",
+      tags: TAGS,
+      request: { params: LinkPath, query: LinkDeletionQuery },
+      responses: { 204: { description: "The link is gone. Promoted and failed-over topics stay." }, ...PROBLEMS },
+    }),
+    async (context) => {
+      const deletesTopics = context.req.valid("query").deleteTopics === "true";
+      await ask(context.var.kafka, { verb: "delete", name: context.req.valid("param").link, deletesTopics });
+      return context.body(null, 204);
+    },
+  );
+  addSwitches(api);
+}
+
+function addSwitches(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/links/{link}/promote",
+      operationId: "promoteLink",
+      summary: "Make copies ordinary topics, without loss",
+      tags: TAGS,
+      request: { params: LinkPath, body: body(Promotion, "It is a dry run unless `dryRun` is false.") },
+      responses: { 200: answers(SwitchResult, "Each topic has its own outcome, and some can be refused."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { topics, dryRun: isDryRun, force: isForced } = context.req.valid("json");
+      const answer = await ask(context.var.kafka, { verb: "promote", name: context.req.valid("param").link, topics, isDryRun, isForced });
+      return context.json(showResults(answer.topics), 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "post",
+      path: "/links/{link}/failover",
+      operationId: "failOverLink",
+      summary: "Make copies ordinary topics, without the source",
+      tags: TAGS,
+      request: { params: LinkPath, body: body(Failover, "Nothing is changed unless `acceptDataLoss` is true.") },
+      responses: { 200: answers(SwitchResult, "The loss of each topic."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { topics, acceptDataLoss: acceptsLoss } = context.req.valid("json");
+      const answer = await ask(context.var.kafka, { verb: "failover", name: context.req.valid("param").link, topics, acceptsLoss });
+      return context.json(showResults(answer.topics), 200);
+    },
+  );
+}

@@ -1,0 +1,119 @@
+/** The routes that show links. Each page of a list comes with its link, so that one status serves a whole view. */
+import { createRoute } from "@hono/zod-openapi";
+import { Operation } from "../../../security/authorizer.ts";
+import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
+import { matches, takePage } from "../paging.ts";
+import { mayOnCluster, type Visit } from "../rights/access-routes.ts";
+import { addLinkChanges } from "./link-changes.ts";
+import {
+  LinkDetail,
+  LinkedGroupList,
+  LinkedGroupQuery,
+  LinkedTopicList,
+  LinkedTopicQuery,
+  LinkList,
+  LinkNoteList,
+  LinkPath,
+} from "./link-schemas.ts";
+import { describeLink, listNotes, pageGroups, pageTopics, summarize } from "./link-views.ts";
+import { ask, TAGS } from "./link-visit.ts";
+
+async function readLink(visit: Visit, name: string) {
+  const status = (await ask(visit.kafka, { verb: "status", name })).links[0]!;
+  return { status, link: describeLink(status, mayOnCluster(visit, Operation.ALTER)) };
+}
+
+export function addLinkRoutes(api: ApiRouter): void {
+  addSummaries(api);
+  addLists(api);
+  addLinkChanges(api);
+}
+
+function addSummaries(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/links",
+      operationId: "listLinks",
+      summary: "List the links with their progress and lag",
+      description: "It needs DESCRIBE on the cluster.",
+      tags: TAGS,
+      request: { query: PageQuery },
+      responses: { 200: answers(LinkList, "By name."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const query = context.req.valid("query");
+      const isFound = matches(query.search);
+      const found = (await ask(context.var.kafka, { verb: "status", name: null })).links.filter(({ name }) => isFound(name));
+      const items = takePage(found, query).map((link) => summarize(link));
+      return context.json({ items, total: found.length, mayChange: mayOnCluster(context.var, Operation.ALTER) }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/links/{link}",
+      operationId: "getLink",
+      summary: "Describe a link, and say who still uses its source",
+      tags: TAGS,
+      request: { params: LinkPath },
+      responses: { 200: answers(LinkDetail, "It names and counts only the topics and groups that the visitor may describe."), ...PROBLEMS },
+    }),
+    async (context) => context.json((await readLink(context.var, context.req.valid("param").link)).link, 200),
+  );
+}
+
+function addLists(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/links/{link}/topics",
+      operationId: "listLinkedTopics",
+      summary: "List the topics of a link with their states",
+      tags: TAGS,
+      request: { params: LinkPath, query: LinkedTopicQuery },
+      responses: { 200: answers(LinkedTopicList, "Topics with equal figures are in order of name."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { status, link } = await readLink(context.var, context.req.valid("param").link);
+      return context.json({ ...pageTopics(status, context.req.valid("query")), link }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/links/{link}/groups",
+      operationId: "listLinkedGroups",
+      summary: "List the groups of a link with their members at the source",
+      tags: TAGS,
+      request: { params: LinkPath, query: LinkedGroupQuery },
+      responses: { 200: answers(LinkedGroupList, "Groups with equal figures are in order of id."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { status, link } = await readLink(context.var, context.req.valid("param").link);
+      return context.json({ ...pageGroups(status, context.req.valid("query")), link }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/links/{link}/problems",
+      operationId: "listLinkProblems",
+      summary: "List the problems and warnings of a link with their remedies",
+      description: "The search looks at the code, the topic and the message.",
+      tags: TAGS,
+      request: { params: LinkPath, query: PageQuery },
+      responses: { 200: answers(LinkNoteList, "Problems come first."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { status, link } = await readLink(context.var, context.req.valid("param").link);
+      const query = context.req.valid("query");
+      const isFound = matches(query.search);
+      const found = listNotes(status).filter(({ code, topic, message }) => [code, topic ?? "", message].some(isFound));
+      return context.json({ items: takePage(found, query), total: found.length, link }, 200);
+    },
+  );
+}

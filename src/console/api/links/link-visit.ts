@@ -1,0 +1,33 @@
+/** Asks the questions of `weir link` as the visitor. The broker's handler checks the rights, and writes the audit log. */
+import { Trouble } from "../../../base/trouble.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";
+import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
+import { ApiProblem } from "../problems.ts";
+
+export const TAGS = ["Links"];
+
+/** By the code of a refusal. The first match counts. The rest are failures of this cluster, such as those of its object store. */
+const STATUSES: readonly (readonly [RegExp, number])[] = [
+  [/authorization-failed$/, 403],
+  [/^link-unknown$/, 404],
+  [/^usage$|^link-request-invalid$/, 400],
+  [/^link-keeper-silent$/, 503],
+  [/^(?:link|source|cluster-format)-/, 409],
+];
+
+/** Unlike the remedies of other Troubles, those of a refusal are kept, because they are about the source. */
+function explainRefusal(error: unknown): unknown {
+  if (!(error instanceof Trouble) || error.retryable) return error;
+  const { code, message, remedy } = error;
+  const status = STATUSES.find(([pattern]) => pattern.test(code))?.[1] ?? 503;
+  if (code === "cluster-authorization-failed")
+    return new ApiProblem(status, code, "links are shown only with DESCRIBE on the cluster, and changed only with ALTER");
+  return new ApiProblem(status, code, message, remedy === undefined || status === 403 ? {} : { remedy });
+}
+
+/** Only a status is retried, because a change without an answer may have taken effect. */
+export function ask<Question extends LinkQuestion>(kafka: KafkaClient, question: Question): Promise<AnswerTo<Question["verb"]>> {
+  const once = () => askLinks(kafka, question);
+  return (question.verb === "status" ? kafka.retrying(once) : once()).catch((error: unknown) => Promise.reject(explainRefusal(error)));
+}

@@ -1,0 +1,99 @@
+/** What the pages and dialogs of links share. A source chooses names and parts of messages, so all of them pass `UserText`. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { LinkedTopicRow, LinkProblem, LinkRow } from "../../api/links/link-schemas.ts";
+import { Badge, type Column, formatDuration, Meter, Notice, Pager, Table, type Tone, UNKNOWN, UserText } from "../kit/kit.ts";
+import "./links.css";
+
+export const REFRESH_MS = 5000;
+const DIALOG_ROWS = 8;
+
+export const STATES = {
+  waiting: ["neutral", "Waiting"],
+  copying: ["info", "Copying"],
+  following: ["ok", "Following"],
+  promoting: ["info", "Promoting"],
+  stopped: ["danger", "Stopped"],
+  conflict: ["danger", "Conflict"],
+  promoted: ["neutral", "Promoted"],
+  "failed-over": ["neutral", "Failed over"],
+  problem: ["danger", "Problem"],
+  switched: ["neutral", "Switched"],
+  moved: ["neutral", "Moved"],
+} as const satisfies Record<LinkedTopicRow["state"] | LinkRow["state"] | "moved", readonly [Tone, string]>;
+
+export function StateBadge({ state }: { state: keyof typeof STATES }) {
+  const [tone, label] = STATES[state];
+  return (
+    <Badge dot tone={tone}>
+      {label}
+    </Badge>
+  );
+}
+
+export const isCopy = (state: LinkedTopicRow["state"]): boolean => ["copying", "following", "promoting", "stopped"].includes(state);
+
+export const formatSource = ({ name, from }: LinkRow): string => from ?? `${name}.properties`;
+export const formatSeconds = (seconds: number | null): string => formatDuration(seconds === null ? null : seconds * 1000);
+/** Rounded down, so that only a whole is 100%. */
+export const formatShare = (share: number | null): string => (share === null ? UNKNOWN : `${Math.floor(share * 100)}%`);
+export const splitPatterns = (text: string): string[] => text.split(/[\s,]+/).filter((pattern) => pattern !== "");
+
+export function Copied({ share }: { share: number | null }) {
+  if (share === null) return <>{UNKNOWN}</>;
+  return (
+    <span class="links-copied">
+      <Meter share={share} />
+      {formatShare(share)}
+    </span>
+  );
+}
+
+/** The broker puts commands between backticks. */
+function WithCommands({ text }: { text: string }) {
+  const parts = text.split(/`([^`]+)`/);
+  return <>{parts.map((part, index) => part !== "" && <UserText key={index} text={part} mono={index % 2 === 1} />)}</>;
+}
+
+/** A message often begins with the name of a topic, so its first letter keeps its case. */
+export function ProblemText({ problem: { message, remedy, topic }, hideTopic }: { problem: LinkProblem; hideTopic?: boolean }) {
+  const isNamed = hideTopic || topic === null || message.split(/[\s,:]+/).includes(topic);
+  return (
+    <div class="links-problem">
+      <p>
+        <WithCommands text={isNamed ? message : `${topic}: ${message}`} />
+      </p>
+      {remedy !== null && (
+        <p class="small">
+          <span class="strong">Remedy: </span>
+          <WithCommands text={remedy} />
+        </p>
+      )}
+    </div>
+  );
+}
+
+export function ProblemNotice({ tone, problem, children }: { tone: Tone; problem: LinkProblem; children?: ComponentChildren }) {
+  return (
+    <Notice tone={tone}>
+      <ProblemText problem={problem} />
+      {children}
+    </Notice>
+  );
+}
+
+/** For a dialog, whose answer has all topics at once. */
+export function PagedTopics<Row extends { topic: string }>(props: {
+  label: string;
+  columns: readonly Column<Row>[];
+  rows: readonly Row[];
+}) {
+  const [skip, setSkip] = useState(0);
+  const { rows } = props;
+  return (
+    <div class="links-results">
+      <Table {...props} rows={rows.slice(skip, skip + DIALOG_ROWS)} rowKey={({ topic }) => topic} />
+      <Pager paging={{ skip, limit: DIALOG_ROWS, setSkip }} total={rows.length} />
+    </div>
+  );
+}

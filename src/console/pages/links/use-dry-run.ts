@@ -1,0 +1,17 @@
+/** The dry run that a dialog shows before its change. */
+import { useState } from "preact/hooks";
+import { api, useAction } from "../kit/kit.ts";
+
+/** `answer` and `error` are those of this `body`, so a changed field needs a new dry run. */
+export function useDryRun<Answer>(path: string, body: object) {
+  const key = JSON.stringify(body);
+  const [last, setLast] = useState<{ key: string; answer?: Answer }>();
+  const action = useAction();
+  const run = () =>
+    action.run(async () => {
+      setLast({ key });
+      setLast({ key, answer: await api<Answer>(path, { body }) });
+    });
+  const isCurrent = last?.key === key;
+  return { run, isBusy: action.isBusy, answer: isCurrent ? last.answer : undefined, error: isCurrent ? action.error : undefined };
+}
