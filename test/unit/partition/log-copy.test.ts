@@ -162,7 +162,7 @@ test("a failover adds one gap and the aborts, also to a partition that is opened
 });
 
 test.each([1, 2, 3])("way 19: the next owner completes a failover of which %d of 4 batches were written", async (written) => {
-  const { cluster, broker, topicId, copy, setState, restart } = await startCopy();
+  const { cluster, broker, topicId, log: first, copy, setState, restart } = await startCopy();
   for (const producerId of [7, 8]) await copy(batchAt(producerId, 3, producerId));
   const { storage } = broker;
   const tryReserve = storage.tryReserve.bind(storage);
@@ -170,6 +170,7 @@ test.each([1, 2, 3])("way 19: the next owner completes a failover of which %d of
   storage.tryReserve = (...size) => (left-- > 0 ? tryReserve(...size) : undefined);
   await setState("failed-over");
   await cluster.drive(storage.whenDurable());
+  expect(first.highWatermark - 9).toBe([SKIPPED_OFFSETS / 2, SKIPPED_OFFSETS, SKIPPED_OFFSETS + 1][written - 1]!);
   const next = await restart();
   const log = await cluster.drive(next.open(topicId, 0));
   await cluster.drive(next.storage.whenDurable());
