@@ -4,6 +4,8 @@
  *   PROGRAM BOOTSTRAP TOPIC PARTITIONS CLIENT_ID RACK
  *
  * Each line of the input is sent to every partition. The output is `acked PARTITION VALUE`, `read PARTITION VALUE` or `failed ERROR`.
+ *
+ * Java, librdkafka and franz-go add the offset to `acked`. With the TOPIC "-" they read nothing, and each line is `VALUE TOPIC`.
  */
 import { join } from "node:path";
 import { compileJava } from "../../support/compile-java.ts";

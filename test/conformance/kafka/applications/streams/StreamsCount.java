@@ -33,7 +33,7 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * A Kafka Streams application whose output tells whether each input counted exactly once, and the programs around it.
  *
- *   StreamsCount produce BOOTSTRAP PARTITIONS       input i, its value, to partition i % PARTITIONS, by an idempotent producer; each line of stdin says
+ *   StreamsCount produce BOOTSTRAP PARTITIONS [I]   input i (from I on), its value, to partition i % PARTITIONS, by an idempotent producer; each line of stdin says
  *                                                   up to which i, "produced LIMIT" that it is done
  *   StreamsCount run BOOTSTRAP THREADS STATE_FOLDER GROUPS GROUP_PARTITIONS classic|streams NAME
  *   StreamsCount read BOOTSTRAP PARTITIONS follow|once           "R PARTITION OFFSET GROUP COUNT SUM" as read_committed reads `out`; "once" to its end
@@ -48,14 +48,14 @@ public final class StreamsCount {
 
     public static void main(String[] args) throws Exception {
         switch (args[0]) {
-            case "produce" -> produce(args[1], Integer.parseInt(args[2]));
+            case "produce" -> produce(args[1], Integer.parseInt(args[2]), args.length > 3 ? Integer.parseInt(args[3]) : 0);
             case "run" -> run(args[1], args[2], args[3], Integer.parseInt(args[4]), Integer.parseInt(args[5]), args[6], args[7]);
             case "read" -> read(args[1], Integer.parseInt(args[2]), args[3].equals("once"));
             default -> throw new IllegalArgumentException(args[0]);
         }
     }
 
-    private static void produce(String bootstrap, int partitions) throws Exception {
+    private static void produce(String bootstrap, int partitions, int first) throws Exception {
         Properties settings = clientSettings(bootstrap);
         settings.put("enable.idempotence", "true");
         settings.put("acks", "all");
@@ -65,7 +65,7 @@ public final class StreamsCount {
         settings.put("key.serializer", StringSerializer.class.getName());
         settings.put("value.serializer", StringSerializer.class.getName());
         AtomicReference<Exception> failure = new AtomicReference<>();
-        int index = 0;
+        int index = first;
         try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings); Scanner limits = new Scanner(System.in)) {
             while (limits.hasNextInt()) {
                 int limit = limits.nextInt();

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,9 +39,12 @@ func reportEcho(event string, partition int32, value string, err error) {
 }
 
 func (e echo) startFranz() func(int32, string) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(e.bootstrap), kgo.ClientID(e.clientID), kgo.Rack(e.rack),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics(e.topic))
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(e.bootstrap, ",")...), kgo.ClientID(e.clientID), kgo.Rack(e.rack),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	fatal(err)
+	if e.topic != "-" {
+		client.AddConsumeTopics(e.topic)
+	}
 	go func() {
 		for {
 			fetches := client.PollFetches(context.Background())
@@ -48,9 +52,12 @@ func (e echo) startFranz() func(int32, string) {
 			fetches.EachRecord(func(r *kgo.Record) { reportEcho("read", r.Partition, string(r.Value), nil) })
 		}
 	}()
-	return func(partition int32, value string) {
-		record := &kgo.Record{Topic: e.topic, Partition: partition, Value: []byte(value)}
-		client.Produce(context.Background(), record, func(_ *kgo.Record, err error) { reportEcho("acked", partition, value, err) })
+	return func(partition int32, line string) {
+		words := append(strings.Fields(line), e.topic)
+		record := &kgo.Record{Topic: words[1], Partition: partition, Value: []byte(words[0])}
+		client.Produce(context.Background(), record, func(r *kgo.Record, err error) {
+			reportEcho("acked", partition, fmt.Sprint(words[0], " ", r.Offset), err)
+		})
 	}
 }
 

@@ -17,15 +17,18 @@ public final class EchoClient {
   public static void main(String[] args) throws Exception {
     String bootstrap = args[0], topic = args[1], clientId = args[3], rack = args[4];
     List<TopicPartition> partitions = IntStream.range(0, Integer.parseInt(args[2])).mapToObj(p -> new TopicPartition(topic, p)).toList();
-    new Thread(() -> consume(Map.of("bootstrap.servers", bootstrap, "client.id", clientId, "client.rack", rack), partitions)).start();
+    if (!topic.equals("-")) {
+      new Thread(() -> consume(Map.of("bootstrap.servers", bootstrap, "client.id", clientId, "client.rack", rack), partitions)).start();
+    }
     Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "client.id", clientId);
     var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
     var lines = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = lines.readLine()) != null; ) {
-      String value = line;
+      String[] words = line.split(" ");
+      String value = words[0], target = words.length > 1 ? words[1] : topic;
       for (TopicPartition partition : partitions) {
-        producer.send(new ProducerRecord<>(topic, partition.partition(), null, value), (metadata, error) ->
-            System.out.println(error == null ? "acked " + partition.partition() + " " + value : "failed " + error));
+        producer.send(new ProducerRecord<>(target, partition.partition(), null, value), (metadata, error) ->
+            System.out.println(error == null ? "acked " + partition.partition() + " " + value + " " + metadata.offset() : "failed " + error));
       }
     }
     Runtime.getRuntime().halt(0);

@@ -12,7 +12,7 @@ settings = {"bootstrap.servers": bootstrap, "client.id": client_id}
 
 
 def report(event, error, message):
-    line = f"failed {error}" if error else f"{event} {message.partition()} {message.value().decode()}"
+    line = f"failed {error}" if error else f"{event} {message.partition()} {message.value().decode()} {message.offset()}"
     os.write(1, f"{line}\n".encode())
 
 
@@ -31,9 +31,11 @@ def deliver():
 
 
 producer = Producer({**settings, "enable.idempotence": True})
-threading.Thread(target=consume, daemon=True).start()
+if topic != "-":
+    threading.Thread(target=consume, daemon=True).start()
 threading.Thread(target=deliver, daemon=True).start()
-for value in sys.stdin:
+for line in sys.stdin:
+    value, target = [*line.split(), topic][:2]
     for partition in partitions:
-        producer.produce(topic, value.strip(), partition=partition, on_delivery=lambda error, message: report("acked", error, message))
+        producer.produce(target, value, partition=partition, on_delivery=lambda error, message: report("acked", error, message))
 os._exit(0)

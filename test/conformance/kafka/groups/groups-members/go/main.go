@@ -49,7 +49,7 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	options := map[string]string{"members": "1", "first": "0"}
+	options := map[string]string{"members": "1", "first": "0", "poll": "50", "work": "5"}
 	for _, argument := range os.Args[7:] {
 		key, value, _ := strings.Cut(argument, "=")
 		options[key] = value
@@ -101,7 +101,7 @@ func printVersion(client string) {
 
 func runFranz(ctx context.Context, a arguments) error {
 	options := []kgo.Opt{
-		kgo.SeedBrokers(a.bootstrap), kgo.ConsumerGroup(a.group), kgo.ConsumeTopics(a.topic),
+		kgo.SeedBrokers(strings.Split(a.bootstrap, ",")...), kgo.ConsumerGroup(a.group), kgo.ConsumeTopics(a.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.SessionTimeout(a.session), kgo.HeartbeatInterval(time.Second), kgo.RebalanceTimeout(15 * time.Second),
 		kgo.FetchMaxWait(200 * time.Millisecond),
@@ -120,7 +120,11 @@ func runFranz(ctx context.Context, a arguments) error {
 		return err
 	}
 	for ctx.Err() == nil {
-		records := client.PollRecords(ctx, 50).Records()
+		fetches := client.PollRecords(ctx, number(a.options["poll"]))
+		if err := fetches.Err(); err != nil && ctx.Err() == nil {
+			fmt.Fprintln(os.Stderr, "poll:", err)
+		}
+		records := fetches.Records()
 		if len(records) > 0 {
 			commitFranz(a, client, records)
 		}
@@ -137,7 +141,7 @@ func runFranz(ctx context.Context, a arguments) error {
 // franz-go 1.22.2 says that a static member leaves for a while (epoch -2) without its instance id, which Kafka 4.4 refuses too: its place would stay taken until
 // its session ends.
 func leaveForAWhile(a arguments, memberID string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(a.bootstrap))
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(a.bootstrap, ",")...))
 	if err != nil {
 		return err
 	}
@@ -156,7 +160,7 @@ func commitFranz(a arguments, client *kgo.Client, records []*kgo.Record) {
 		next[record.Partition] = record.Offset + 1
 	}
 	write(&lines)
-	time.Sleep(5 * time.Millisecond)
+	time.Sleep(time.Duration(number(a.options["work"])) * time.Millisecond)
 	if err := client.CommitRecords(context.Background(), records...); err != nil {
 		fmt.Fprintln(os.Stderr, "commit:", err)
 		return

@@ -22,6 +22,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
  *   assignor=CLASS      of the classic protocol
  *   members=N first=F   N members in this process, with the numbers F, F+1, ...; a static one's instance is INSTANCE-NUMBER
  *   groups=each         each member has its own group, GROUP-NUMBER
+ *   poll=N work=MS      a poll has at most N records (50), and processing them takes so long (5). Also librdkafka and franz-go
  * Prints "R MICROS PARTITION OFFSET NUMBER" for each record that a member processes and "C MICROS PARTITION OFFSET NUMBER" for each
  * offset whose commit was acknowledged. SIGTERM makes all leave.
  */
@@ -33,12 +34,14 @@ public final class GroupMember implements Runnable {
     private final KafkaConsumer<byte[], byte[]> consumer;
     private final int number;
     private final Duration patience;
+    private final int workMs;
     private final CountDownLatch stopped;
 
-    private GroupMember(KafkaConsumer<byte[], byte[]> consumer, int number, boolean inCrowd, CountDownLatch stopped) {
+    private GroupMember(KafkaConsumer<byte[], byte[]> consumer, int number, boolean inCrowd, int workMs, CountDownLatch stopped) {
         this.consumer = consumer;
         this.number = number;
         this.patience = Duration.ofMillis(inCrowd ? 1000 : 200);
+        this.workMs = workMs;
         this.stopped = stopped;
     }
 
@@ -63,7 +66,7 @@ public final class GroupMember implements Runnable {
             boolean isPattern = args[1].startsWith("^") && options.containsKey("protocol");
             if (isPattern) consumer.subscribe(new SubscriptionPattern(args[1]));
             else consumer.subscribe(List.of(args[1]));
-            members.add(new GroupMember(consumer, number, count >= CROWD, stopped));
+            members.add(new GroupMember(consumer, number, count >= CROWD, Integer.parseInt(options.getOrDefault("work", "5")), stopped));
         }
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             stopping.set(true);
@@ -91,7 +94,7 @@ public final class GroupMember implements Runnable {
         if (count >= CROWD) properties.put("fetch.max.wait.ms", "5000");
         properties.put("enable.auto.commit", "false");
         properties.put("auto.offset.reset", "earliest");
-        properties.put("max.poll.records", "50");
+        properties.put("max.poll.records", options.getOrDefault("poll", "50"));
         properties.put("default.api.timeout.ms", count >= CROWD ? "60000" : "15000");
         properties.put("enable.metrics.push", "false");
         properties.put("key.deserializer", ByteArrayDeserializer.class.getName());
@@ -123,7 +126,7 @@ public final class GroupMember implements Runnable {
             next.put(new TopicPartition(record.topic(), record.partition()), new OffsetAndMetadata(record.offset() + 1));
         });
         print(lines);
-        Thread.sleep(5);
+        Thread.sleep(workMs);
         try {
             consumer.commitSync(next);
         } catch (KafkaException refused) {

@@ -66,14 +66,17 @@ def run_confluent(topic, number, settings):
     repeats = RebalanceRepeats()
     consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
     while not stopping.is_set():
-        polled = [(each.partition(), each.offset()) for each in consumer.consume(50, 0.2) if each.error() is None]
+        messages = consumer.consume(int(settings.get("poll", 50)), 0.2)
+        for error in filter(None, (each.error() for each in messages)):
+            print(f"poll: {error}", file=sys.stderr)
+        polled = [(each.partition(), each.offset()) for each in messages if each.error() is None]
         records = repeats.leave_out(polled)
         if len(records) < len(polled):
             write(lines_of("D", number, [record for record in polled if record not in records]))
         if not records:
             continue
         write(lines_of("R", number, records))
-        time.sleep(0.005)
+        time.sleep(int(settings.get("work", 5)) / 1000)
         try:
             committed = consumer.commit(asynchronous=False)
             write(lines_of("C", number, [(each.partition, each.offset) for each in committed if each.error is None]))
