@@ -28,7 +28,7 @@ import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts"
 import { noteMembersExpired, noteRebalanceCompleted, noteRebalanceJoined, noteRebalanceStarted } from "./classic/rebalance-notes.ts";
 import { StoredGroups } from "./classic/stored-groups.ts";
 import type { ConsumerHeartbeat, HeartbeatAnswer, Refusal } from "./consumer/consumer-group-types.ts";
-import type { GroupPresence } from "./group-gate.ts";
+import { type GroupPresence, HELD_JOIN_MS } from "./group-gate.ts";
 import { type GroupKinds, serveKinds } from "./group-kinds.ts";
 import {
   buildBatches,
@@ -511,8 +511,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- what groups ask of their host ---
 
-  get initialRebalanceDelayMs(): number {
-    return this.#options.settings.initialRebalanceDelayMs;
+  /** The members of a group that a link has just moved here were held, and all ask again within HELD_JOIN_MS. */
+  getInitialDelayMs({ groupId, generation }: GroupView): number {
+    const { settings, image } = this.#options;
+    const hasJustMoved = generation === 0 && LINKED_GROUPS.get(image(), groupId)?.state === "moved";
+    return hasJustMoved ? Math.min(settings.initialRebalanceDelayMs, HELD_JOIN_MS) : settings.initialRebalanceDelayMs;
   }
 
   get maxSize(): number {

@@ -1,6 +1,9 @@
 /** What the coordinator asks before it lets a client use a group that another cluster may still have. `link/groups/` answers. */
 import type { GroupError } from "./group-types.ts";
 
+/** A held join is answered after this time, so that its client does not ask more often. */
+export const HELD_JOIN_MS = 1_000;
+
 /** "join" is JoinGroup, and "heartbeat" the first heartbeat of the newer protocols. */
 export type GroupUse = "join" | "heartbeat" | "commit" | "administration";
 

@@ -301,7 +301,7 @@ export class ClassicGroup implements GroupView {
       if (!this.#completeJoinIfAll()) this.#joinTimer.start(this.roster.maxRebalanceTimeoutMs());
       return;
     }
-    const delayMs = this.#host.initialRebalanceDelayMs;
+    const delayMs = this.#host.getInitialDelayMs(this);
     this.#lastDelayMs = delayMs;
     this.#remainingDelayMs = Math.max(this.roster.maxRebalanceTimeoutMs() - delayMs, 0);
     this.#hasNewMember = false;
@@ -326,7 +326,7 @@ export class ClassicGroup implements GroupView {
       return;
     }
     this.#hasNewMember = false;
-    const delayMs = Math.min(this.#host.initialRebalanceDelayMs, this.#remainingDelayMs);
+    const delayMs = Math.min(this.#host.getInitialDelayMs(this), this.#remainingDelayMs);
     this.#remainingDelayMs = Math.max(this.#remainingDelayMs - this.#lastDelayMs, 0);
     this.#lastDelayMs = delayMs;
     this.#joinTimer.start(delayMs);

@@ -17,8 +17,9 @@ export interface GroupView {
 
 export interface GroupHost {
   readonly timers: TimerQueue;
-  readonly initialRebalanceDelayMs: number;
   readonly maxSize: number;
+  /** How long an empty group waits for more members, and again after each that comes. */
+  getInitialDelayMs(group: GroupView): number;
   wallMs(): number;
   /** A random UUID in its usual form. */
   newUuid(): string;

@@ -5,15 +5,13 @@
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import type { GroupGate, GroupUse, UsedTopics } from "../../group/group-gate.ts";
+import { type GroupGate, type GroupUse, HELD_JOIN_MS, type UsedTopics } from "../../group/group-gate.ts";
 import type { GroupError } from "../../group/group-types.ts";
 import { isCopy, LINKED_TOPICS, LINKS, type Link, listLinkedTopics, listLinks } from "../../metadata/links/link-tables.ts";
 import type { GroupOrder, GroupOrders, GroupResults, OrderResult } from "./group-call.ts";
 import { GroupMover, type GroupMoverOptions, MEMBERS_AT_SOURCE } from "./group-mover.ts";
 import { findLinkedGroup, getTopicState } from "./group-topics.ts";
 
-/** A held join is answered after this time, so that its client does not ask more often. */
-const JOIN_WAIT_MS = 1_000;
 const CHANGE_WAIT_MS = 4_000;
 const HELD_REUSE_MS = 250;
 /** For so long a group that the source lacks is not asked about again, and a held one is reported. */
@@ -61,7 +59,7 @@ export class GroupHolds implements GroupGate {
     const links = this.#listConcerned(groupId, topics);
     if (links.length === 0) return undefined;
     const isJoin = use === "join" || use === "heartbeat";
-    const endMs = clock.monotonicMs() + (isJoin ? JOIN_WAIT_MS : CHANGE_WAIT_MS);
+    const endMs = clock.monotonicMs() + (isJoin ? HELD_JOIN_MS : CHANGE_WAIT_MS);
     const attempt = this.#attempt(groupId, links, topics === "any" ? [] : topics);
     // Members that joined before the group was noted are not disturbed.
     if (presence.hasMembers) return undefined;

@@ -28,6 +28,10 @@ export class FakeHost implements GroupHost {
   completed = 0;
   #uuids = 0;
 
+  getInitialDelayMs(): number {
+    return this.initialRebalanceDelayMs;
+  }
+
   wallMs(): number {
     return this.clock.wallMs();
   }

@@ -1,6 +1,7 @@
-/** Way 17: offsets that a keeper has read earlier arrive late at the coordinator. */
+/** The move of a group at its coordinator. In way 17, offsets that a keeper has read earlier arrive late. */
 import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
+import { HELD_JOIN_MS } from "../../../../src/group/group-gate.ts";
 import type { CopiedOffset } from "../../../../src/link/groups/group-call.ts";
 import { GroupMover } from "../../../../src/link/groups/group-mover.ts";
 import { SourcePool } from "../../../../src/link/groups/source-pool.ts";
@@ -56,7 +57,7 @@ async function start() {
     return [await finish(mover.copy("old", { op: "copy", groupId: "g", revision: 0, isShare: false, offsets })), await read()];
   };
   expect(await copy(5)).toEqual([undefined, 5n]);
-  return { mover, copy, setEntry, finish, endWriting: writing.resolve };
+  return { mover, groups, clock, copy, setEntry, finish, endWriting: writing.resolve };
 }
 
 test("way 17: an offset is lowered only if the keeper saw the source lower it", async () => {
@@ -79,4 +80,25 @@ test("way 17: offsets from before a resync or a return are refused", async () =>
   const { copy, setEntry } = await start();
   await setEntry({ revision: 1 });
   expect(await copy(9)).toEqual(["moved", 5n]);
+});
+
+test("a moved classic group does not wait for the whole initial rebalance delay", async () => {
+  const { mover, groups, clock, finish, endWriting } = await start();
+  endWriting();
+  await finish(mover.move(LINK, "g", ["t"]));
+  const join = () =>
+    groups.join({
+      ...{ groupId: "g", memberId: "", groupInstanceId: undefined, clientId: "app", clientHost: "/host" },
+      ...{ protocolType: "other", protocols: [{ name: "range", metadata: new Uint8Array(0) }] },
+      ...{ sessionTimeoutMs: 45_000, rebalanceTimeoutMs: 60_000, requiresKnownMemberId: false, supportsSkippingAssignment: false },
+    });
+  const joins = [join()];
+  await settle();
+  await clock.advance(HELD_JOIN_MS - 1);
+  joins.push(join());
+  await settle();
+  await clock.advance(HELD_JOIN_MS + 1);
+  await settle();
+  expect(joins.map((answer) => Bun.peek.status(answer))).toEqual(["fulfilled", "fulfilled"]);
+  expect(await Promise.all(joins)).toMatchObject([{ generation: 1 }, { generation: 1 }]);
 });
