@@ -1,7 +1,8 @@
 /**
  * Applications move from Apache Kafka to Weir under load. Prints their pauses, and whether a record was lost, repeated or reordered.
  *
- *   bun test/chaos/migrate.ts rolling mirror-maker [--partitions 60] [--members 3] [--seed 1]
+ *   bun test/chaos/migrate.ts rolling mirror-maker [--partitions 60] [--burst 4] [--members 3] [--seed 1]
+ *   bun test/chaos/migrate.ts forwarding [--partitions 60] [--burst 4]
  *   bun test/chaos/migrate.ts early-ids --brokers 1
  *   bun test/chaos/migrate.ts streams [--protocol classic|streams]
  *
@@ -10,6 +11,7 @@
  */
 import { parseArgs } from "node:util";
 import { runEarlyIds } from "./migrate/early-ids.ts";
+import { measureForwarding } from "./migrate/forwarding.ts";
 import { moveByMirrorMaker } from "./migrate/mirror-maker.ts";
 import { moveByLink } from "./migrate/rolling.ts";
 import { runOnSides, type Sides } from "./migrate/sides.ts";
@@ -23,6 +25,7 @@ const { values, positionals } = parseArgs({
     partitions: text("60"),
     members: text("3"),
     rate: text("2000"),
+    burst: text("4"),
     seconds: text("20"),
     seed: text("1"),
     protocol: text("classic"),
@@ -33,12 +36,14 @@ const options = {
   partitions: Number(values.partitions),
   members: Number(values.members),
   rate: Number(values.rate),
+  burst: Number(values.burst),
   seconds: Number(values.seconds),
   seed: Number(values.seed),
 };
 const scenarios: Readonly<Record<string, (sides: Sides) => Promise<void>>> = {
   rolling: (sides) => moveByLink(sides, options),
   "mirror-maker": (sides) => moveByMirrorMaker(sides, options),
+  forwarding: (sides) => measureForwarding(sides, options),
   "early-ids": runEarlyIds,
   streams: (sides) => moveStreams(sides, { ...options, protocol: values.protocol }),
 };

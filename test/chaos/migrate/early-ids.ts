@@ -6,10 +6,9 @@ import { describeProducersApi, newDescribeProducersRequest } from "../../../src/
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import type { ServerKind } from "../cluster/brokers.ts";
 import { compareRecords, findMisplaced, listDifferences } from "./check-records.ts";
-import { MovingProducer } from "./producers.ts";
+import { LIBRARIES, MovingProducer } from "./producers.ts";
 import type { Sides } from "./sides.ts";
 
-const LIBRARIES = ["java", "franz-go", "librdkafka"];
 const [LINKED, LOCAL] = ["orders", "local"];
 const ROUNDS = 20;
 const RATE = 50;

@@ -13,8 +13,8 @@ import type { ServerKind } from "../cluster/brokers.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { type Comparison, compareRecords, findMisplaced, listDifferences, listPlaced } from "./check-records.ts";
 import { MovingGroup } from "./groups.ts";
-import { type Acknowledgement, MovingProducer, prepareEcho } from "./producers.ts";
-import { formatSeconds, nowMs, type Sides } from "./sides.ts";
+import { type Acknowledgement, LIBRARIES, MovingProducer, prepareEcho } from "./producers.ts";
+import { formatPercentiles, formatSeconds, nowMs, type Sides } from "./sides.ts";
 
 export interface LoadOptions {
   readonly partitions: number;
@@ -22,22 +22,17 @@ export interface LoadOptions {
   readonly members: number;
   /** Records a second, of all producers. */
   readonly rate: number;
+  /** A producer sends so many records to each partition at a time. */
+  readonly burst: number;
   /** Of each measurement. */
   readonly seconds: number;
   readonly seed: number;
 }
 
 export const TOPIC = "orders";
-const LIBRARIES = ["java", "librdkafka", "franz-go"];
 const DELETED_RECORDS = 5;
 
 const CLASSIC_KINDS = [...memberKinds.filter(({ name }) => name === "java" || name === "confluent-kafka"), franzWithRange];
-
-function formatPercentiles(valuesMs: readonly number[]): string {
-  const sorted = Float64Array.from(valuesMs).sort();
-  const at = (share: number): string => (sorted[Math.floor(share * (sorted.length - 1))] ?? Number.NaN).toFixed(1);
-  return `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, maximum ${at(1)} ms`;
-}
 
 export class Load {
   readonly producers: readonly MovingProducer[];
@@ -90,7 +85,7 @@ export class Load {
 
   async startProducer(producer: MovingProducer, side: ServerKind): Promise<void> {
     await producer.start(side);
-    await producer.flow(TOPIC, this.#options.rate / this.producers.length);
+    await producer.flow(TOPIC, this.#options.rate / this.producers.length, this.#options.burst);
   }
 
   async awaitMembers(side: ServerKind): Promise<void> {

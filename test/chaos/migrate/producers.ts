@@ -6,7 +6,8 @@ import { waitUntil } from "../cluster/stage.ts";
 import type { Placed } from "./check-records.ts";
 import { nowMs, type Sides } from "./sides.ts";
 
-export const VALUE_BYTES = 100;
+export const LIBRARIES = ["java", "librdkafka", "franz-go"];
+const VALUE_BYTES = 100;
 
 export interface Acknowledgement extends Placed {
   readonly side: ServerKind;
@@ -69,14 +70,14 @@ export class MovingProducer {
     this.#program!.writeLine(`${record.padEnd(VALUE_BYTES, ".")} ${topic}`);
   }
 
-  /** Once a first record is answered, it sends `rate` records a second, whatever the answers do. */
-  async flow(topic: string, rate: number): Promise<void> {
+  /** Once a first record is answered, it sends `rate` records a second, whatever the answers do. Each partition gets `burst` at a time. */
+  async flow(topic: string, rate: number, burst = 1): Promise<void> {
     this.send(topic);
     await this.drain();
     let dueMs = nowMs();
     const step = (): void => {
-      this.send(topic);
-      dueMs += (1000 * this.#partitions) / rate;
+      for (let count = 0; count < burst; count++) this.send(topic);
+      dueMs += (1000 * burst * this.#partitions) / rate;
       this.#timer = setTimeout(step, Math.max(0, dueMs - nowMs()));
     };
     step();

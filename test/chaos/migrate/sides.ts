@@ -27,6 +27,12 @@ const KAFKA_SETTINGS = { "offsets.topic.num.partitions": "3", "transaction.state
 export const nowMs = (): number => performance.timeOrigin + performance.now();
 export const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;
 
+export function formatPercentiles(valuesMs: readonly number[]): string {
+  const sorted = Float64Array.from(valuesMs).sort();
+  const at = (share: number): string => (sorted[Math.floor(share * (sorted.length - 1))] ?? Number.NaN).toFixed(1);
+  return `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, maximum ${at(1)} ms`;
+}
+
 export class Sides {
   readonly findings: string[] = [];
   /** Ends the applications before the clusters. */
