@@ -1,3 +1,4 @@
+/** The judgement of `migrate.ts` notices each kind of wrong record. */
 import { describe, expect, test } from "bun:test";
 import { compareRecords, findMisplaced, listDifferences, listPlaced, NO_DIFFERENCE } from "./check-records.ts";
 
