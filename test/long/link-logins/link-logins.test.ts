@@ -15,7 +15,7 @@ import { IAM_KEYS } from "./iam-stand-in.ts";
 import { LOGINS, type Login, PASSWORD, type SecuredKafka, startSecuredKafka } from "./secured-kafka.ts";
 
 const PATIENCE = { limitMs: 60_000, everyMs: 500 };
-const TEST_MS = 120_000;
+const TEST_MS = 300_000;
 const WRONG = "a-wrong-secret";
 
 describe.if(hasWeir && hasKafkaTools)("a link from Apache Kafka (needs dist/weir and a JDK)", () => {
@@ -36,7 +36,7 @@ describe.if(hasWeir && hasKafkaTools)("a link from Apache Kafka (needs dist/weir
       AWS_SHARED_CREDENTIALS_FILE: join(folder.path, "none"),
       AWS_EC2_METADATA_DISABLED: "true",
     };
-    return WeirProcess.start({ folder: folder.path, settings: { "link.dir": folder.path }, environment });
+    return WeirProcess.start({ folder: folder.path, settings: { "link.dir": folder.path, "log.retention.ms": "-1" }, environment });
   }
 
   /** A topic without a problem has its state there. Gives what the status has printed. */

@@ -49,6 +49,8 @@ export async function startSecuredKafka(folder: string): Promise<SecuredKafka> {
     };
   });
   const settings = {
+    // The test's records have old timestamps.
+    "log.retention.ms": "-1",
     "ssl.keystore.type": "PEM",
     "ssl.keystore.location": writeStore("kafka.pem", identity),
     "ssl.truststore.type": "PEM",
