@@ -12,7 +12,7 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/authorization-failed$/, 403],
   [/^link-unknown$/, 404],
   [/^usage$|^link-request-invalid$/, 400],
-  [/^link-keeper-silent$/, 503],
+  [/^link-controller-silent$/, 503],
   [/^(?:link|source|cluster-format)-/, 409],
 ];
 
