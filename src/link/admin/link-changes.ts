@@ -3,6 +3,7 @@
 import type { Random } from "../../base/random.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
+import type { LinkSettings } from "../../metadata/links/link-edits.ts";
 import { isCopy, LINKS, type Link } from "../../metadata/links/link-tables.ts";
 import type { LinkAnswer, LinkWish, TopicResult } from "../../protocol/links/link-call.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
@@ -34,6 +35,10 @@ function isSame(left: PlannedLink, right: PlannedLink): boolean {
   return describe(left) === describe(right);
 }
 
+function toSettings({ from, ...others }: LinkWish): Partial<LinkSettings> {
+  return from === undefined ? others : { ...others, from: from || null };
+}
+
 function linkExists(name: string) {
   return refusal("link-exists", `the link ${name} exists already, with other options`, `\`weir link update ${name}\` changes it`);
 }
@@ -41,7 +46,7 @@ function linkExists(name: string) {
 export async function createLink(parts: AdminParts, name: string, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
   const { metadata, clock, random, logger } = parts;
   if (!allows(metadata.image, "links")) throw refusal("cluster-format-old", describeFormatNeed("links", "A link"));
-  const wanted = { ...DEFAULTS, ...wish, name };
+  const wanted = { ...DEFAULTS, ...toSettings(wish), name };
   const existing = LINKS.get(metadata.image, name);
   if (existing !== undefined && !isSame(existing, wanted)) throw linkExists(name);
   const plan = await parts.ports.plan(existing ?? wanted, isDryRun);
@@ -66,9 +71,9 @@ export async function createLink(parts: AdminParts, name: string, wish: LinkWish
 
 export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, isDryRun: boolean): Promise<LinkAnswer> {
   const { name } = link;
-  const wanted = { ...link, ...wish };
+  const wanted = { ...link, ...toSettings(wish) };
   // An address without a cluster id is refused if the link has a file.
-  if (wish.from !== undefined) parts.ports.sources.open({ name, from: wish.from }).close();
+  if (wish.from) parts.ports.sources.open({ name, from: wish.from }).close();
   const planned = await parts.ports.plan(wanted, isDryRun);
   const topics = listTopics(parts.metadata.image, link);
   const kept = topics
@@ -89,7 +94,7 @@ export async function updateLink(parts: AdminParts, link: Link, wish: LinkWish, 
   // Another mode has rights to copy that the former one may have left out.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
-  await edit(parts, { op: "update", name, set: { ...wish, ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
+  await edit(parts, { op: "update", name, set: { ...toSettings(wish), ...again, ...renewed }, copiedAgain: wish.topics ?? [] });
   parts.logger.info("link.updated", "a link was changed", { link: name, keys: Object.keys(wish).join(",") });
   await pollNow(parts, name);
   return { kind: "plan", plan, isApplied: true };

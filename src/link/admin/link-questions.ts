@@ -8,7 +8,7 @@ type Check = (value: unknown, field: string) => void;
 /** A name is part of a file's name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const PATTERN = /^[A-Za-z0-9._*?-]{1,249}$/;
-const REGULAR_EXPRESSION = /[\\^$|()[\]{}+]|^\.\*$/;
+const REGULAR_EXPRESSION = /[\\^$|()[\]{}+]|^\.\*/;
 const MAX_PATTERNS = 1_000;
 /** The patterns of a link are stored in one value of the metadata log. */
 const MAX_PATTERN_CHARACTERS = 12_000;
@@ -52,7 +52,7 @@ const checkChoice: Check = (value, field) => {
 
 const checkAddress: Check = (value) => {
   if (typeof value !== "string" || value.length > MAX_ADDRESS_LENGTH) throw invalid("--from must be a list of HOST:PORT");
-  parseBootstrap(value, "--from");
+  if (value !== "") parseBootstrap(value, "--from");
 };
 
 const checkAcls: Check = (value) => {

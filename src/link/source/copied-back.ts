@@ -14,7 +14,7 @@ export async function readCopiedBack(source: KafkaClient, ownClusterId: string):
       for (const { topic, state } of topics) if (COPY_STATES.includes(state)) copied.set(topic, name);
     }
   } catch (error) {
-    if (!(error instanceof Trouble && ["links-unsupported", "broker-too-old"].includes(error.code))) throw error;
+    if (!(error instanceof Trouble && ["links-unsupported", "source-too-old"].includes(error.code))) throw error;
   }
   return copied;
 }

@@ -4,6 +4,7 @@ import type { LinkPlan, LinkProblem, LinkStatus } from "./link-reports.ts";
 
 /** In an update, an absent field stays as it is. A pattern is a topic's name, in which `*` stands for any characters and `?` for one. */
 export interface LinkWish {
+  /** Empty: the link's file has the address. */
   readonly from?: string;
   readonly topics?: readonly string[];
   readonly excludes?: readonly string[];

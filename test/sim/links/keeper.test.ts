@@ -154,6 +154,13 @@ test("a copy can be deleted once the link no longer chooses it", () => {
   expect([west.image.getTopic("t"), west.history.findings]).toEqual([undefined, []]);
 });
 
+test("an empty --from makes a link use its file, and is refused without one", () => {
+  const { east, west } = new TwoRegions();
+  west.linkFrom(east);
+  expect(() => west.command({ verb: "update", name: "east", wish: { from: "" }, isDryRun: false })).toThrow("no file east.properties");
+  expect(west.readStatus(east).from).toBe(east.address);
+});
+
 test("a link is kept after the controller's broker was taken over", () => {
   const { east, west } = new TwoRegions({ brokers: 2 });
   west.linkFrom(east);

@@ -21,6 +21,7 @@ test.each([
   [create({}, "../old"), "not a name for a link"],
   [create({ topics: ["orders-(eu|us)"] }), "is a regular expression"],
   [create({ topics: [".*"] }), "is a regular expression"],
+  [create({ excludes: [".*-tmp"] }), "is a regular expression"],
   [create({ excludes: ["a b"] }), "can match no topic"],
   [create({ topics: Array(1001).fill("a") }), "more than 1000 patterns"],
   [create({ password: "x" }), 'unknown field "password"'],

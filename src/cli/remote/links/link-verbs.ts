@@ -29,7 +29,8 @@ Examples:
   weir link update old --no-forward
   weir link update old --topic 'orders.*' --topic payments
 
-What is not named stays as it is. --topic and --exclude each replace their whole list. --exclude '' empties it.`;
+What is not named stays as it is. --topic and --exclude each replace their whole list. --exclude '' empties it.
+--from '' makes the link use its file in link.dir.`;
 
 const STATUS_EXAMPLES = `
 Examples:

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { ClientView } from "../../../../src/client/links/cluster-view.ts";
 import { readSourceGroup, readSourceGroups } from "../../../../src/link/groups/source-groups.ts";
+import { readCopiedBack } from "../../../../src/link/source/copied-back.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import {
   describeGroupsApi,
@@ -50,4 +51,9 @@ test.each(RELEASES)("way 25: the groups of Kafka $release are read, and their of
   ]);
   await new ClientView("the source", client).writeGroupOffsets("idle", { isShare: false, offsets: at(12) });
   expect(await readSourceGroup(client, "idle")).toMatchObject({ memberCount: 0, offsets: at(12) });
+});
+
+test("a source without DescribeCluster has no links, so its topics can be resynced", async () => {
+  const client = new SourceRig().sources.open({ name: "old", from: "kafka", sourceClusterId: "source" });
+  expect(await readCopiedBack(client, "here")).toEqual(new Map());
 });
