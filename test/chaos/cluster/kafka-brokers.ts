@@ -10,8 +10,14 @@ import { getFreePorts } from "../../support/ports.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import type { BrokerSignal, Cluster, ClusterBroker, ClusterOptions } from "./brokers.ts";
 
+/** The commands of one release of Kafka. */
+export interface KafkaPrograms {
+  readonly server: readonly string[];
+  readonly storageTool: readonly string[];
+}
+
 const storageTool = [join(repositoryRoot, "test", "support", "kafka-peer", "kafka-tool.sh"), "storage"];
-const java = [
+const server = [
   "java",
   ...["-Xms512m", "-Xmx512m", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:+ExplicitGCInvokesConcurrent"],
   `-Dlog4j2.configurationFile=${join(kafkaPeerHome, "log4j2.yaml")}`,
@@ -19,15 +25,20 @@ const java = [
 ];
 const startTimeoutMs = 120_000;
 
-class KafkaBroker implements ClusterBroker {
+export class KafkaBroker implements ClusterBroker {
   readonly nodeId: number;
   readonly properties: string;
   private readonly logFile: string;
+  private readonly command: readonly string[];
+  private readonly readyText: string;
   private process: ChildProcess | undefined;
   private exited: Promise<number> = Promise.resolve(-1);
 
-  constructor(nodeId: number, folder: string, settings: Readonly<Record<string, string>>) {
+  /** It serves when its log has `readyText`. */
+  constructor(nodeId: number, folder: string, settings: Readonly<Record<string, string>>, command: readonly string[], readyText: string) {
     this.nodeId = nodeId;
+    this.command = command;
+    this.readyText = readyText;
     mkdirSync(folder);
     this.properties = join(folder, "server.properties");
     this.logFile = join(folder, "kafka.log");
@@ -51,13 +62,13 @@ class KafkaBroker implements ClusterBroker {
   async start(): Promise<void> {
     const before = existsSync(this.logFile) ? statSync(this.logFile).size : 0;
     const log = openSync(this.logFile, "a");
-    const [program = "", ...args] = java;
+    const [program = "", ...args] = this.command;
     const child = spawn(program, [...args, this.properties], { stdio: ["ignore", log, log] });
     closeSync(log);
     this.process = child;
     this.exited = new Promise((resolve) => child.on("close", (code) => resolve(code ?? -1)));
     const started = performance.now();
-    while (!readFileSync(this.logFile).includes("Kafka Server started", before)) {
+    while (!readFileSync(this.logFile).includes(this.readyText, before)) {
       if (this.hasExited) throw new Error(`Kafka broker ${this.nodeId} ended before it served:\n${this.log().slice(-4000)}`);
       if (performance.now() - started > startTimeoutMs)
         throw new Error(`Kafka broker ${this.nodeId} does not serve:\n${this.log().slice(-4000)}`);
@@ -86,7 +97,7 @@ class KafkaBroker implements ClusterBroker {
   }
 }
 
-export async function kafkaBrokers(options: ClusterOptions): Promise<Cluster> {
+export async function kafkaBrokers(options: ClusterOptions, programs: KafkaPrograms = { server, storageTool }): Promise<Cluster> {
   const count = options.brokers;
   const ports = getFreePorts(count * 2);
   const replicas = `${Math.min(3, count)}`;
@@ -106,14 +117,11 @@ export async function kafkaBrokers(options: ClusterOptions): Promise<Cluster> {
   const brokers = Array.from({ length: count }, (_, index) => {
     const listener = `PLAINTEXT://127.0.0.1:${ports[index]}`;
     const listeners = `${listener},CONTROLLER://127.0.0.1:${ports[count + index]}`;
-    return new KafkaBroker(index + 1, join(options.folder, `kafka-${index + 1}`), {
-      ...common,
-      listeners,
-      "advertised.listeners": listener,
-    });
+    const settings = { ...common, listeners, "advertised.listeners": listener };
+    return new KafkaBroker(index + 1, join(options.folder, `kafka-${index + 1}`), settings, programs.server, "Kafka Server started");
   });
-  const clusterId = (await mustRunTool([...storageTool, "random-uuid"])).trim().split("\n").at(-1) ?? "";
-  for (const { properties } of brokers) await mustRunTool([...storageTool, "format", "-t", clusterId, "-c", properties]);
+  const clusterId = (await mustRunTool([...programs.storageTool, "random-uuid"])).trim().split("\n").at(-1) ?? "";
+  for (const { properties } of brokers) await mustRunTool([...programs.storageTool, "format", "-t", clusterId, "-c", properties]);
   return {
     brokers,
     bootstrap: brokers.map((_, index) => `127.0.0.1:${ports[index]}`).join(","),

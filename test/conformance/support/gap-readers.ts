@@ -1,9 +1,10 @@
 /**
  * Programs that read logs with gaps, one for each client library. Each takes the bootstrap address and any number of reads:
  *
- *   TOPIC,ISOLATION,offset|time,FROM,MAX_PARTITION_BYTES,LAST_RECORD,END_OFFSET
+ *   TOPIC,ISOLATION,offset|time,FROM,MAX_PARTITION_BYTES,LAST_RECORD,END_OFFSET[,PARTITION]
  *
  * LAST_RECORD is -1 if no record is expected. For each read, a program prints the read, "=", and the offsets that it was given.
+ * It reads partition 0. If the read names a partition, it prints each record as OFFSET:KEY:VALUE.
  */
 import { join } from "node:path";
 import { python, whyNoPythonClient } from "../../support/installed-tools.ts";

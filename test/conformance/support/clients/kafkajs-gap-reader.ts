@@ -1,4 +1,4 @@
-/** Reads partition 0 of topics with gaps as a KafkaJS consumer. gap-readers.ts describes the arguments and the output. */
+/** Reads partitions with gaps as a KafkaJS consumer. gap-readers.ts describes the arguments and the output. */
 import { Kafka, logLevel } from "kafkajs";
 
 const READS_AT_ONCE = 16;
@@ -10,20 +10,29 @@ const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });
 const admin = kafka.admin();
 
 async function read(text: string): Promise<readonly string[]> {
-  const [topic = "", isolation, kind, from = "", maxBytes, last] = text.split(",");
+  const [topic = "", isolation, kind, from = "", maxBytes, last, , named] = text.split(",");
+  const wanted = Number(named ?? 0);
   const offset = kind === "time" ? (await admin.fetchTopicOffsetsByTimestamp(topic, Number(from)))[0]!.offset : from;
   const readUncommitted = isolation === "read_uncommitted";
   const consumer = kafka.consumer({ groupId: text, readUncommitted, maxBytesPerPartition: Number(maxBytes), maxWaitTimeInMs: 50 });
   const offsets: string[] = [];
   const ended = Promise.withResolvers<void>();
   let fetchesLeft = FETCHES_AFTER_LAST;
+  let hasLast = last === "-1";
   consumer.on(consumer.events.CRASH, ({ payload }) => ended.reject(payload.error));
   consumer.on(consumer.events.FETCH, () => {
-    if ((last === "-1" || offsets.includes(last!)) && --fetchesLeft === 0) ended.resolve();
+    if (hasLast && --fetchesLeft === 0) ended.resolve();
   });
   await consumer.subscribe({ topic, fromBeginning: true });
-  const running = consumer.run({ autoCommit: false, eachMessage: async ({ message }) => void offsets.push(message.offset) });
-  consumer.seek({ topic, partition: 0, offset });
+  const running = consumer.run({
+    autoCommit: false,
+    eachMessage: async ({ partition, message, pause }) => {
+      if (partition !== wanted) return void pause();
+      offsets.push(named === undefined ? message.offset : `${message.offset}:${message.key ?? ""}:${message.value ?? ""}`);
+      hasLast ||= message.offset === last;
+    },
+  });
+  consumer.seek({ topic, partition: wanted, offset });
   await Promise.all([running, ended.promise]);
   await consumer.disconnect();
   return offsets;

@@ -1,4 +1,4 @@
-// Reads partition 0 of topics with gaps. gap-readers.ts describes the arguments and the output.
+// Reads partitions with gaps. gap-readers.ts describes the arguments and the output.
 package main
 
 import (
@@ -29,15 +29,25 @@ type read struct {
 	topic               string
 	isCommitted, byTime bool
 	from, last, end     int64
-	maxBytes            int32
+	maxBytes, partition int32
+	showsRecords        bool
+	hasLast             bool
 	offsets             []string
 }
 
 // take notes a record. kafka-go also delivers markers, whose values begin with a zero.
-func (r *read) take(offset int64, value []byte) {
-	if len(value) > 0 && value[0] != 0 {
+func (r *read) take(offset int64, key, value []byte) {
+	switch {
+	case len(value) > 0 && value[0] == 0:
+		return
+	case r.showsRecords && len(key)+len(value) > 0:
+		r.offsets = append(r.offsets, fmt.Sprintf("%d:%s:%s", offset, key, value))
+	case len(value) > 0:
 		r.offsets = append(r.offsets, fmt.Sprint(offset))
+	default:
+		return
 	}
+	r.hasLast = offset == r.last
 }
 
 // until calls poll until the last record has come and some more fetches were made.
@@ -51,7 +61,7 @@ func (r *read) until(poll func(context.Context) error, fetches func() int64) err
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		if endsAt < 0 && (r.last < 0 || len(r.offsets) > 0 && r.offsets[len(r.offsets)-1] == fmt.Sprint(r.last)) {
+		if endsAt < 0 && (r.last < 0 || r.hasLast) {
 			endsAt = fetches() + fetchesAfterLast
 		}
 		if time.Now().After(deadline) {
@@ -73,6 +83,11 @@ func readAll(name, bootstrap string, texts []string) {
 			var isolation, kind string
 			_, err := fmt.Sscan(strings.ReplaceAll(text, ",", " "), &r.topic, &isolation, &kind, &r.from, &r.maxBytes, &r.last, &r.end)
 			fatal(err)
+			if fields := strings.Split(text, ","); len(fields) > 7 {
+				r.showsRecords = true
+				_, err = fmt.Sscan(fields[7], &r.partition)
+				fatal(err)
+			}
 			r.isCommitted, r.byTime = isolation == "read_committed", kind == "time"
 			if err := run(bootstrap, &r); err != nil {
 				fatal(fmt.Errorf("%s: %w", text, err))
@@ -103,7 +118,7 @@ func readFranz(bootstrap string, r *read) error {
 	var fetches fetchCounter
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(bootstrap),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: {0: start}}),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: {r.partition: start}}),
 		kgo.FetchIsolationLevel(isolation),
 		kgo.FetchMaxPartitionBytes(r.maxBytes),
 		kgo.FetchMaxWait(readWait),
@@ -115,7 +130,7 @@ func readFranz(bootstrap string, r *read) error {
 	defer client.Close()
 	return r.until(func(ctx context.Context) error {
 		polled := client.PollFetches(ctx)
-		polled.EachRecord(func(record *kgo.Record) { r.take(record.Offset, record.Value) })
+		polled.EachRecord(func(record *kgo.Record) { r.take(record.Offset, record.Key, record.Value) })
 		return polled.Err()
 	}, fetches.Load)
 }
@@ -138,7 +153,7 @@ func readSarama(bootstrap string, r *read) error {
 	defer client.Close()
 	from := r.from
 	if r.byTime {
-		if from, err = client.GetOffset(r.topic, 0, r.from); err != nil {
+		if from, err = client.GetOffset(r.topic, r.partition, r.from); err != nil {
 			return err
 		}
 	}
@@ -146,7 +161,7 @@ func readSarama(bootstrap string, r *read) error {
 	if err != nil {
 		return err
 	}
-	partition, err := consumer.ConsumePartition(r.topic, 0, from)
+	partition, err := consumer.ConsumePartition(r.topic, r.partition, from)
 	if err != nil {
 		return err
 	}
@@ -154,7 +169,7 @@ func readSarama(bootstrap string, r *read) error {
 	return r.until(func(ctx context.Context) error {
 		select {
 		case message := <-partition.Messages():
-			r.take(message.Offset, message.Value)
+			r.take(message.Offset, message.Key, message.Value)
 			return nil
 		case err := <-partition.Errors():
 			return err
@@ -166,6 +181,7 @@ func readSarama(bootstrap string, r *read) error {
 
 func readKafkaGo(bootstrap string, r *read) error {
 	config := kafkago.ReaderConfig{Brokers: []string{bootstrap}, Topic: r.topic, MinBytes: 1, MaxBytes: int(r.maxBytes), MaxWait: 4 * readWait}
+	config.Partition = int(r.partition)
 	if r.isCommitted {
 		config.IsolationLevel = kafkago.ReadCommitted
 	}
@@ -183,7 +199,7 @@ func readKafkaGo(bootstrap string, r *read) error {
 	var fetches int64
 	return r.until(func(ctx context.Context) error {
 		message, err := reader.FetchMessage(ctx)
-		r.take(message.Offset, message.Value)
+		r.take(message.Offset, message.Key, message.Value)
 		return err
 	}, func() int64 {
 		fetches += reader.Stats().Fetches

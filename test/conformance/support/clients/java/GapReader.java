@@ -7,15 +7,20 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** Reads partition 0 of topics with gaps, until its position is the end offset. gap-readers.ts describes the arguments and the output. */
+/** Reads partitions with gaps, until its position is the end offset. gap-readers.ts describes the arguments and the output. */
 public class GapReader {
   public static void main(String[] args) {
     for (String text : List.of(args).subList(1, args.length)) System.out.println(text + "=" + String.join(",", read(args[0], text)));
   }
 
+  static String toText(byte[] bytes) {
+    return bytes == null ? "" : new String(bytes);
+  }
+
   static List<String> read(String bootstrap, String text) {
     String[] fields = text.split(",");
-    var partition = new TopicPartition(fields[0], 0);
+    boolean showsRecords = fields.length > 7;
+    var partition = new TopicPartition(fields[0], showsRecords ? Integer.parseInt(fields[7]) : 0);
     long start = Long.parseLong(fields[3]);
     long end = Long.parseLong(fields[6]);
     Map<String, Object> settings = Map.of(
@@ -36,7 +41,8 @@ public class GapReader {
       var deadline = Instant.now().plusSeconds(30);
       while (consumer.position(partition) != end) {
         if (Instant.now().isAfter(deadline)) throw new IllegalStateException(text + ": stopped at " + consumer.position(partition));
-        for (var record : consumer.poll(Duration.ofMillis(10))) offsets.add(String.valueOf(record.offset()));
+        for (var record : consumer.poll(Duration.ofMillis(10)))
+          offsets.add(record.offset() + (showsRecords ? ":" + toText(record.key()) + ":" + toText(record.value()) : ""));
       }
       return offsets;
     }

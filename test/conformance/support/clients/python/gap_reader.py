@@ -1,4 +1,4 @@
-"""Reads partition 0 of topics with gaps. gap-readers.ts describes the arguments and the output.
+"""Reads partitions with gaps. gap-readers.ts describes the arguments and the output.
 
 gap_reader.py aiokafka|kafka-python|confluent-kafka BOOTSTRAP READ...
 
@@ -18,11 +18,16 @@ READS_AT_ONCE = 8
 class Read:
     def __init__(self, text):
         self.text = text
-        self.topic, self.isolation, kind, start, max_bytes, _last, end = text.split(",")
+        self.topic, self.isolation, kind, start, max_bytes, _last, end, *named = text.split(",")
+        self.shows_records = bool(named)
+        self.partition = int(named[0]) if named else 0
         self.by_time = kind == "time"
         self.start, self.max_bytes, self.end = int(start), int(max_bytes), int(end)
         self.offsets = []
         self.deadline = time.monotonic() + DEADLINE_S
+
+    def take(self, offset, key, value):
+        self.offsets.append(f"{offset}:{(key or b'').decode()}:{(value or b'').decode()}" if self.shows_records else offset)
 
     def goes_on(self, position):
         if position != self.end and time.monotonic() > self.deadline:
@@ -43,7 +48,7 @@ class Read:
 async def read_aiokafka(bootstrap, read):
     from aiokafka import AIOKafkaConsumer, TopicPartition
 
-    partition = TopicPartition(read.topic, 0)
+    partition = TopicPartition(read.topic, read.partition)
     async with AIOKafkaConsumer(**read.settings(bootstrap)) as consumer:
         consumer.assign([partition])
         consumer.seek(partition, read.start)
@@ -52,13 +57,14 @@ async def read_aiokafka(bootstrap, read):
             consumer.seek(partition, read.end if found is None else found.offset)
         while read.goes_on(await consumer.position(partition)):
             polled = await consumer.getmany(timeout_ms=WAIT_MS)
-            read.offsets += [record.offset for record in polled.get(partition, [])]
+            for record in polled.get(partition, []):
+                read.take(record.offset, record.key, record.value)
 
 
 def read_kafka_python(bootstrap, read):
     from kafka import KafkaConsumer, TopicPartition
 
-    partition = TopicPartition(read.topic, 0)
+    partition = TopicPartition(read.topic, read.partition)
     consumer = KafkaConsumer(**read.settings(bootstrap))
     start = read.start
     if read.by_time:
@@ -67,7 +73,8 @@ def read_kafka_python(bootstrap, read):
     consumer.assign([partition])
     consumer.seek(partition, start)
     while read.goes_on(consumer.position(partition)):
-        read.offsets += [record.offset for record in consumer.poll(timeout_ms=WAIT_MS).get(partition, [])]
+        for record in consumer.poll(timeout_ms=WAIT_MS).get(partition, []):
+            read.take(record.offset, record.key, record.value)
     consumer.close()
 
 
@@ -87,7 +94,7 @@ def read_confluent(bootstrap, read):
             "fetch.wait.max.ms": WAIT_MS,
         }
     )
-    partitions = [TopicPartition(read.topic, 0, read.start)]
+    partitions = [TopicPartition(read.topic, read.partition, read.start)]
     consumer.assign(consumer.offsets_for_times(partitions) if read.by_time else partitions)
     position = None
     while read.goes_on(position):
@@ -95,7 +102,7 @@ def read_confluent(bootstrap, read):
         if message is None:
             continue
         if message.error() is None:
-            read.offsets.append(message.offset())
+            read.take(message.offset(), message.key(), message.value())
         elif message.error().code() == KafkaError._PARTITION_EOF:
             position = message.offset()
         else:
