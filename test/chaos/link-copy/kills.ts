@@ -50,7 +50,7 @@ export async function runKills(sides: Sides, { release, rounds, seed, hasMirror 
     Bun.deepEquals(await weir.view.readBounds("trimmed"), await kafka.view.readBounds("trimmed")),
   );
   await checkAcknowledged(sides, load);
-  await checkReaders(sides, release === NEWEST_RELEASE ? undefined : ["java", "franz-go"]);
+  await checkReaders(sides, release === NEWEST_RELEASE ? undefined : ["java", "franz-go", "kafkajs"]);
   if (hasMirror) await reportMirror(sides, MIRRORED);
   await stack.disposeAsync();
   await moveAndReturn(sides);

@@ -10,7 +10,6 @@ const FETCH_BYTES = 1 << 20;
 /** It expects aborted transactions in the order of their first offsets. Where two overlap, it delivers aborted records, from Kafka too. */
 const LEAKING_READER = "kafkajs";
 
-const isAborted = (record: string): boolean => record.includes(":aborted-");
 export const offsetOf = (record: string): number => Number.parseInt(record, 10);
 export const contentOf = (record: string): string => record.slice(record.indexOf(":") + 1);
 
@@ -42,7 +41,7 @@ export async function checkAcknowledged(sides: Sides, { acknowledged }: Load): P
         offsetOf(record) < bounds[partition]!.start || (isCompacted(topic) && newest.get(record.split(":")[1])! > offsetOf(record));
       const lost = acknowledged.get(`${topic} ${partition}`)!.filter((record) => !held.has(record) && !isGone(record));
       expectEqual(sides, `acknowledged records that the copy of ${topic}-${partition} lacks`, lost, []);
-      const aborted = records.filter(isAborted);
+      const aborted = records.filter((record) => record.includes(":aborted-"));
       expectEqual(sides, `aborted records of ${topic}-${partition}`, aborted, []);
     }
     const offsets = bounds.reduce((sum, { end }) => sum + end, 0);
@@ -66,6 +65,9 @@ export async function checkReaders(sides: Sides, names?: readonly string[]): Pro
       }
     }
   }
+  const listRecords = (prefix: string) => new Set([...wanted].flatMap(([read, records]) => (read.startsWith(prefix) ? records : [])));
+  // A kill also aborts transactions that were meant to commit.
+  const aborted = listRecords("transactional,read_uncommitted").difference(listRecords("transactional,read_committed"));
   for (const reader of gapReaders.filter(({ name }) => names?.includes(name) ?? true)) {
     if (reader.missing !== undefined) throw new Error(`${reader.name}: ${reader.missing}`);
     const leaks = reader.name === LEAKING_READER;
@@ -80,7 +82,7 @@ export async function checkReaders(sides: Sides, names?: readonly string[]): Pro
       let leaked = 0;
       for (const read of reads.filter((each) => found.has(each))) {
         const all = found.get(read)!.split(",").filter(Boolean);
-        const records = leaks && read.includes("read_committed") ? all.filter((record) => !isAborted(record)) : all;
+        const records = leaks && read.includes("read_committed") ? all.filter((record) => !aborted.has(record)) : all;
         leaked += all.length - records.length;
         expectEqual(sides, `${reader.name} at ${side.name}, ${read}`, toComparable(read.split(",")[0]!, records), wanted.get(read));
       }

@@ -38,8 +38,14 @@
       <id>2.1</id>
       <dependencies>
         <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.12</artifactId><version>2.1.1</version></dependency>
-        <!-- The release's own 3.4.13 cannot resolve an address on Java 14 and later. -->
-        <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.4.14</version></dependency>
+        <!-- The release's own ZooKeeper 3.4 cannot resolve an address on Java 14 and later. -->
+        <dependency>
+          <groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.5.7</version>
+          <exclusions>
+            <exclusion><groupId>log4j</groupId><artifactId>log4j</artifactId></exclusion>
+            <exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-log4j12</artifactId></exclusion>
+          </exclusions>
+        </dependency>
       </dependencies>
     </profile>
   </profiles>
