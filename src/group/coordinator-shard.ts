@@ -390,11 +390,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#removeOffsets(gone.map((at) => [groupId, at])).then((failure) => failure ?? results);
   }
 
-  deleteGroup(groupId: string): Promise<GroupError | undefined> {
+  deleteGroup(groupId: string, why = "the group was deleted by a client"): Promise<GroupError | undefined> {
     const group = this.#groups.get(groupId);
     if (group === undefined) return Promise.resolve("group-not-found");
     if (group.state !== "Empty") return Promise.resolve("non-empty-group");
-    const remove = (empty: AnyGroup) => this.#removeGroup(empty, "the group was deleted by a client");
+    const remove = (empty: AnyGroup) => this.#removeGroup(empty, why);
     return group.kind === "share" ? this.kinds.share.deleteGroup(groupId, remove) : remove(group);
   }
 

@@ -32,5 +32,5 @@ export function wireGroups(
       }));
     }),
   );
-  return new GroupDuty({ metadata, sender, clusterCopies });
+  return new GroupDuty({ clock, config, metadata, sender, clusterCopies });
 }

@@ -15,6 +15,8 @@ export type GroupOrder = { readonly groupId: string } & (
   | { readonly op: "copy"; readonly revision: number; readonly isShare: boolean; readonly offsets: readonly CopiedOffset[] }
   /** A moved group has members at the source again, with these offsets. */
   | { readonly op: "give-back"; readonly isShare: boolean; readonly offsets: readonly SourceOffset[] }
+  /** Deletes a group that the source no longer has, with its entry. */
+  | { readonly op: "forget" }
   /** Moves the group if its topics were switched. */
   | { readonly op: "release"; readonly topics: readonly string[] }
 );

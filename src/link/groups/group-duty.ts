@@ -11,16 +11,14 @@ import { LINKS, type Link, type LinkedGroup, listLinkedGroups, listLinkedTopics 
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { ClusterCopies, DutyReport, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
+import { forgetGoneGroups, type GoneGroupsOptions } from "./gone-groups.ts";
 import type { CopiedOffset, GroupOrder } from "./group-call.ts";
-import { type GroupMetadata, writeEntries } from "./group-entries.ts";
+import { writeEntries } from "./group-entries.ts";
 import { offsetsRefused } from "./group-mover.ts";
-import type { OrderSender } from "./group-orders.ts";
 import { catchUpTopics, findLinkedGroup, findSwitch, getTopicState, pickOffsets } from "./group-topics.ts";
 import { listTopicsOf, readSourceGroups, type SourceGroup, type SourceOffset } from "./source-groups.ts";
 
-export interface GroupDutyOptions {
-  readonly metadata: GroupMetadata;
-  readonly sender: OrderSender;
+export interface GroupDutyOptions extends GoneGroupsOptions {
   readonly clusterCopies: ClusterCopies;
 }
 
@@ -86,6 +84,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
       if (groups !== undefined && !signal.aborted) {
         warnings.push(...(await this.#note(link, groups)));
         await this.#giveBack(link, groups);
+        if (unread.length === 0) await forgetGoneGroups(this.#options, link.name, groups);
         problems.push(...(await this.#copy(link, groups, before)));
       }
     } catch (error) {
@@ -137,7 +136,10 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
       metadata.image,
       entries.map((groupId) => [groupId, { link: link.name, state: "copying" }]),
     );
-    for (const [groupId, entry] of listLinkedGroups(metadata.image, link.name)) {
+    const noted = listLinkedGroups(metadata.image, link.name);
+    const memories = this.#memories.get(link.name)?.groups;
+    for (const groupId of memories?.keys() ?? []) if (!noted.has(groupId)) memories?.delete(groupId);
+    for (const [groupId, entry] of noted) {
       const memory = this.#recall(link, groupId, entry);
       if (topics.get(groupId)?.length) memory.topics = topics.get(groupId)!;
     }

@@ -8,11 +8,15 @@ export type GroupMetadata = Pick<ClusterMetadata, "image" | "alterConfigs">;
 const WRITE_MS = 5_000;
 const ENTRIES_PER_CHANGE = 500;
 
-/** An entry that is no longer as in `seen` stays as it is, so callers read the image afterwards. Rejects with a Trouble. */
-export async function writeEntries(metadata: GroupMetadata, seen: ImageView, entries: readonly (readonly [string, LinkedGroup])[]) {
+/** Undefined removes an entry. One that is no longer as in `seen` stays as it is, so callers read the image afterwards. Rejects with a Trouble. */
+export async function writeEntries(
+  metadata: GroupMetadata,
+  seen: ImageView,
+  entries: readonly (readonly [string, LinkedGroup | undefined])[],
+) {
   const changes = LINKED_GROUPS.planChanges(
     seen,
-    entries.filter(([, { link }]) => LINKS.get(metadata.image, link) !== undefined),
+    entries.filter(([, entry]) => entry === undefined || LINKS.get(metadata.image, entry.link) !== undefined),
   );
   for (const some of groupBySize(changes, ENTRIES_PER_CHANGE, () => 1)) await metadata.alterConfigs(some, WRITE_MS);
 }

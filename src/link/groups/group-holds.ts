@@ -161,8 +161,8 @@ export class GroupHolds implements GroupGate {
     if (order.op === "inspect") return { presence };
     const link = LINKS.get(metadata.image, name);
     if (link === undefined) return { refusal: "link-unknown" };
-    if (order.op === "give-back")
-      return this.#mover.giveBack(link, order).then(
+    if (order.op === "give-back" || order.op === "forget")
+      return (order.op === "forget" ? this.#mover.forget(link, groupId) : this.#mover.giveBack(link, order)).then(
         () => ({}),
         (error) => ({ refusal: keepTrouble(error).code }),
       );

@@ -80,6 +80,19 @@ export class GroupMover {
     logger.info("link.group-returned", "a group runs at the source again, and its offsets are copied", { link: link.name, group: groupId });
   }
 
+  /** The offsets go first, because a group with offsets and without an entry counts as this cluster's own. Rejects with a Trouble. */
+  async forget(link: Link, groupId: string): Promise<void> {
+    const { metadata, groups } = this.#options;
+    const isGone = (): boolean => {
+      const entry = findLinkedGroup(metadata.image, groupId);
+      return entry?.link === link.name && entry.goneAtMs !== undefined && !this.#moving.has(groupId);
+    };
+    const why = "the source of its link no longer has the group";
+    const refusal = await groups.withShard(groupId, (shard) => (isGone() ? shard.deleteGroup(groupId, why) : undefined));
+    if (isGone() && (refusal ?? "group-not-found") === "group-not-found")
+      await writeEntries(metadata, metadata.image, [[groupId, undefined]]);
+  }
+
   /** Notes a group that the keeper has not seen yet. False: the source has no such group for the link's topics. Rejects with a Trouble. */
   async discover(link: Link, groupId: string): Promise<boolean> {
     const { metadata, pool } = this.#options;

@@ -69,6 +69,8 @@ export interface LinkedGroup {
   readonly revision?: number;
   /** After a resync the offsets here may be above the source's, so any of them may be lowered. */
   readonly mayRewind?: true;
+  /** The wall time since which the source does not list it. */
+  readonly goneAtMs?: number;
 }
 
 /** Copied batches keep the source's leader epochs, which must stay below the terms of this cluster. */

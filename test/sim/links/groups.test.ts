@@ -13,6 +13,7 @@ import { joinGroupApi, newJoinGroupRequest } from "../../../src/protocol/message
 import { newOffsetCommitRequest, offsetCommitApi } from "../../../src/protocol/messages/offset-commit.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../src/protocol/messages/share-group-heartbeat.ts";
 import { ZERO_UUID } from "../../../src/protocol/reader.ts";
+import { SCRIPTED_SIZES } from "../scripted-world.ts";
 import { type Region, TwoRegions } from "./two-regions.ts";
 
 const POLL_MS = 6_000;
@@ -115,6 +116,27 @@ test("the offsets of an idle group are copied again if they were lost here", () 
   exclude([]);
   west.run(12 * POLL_MS);
   expect(readOffset(west, "g")?.committedOffset).toBe(8n);
+});
+
+test("a group that the source has deleted is forgotten after the retention of offsets, unless it returns", () => {
+  const { east, west } = new TwoRegions({ sizes: { ...SCRIPTED_SIZES, settings: ["offsets.retention.minutes=1"] } });
+  east.createTopic(1, "orders", 1);
+  const groupIds = ["gone", "back"];
+  for (const groupId of groupIds) commit(east, groupId, 0);
+  west.linkFrom(east);
+  west.run(2 * POLL_MS);
+  for (const groupId of groupIds) east.withClient((client) => deleteGroup(client, groupId));
+  const describe = () => groupIds.map((groupId) => [stateOf(west, groupId), readOffset(west, groupId)?.committedOffset]);
+  west.run(5 * POLL_MS);
+  expect(describe()).toEqual(Array(2).fill(["copying", 0n]));
+  commit(east, "back", 0);
+  // Expiry allows for a clock that is almost a minute wrong.
+  west.run(18 * POLL_MS);
+  expect(describe()).toEqual([
+    [undefined, undefined],
+    ["copying", 0n],
+  ]);
+  expect(LINKED_GROUPS.get(west.image, "back")?.goneAtMs).toBeUndefined();
 });
 
 test("a group waits for its members at the source, continues at their last offset, and is never rewound", () => {

@@ -1,0 +1,36 @@
+/**
+ * Forgets the groups that the source has deleted or expired, so that short-lived groups do not pile up in a link that runs for years.
+ * Their offsets first stay for `offsets.retention.minutes`, because the source may only be locked or emptied.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Config } from "../../config/config.ts";
+import { type LinkedGroup, listLinkedGroups } from "../../metadata/links/link-tables.ts";
+import { type GroupMetadata, writeEntries } from "./group-entries.ts";
+import type { OrderSender } from "./group-orders.ts";
+
+export interface GoneGroupsOptions {
+  readonly clock: Clock;
+  readonly config: Pick<Config, "getNumber">;
+  readonly metadata: GroupMetadata;
+  readonly sender: OrderSender;
+}
+
+/** `listed`: all groups of the source. Rejects with a Trouble. */
+export async function forgetGoneGroups(options: GoneGroupsOptions, link: string, listed: ReadonlyMap<string, unknown>): Promise<void> {
+  const { clock, config, metadata, sender } = options;
+  const expiredMs = clock.earliestWallMs() - config.getNumber("offsets.retention.minutes") * 60_000;
+  const changed: [string, LinkedGroup][] = [];
+  const expired: string[] = [];
+  for (const [groupId, { goneAtMs, ...entry }] of listLinkedGroups(metadata.image, link)) {
+    if (entry.state !== "copying") continue;
+    if (listed.has(groupId)) {
+      if (goneAtMs !== undefined) changed.push([groupId, entry]);
+    } else if (goneAtMs === undefined) changed.push([groupId, { ...entry, goneAtMs: clock.latestWallMs() }]);
+    else if (goneAtMs < expiredMs) expired.push(groupId);
+  }
+  await writeEntries(metadata, metadata.image, changed);
+  await sender.send(
+    link,
+    expired.map((groupId) => ({ op: "forget", groupId })),
+  );
+}
