@@ -7,6 +7,7 @@
 
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { LINKS, type Link, type LinkedGroup, listLinkedGroups, listLinkedTopics } from "../../metadata/links/link-tables.ts";
 import type { LinkedGroupStatus, LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { ClusterCopies, DutyReport, KeeperDuty, SwitchedGroups } from "../link-ports.ts";
@@ -58,6 +59,10 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
   return { ...toProblem(trouble), message: `${subject}: ${trouble.message}.` };
 }
 
+function isUnswitched(image: ImageView, link: Link, topic: string): boolean {
+  return !["promoted", "failed-over"].includes(getTopicState(image, link, topic) ?? "");
+}
+
 function throwTrouble(trouble: Trouble): never {
   throw trouble;
 }
@@ -82,7 +87,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
     if (unread[0] !== undefined) problems.push(describeFailure(unread[0], "Groups of the source cannot be read"));
     try {
       if (groups !== undefined && !signal.aborted) {
-        warnings.push(...(await this.#note(link, groups)));
+        warnings.push(...(await this.#note(link, groups, false)));
         await this.#giveBack(link, groups);
         if (unread.length === 0) await forgetGoneGroups(this.#options, link.name, groups);
         problems.push(...(await this.#copy(link, groups, before)));
@@ -117,13 +122,14 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
     return groups.get(groupId)!;
   }
 
-  /** Gives the warnings. */
-  async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>): Promise<LinkProblem[]> {
+  /** Gives the warnings. A later group of switched topics is not noted, because the source may have copied it from this cluster. */
+  async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>, isAtSwitch: boolean): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
     const { image } = metadata;
     const isLinked = (name: string): boolean => getTopicState(image, link, name) !== undefined;
     const topics = new Map(Array.from(groups, ([groupId, group]) => [groupId, listTopicsOf(group).filter(isLinked)]));
-    const unnoted = [...groups.keys()].filter((id) => topics.get(id)!.length > 0 && findLinkedGroup(image, id)?.link !== link.name);
+    const isDue = (name: string): boolean => isAtSwitch || isUnswitched(image, link, name);
+    const unnoted = [...groups.keys()].filter((id) => topics.get(id)!.some(isDue) && findLinkedGroup(image, id)?.link !== link.name);
     const results = await sender.send(
       link.name,
       unnoted.map((groupId) => ({ op: "inspect", groupId })),
@@ -149,10 +155,10 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
   async #giveBack(link: Link, groups: ReadonlyMap<string, SourceGroup>): Promise<void> {
     const { metadata, sender } = this.#options;
     const { image } = metadata;
-    const isUnswitched = (name: string): boolean => !["promoted", "failed-over"].includes(getTopicState(image, link, name) ?? "");
+    const isCopied = (name: string): boolean => isUnswitched(image, link, name);
     const orders = [...listLinkedGroups(image, link.name)].flatMap(([groupId, { state }]): GroupOrder[] => {
       const group = groups.get(groupId);
-      if (state !== "moved" || group === undefined || group.memberCount === 0 || !listTopicsOf(group).every(isUnswitched)) return [];
+      if (state !== "moved" || group === undefined || group.memberCount === 0 || !listTopicsOf(group).every(isCopied)) return [];
       return [{ op: "give-back", groupId, isShare: group.isShare, offsets: group.offsets }];
     });
     await sender.send(link.name, orders);
@@ -219,7 +225,7 @@ export class GroupDuty implements KeeperDuty, SwitchedGroups {
   }
 
   async afterSwitch(link: Link, source: KafkaClient | undefined): Promise<void> {
-    if (source !== undefined) await this.#note(link, await readSourceGroups(source, throwTrouble));
+    if (source !== undefined) await this.#note(link, await readSourceGroups(source, throwTrouble), true);
     await this.#release(link);
   }
 }

@@ -139,6 +139,21 @@ test("a group that the source has deleted is forgotten after the retention of of
   expect(LINKED_GROUPS.get(west.image, "back")?.goneAtMs).toBeUndefined();
 });
 
+test("a group that begins after a promotion does not come back from the cluster that copies it", () => {
+  const { east, west } = setUp();
+  west.linkFrom(east);
+  west.awaitState(east, "orders", "following");
+  west.command({ verb: "promote", name: "east", topics: ["*"], isDryRun: false, isForced: true });
+  east.linkFrom(west);
+  east.command({ verb: "resync", name: "west", topics: ["*"] });
+  commit(west, "g", 4);
+  west.run(3 * POLL_MS);
+  expect(readOffset(east, "g")?.committedOffset).toBe(4n);
+  west.withClient((client) => deleteGroup(client, "g"));
+  west.run(2 * POLL_MS);
+  expect(readOffset(west, "g")).toBeUndefined();
+});
+
 test("a group waits for its members at the source, continues at their last offset, and is never rewound", () => {
   const regions = setUp();
   const { east, west } = regions;
