@@ -2,6 +2,8 @@
 import type { LinkedTopic, LinkStop } from "../../metadata/links/link-tables.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
 
+type CopiedTopic = Pick<CopiedPartition, "entry" | "topic">;
+
 /** The problem of a partition that the source does not know. */
 export const MISSING_AT_SOURCE = "source-topic-missing";
 const DELETED_AT_SOURCE = "source-deleted";
@@ -17,7 +19,7 @@ export function isDeletedAtSource({ stop }: LinkedTopic): boolean {
   return stop?.code === DELETED_AT_SOURCE;
 }
 
-function stop({ entry, topic }: CopiedPartition, code: string, message: string): LinkStop {
+function stop({ entry, topic }: CopiedTopic, code: string, message: string): LinkStop {
   return { code, message, remedy: `Run \`weir link resync ${entry.link} --topic ${topic}\`.` };
 }
 
@@ -27,7 +29,7 @@ export function truncated(copy: CopiedPartition, sourceEndOffset: number | undef
   return stop(copy, "source-truncated", message);
 }
 
-export function recreated(copy: CopiedPartition): LinkStop {
+export function recreated(copy: CopiedTopic): LinkStop {
   return stop(copy, "source-recreated", `The topic ${copy.topic} was deleted and created again at the source.`);
 }
 

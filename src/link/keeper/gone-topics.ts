@@ -1,18 +1,19 @@
 /**
  * Stops the copy of a topic that the source has deleted. Otherwise the offsets of all groups would wait for it, and nobody could delete it.
- * A broker of the source may only have had old metadata, so the copy goes on if the topic is listed again. Its owners then compare it.
+ * A broker of the source may only have had old metadata, so the copy goes on if the topic is listed again. Its owners then compare its id.
+ * A topic without an id counts as created again.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { listLinkedTopics } from "../../metadata/links/link-tables.ts";
-import { deletedAtSource, isDeletedAtSource, MISSING_AT_SOURCE } from "../copy/stops.ts";
+import { deletedAtSource, isDeletedAtSource, MISSING_AT_SOURCE, recreated } from "../copy/stops.ts";
 import { type ClusterCopies, EDIT_DEADLINE_MS } from "../link-ports.ts";
 
 export interface GoneTopicsOptions {
   readonly clock: Clock;
   readonly metadata: Pick<ClusterMetadata, "image"> & LinkEditor;
-  readonly ports: { readonly clusterCopies: ClusterCopies };
+  readonly ports: { readonly clusterCopies: Pick<ClusterCopies, "report"> };
 }
 
 const REPORT_MS = 2_000;
@@ -44,7 +45,10 @@ export class GoneTopics {
     const gone = missing.intersection(new Set(lasting.map(({ topicId }) => topicId)));
     const edits = topics.flatMap(({ name, topicId, entry }): LinkedTopicEdit[] => {
       const { revision } = entry;
-      if (isDeletedAtSource(entry)) return isListed(name) ? [{ topicId, revision, set: { state: "copying" } }] : [];
+      if (isDeletedAtSource(entry) && isListed(name)) {
+        if (entry.sourceTopicId !== null) return [{ topicId, revision, set: { state: "copying" } }];
+        return [{ topicId, revision, set: { state: "stopped", stop: recreated({ entry, topic: name }) } }];
+      }
       return gone.has(topicId) ? [{ topicId, revision, set: { state: "stopped", stop: deletedAtSource(link, name) } }] : [];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {

@@ -1,6 +1,7 @@
 /** The copies of one broker, with real partition logs on a fake storage, and a scripted source. */
 import { FollowingTimes } from "../../../../src/link/copy/following-times.ts";
 import { OwnedCopies } from "../../../../src/link/copy/owned-copies.ts";
+import { GoneTopics } from "../../../../src/link/keeper/gone-topics.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LINKED_TOPICS, type LinkedTopic, TERM_DISTANCE } from "../../../../src/metadata/links/link-tables.ts";
 import { OwnResourceType } from "../../../../src/metadata/own-resources.ts";
@@ -82,7 +83,8 @@ export class CopyWorld {
   }
 
   change(set: Partial<LinkedTopic>): void {
-    this.#store(OwnResourceType.LINKED_TOPIC, this.topicId, { ...this.entry, ...set });
+    const ended = set.state === undefined ? {} : { stop: undefined };
+    this.#store(OwnResourceType.LINKED_TOPIC, this.topicId, { ...this.entry, ...ended, ...set });
   }
 
   /** One poll of the keeper. */
@@ -90,6 +92,15 @@ export class CopyWorld {
     const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
     const copies = { report: async (link: string) => this.copies.report(link) };
     await new FollowingTimes({ metadata, copies, clock: this.clock, topicRules: new TopicRulesCache(fakeConfig()) }).poll({ name: "old" });
+  }
+
+  /** Two polls of the keeper, and the time in which the owner follows them. */
+  async followListing(isListed: boolean): Promise<void> {
+    const metadata = Object.assign(this.metadata, { editLinks: this.#editLinks });
+    const clusterCopies = { report: async (link: string) => this.copies.report(link) };
+    const gone = new GoneTopics({ metadata, ports: { clusterCopies }, clock: this.clock });
+    for (let poll = 0; poll < 2; poll++) await gone.follow("old", () => isListed);
+    await this.run(500);
   }
 
   /** Only the logs and the metadata are kept. */

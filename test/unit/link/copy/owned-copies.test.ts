@@ -103,6 +103,23 @@ test("a topic's deletion at the source is a problem, and is not copied", async (
   expect([world.entry.state, world.report.endOffset, world.report.problem?.code]).toEqual(["copying", 2, "source-topic-missing"]);
 });
 
+test.each([
+  { isOld: false, expected: ["copying", undefined, 3] },
+  { isOld: true, expected: ["stopped", "source-recreated", 2] },
+])("a topic that the source lists again is copied on only if its id proves it the same (%#)", async ({ isOld, expected }) => {
+  const world = await following({ isOld });
+  await world.followListing(false);
+  expect(world.entry.state).toBe("copying");
+  world.source.hasTopic = false;
+  await world.run(2_000);
+  await world.followListing(false);
+  expect([world.entry.stop?.code, world.readMetric("weir_link_lag_seconds")]).toEqual(["source-deleted", 0]);
+  world.source.hasTopic = true;
+  world.source.write(0, "c");
+  await world.followListing(true);
+  expect<unknown>([world.entry.state, world.entry.stop?.code, world.report.endOffset]).toEqual(expected);
+});
+
 test("an empty partition gets the source's start, and only later deletions count as skipped", async () => {
   const world = new CopyWorld();
   Object.assign(world.source.logs[0]!, { start: 5e9, end: 5e9 });
