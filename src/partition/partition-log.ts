@@ -155,7 +155,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /** The log has this batch of an idempotent producer, or a later one of the same epoch. */
-  hasSequenceOf({ producerId, producerEpoch, lastSequence }: CheckedBatch): boolean {
+  hasSequenceOf({ producerId, producerEpoch, lastSequence }: Pick<CheckedBatch, "producerId" | "producerEpoch" | "lastSequence">): boolean {
     const entry = this.#producers.get(producerId);
     if (entry?.epoch !== producerEpoch || getLastSequence(entry) === NO_SEQUENCE) return false;
     // Sequences wrap at 2^31.

@@ -46,10 +46,10 @@ export class RefusedSequences {
     const { producerEpoch: epoch, baseSequence } = place;
     const known = this.#refused.get(key);
     if (known !== undefined && known.epoch > epoch) return;
-    const isLater = known?.epoch === epoch && isAfter(baseSequence, known.lowestSequence);
-    const lowestSequence = isLater ? known.lowestSequence : baseSequence;
+    // The batches behind it do not prolong the wait for a batch that may have gone to another broker.
+    if (this.isBehind(place, nowMs)) return;
     this.#refused.delete(key);
-    this.#refused.set(key, { epoch, lowestSequence, untilMs: nowMs + this.#rememberedMs });
+    this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
     if (this.#refused.size <= MAX_REFUSED) return;
     for (const oldest of this.#refused.keys()) {
       this.#refused.delete(oldest);

@@ -53,6 +53,8 @@ export class FirstBatchGuard {
     if (isQuiet || log.knowsProducer(producerId)) return false;
     const nowMs = this.#services.clock.monotonicMs();
     const place = placeOf(append);
+    // After a gap the producer counts as unknown. If the log has the batch before this one, nothing can be overtaken.
+    if (log.hasSequenceOf({ ...place, lastSequence: baseSequence - 1 })) return false;
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };
       if (this.#early.isBehind(place, nowMs) || this.#early.isBehind(byName, nowMs)) return true;

@@ -30,6 +30,14 @@ test("an epoch replaces the one before it, and an older one changes nothing", ()
   expect([refused.isBehind(place(8, 1), 0), refused.isBehind(place(8, 2), 0)]).toEqual([false, true]);
 });
 
+test("the batches that wait do not prolong their wait, and a retry of the refused one does", () => {
+  const refused = new RefusedSequences();
+  refused.note(place(0), 0);
+  refused.note(place(0), 1_000);
+  refused.note(place(1), 200_000);
+  expect([refused.isBehind(place(1), 300_999), refused.isBehind(place(1), 301_000)]).toEqual([true, false]);
+});
+
 test("sequences wrap", () => {
   const refused = new RefusedSequences();
   refused.note(place(2 ** 31 - 1), 0);

@@ -4,6 +4,7 @@ import { DOUBT_MS } from "../../../../src/link/forward/doubts.ts";
 import { MOVE_WAIT_MS } from "../../../../src/link/forward/forwarder.ts";
 import { IDLE_MS } from "../../../../src/link/forward/source-routes.ts";
 import { readBatchProducer } from "../../../../src/partition/batch/batch-validation.ts";
+import { MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../../../../src/partition/batch/empty-batch.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { addPartitionsToTxnApi, newAddPartitionsToTxnRequest } from "../../../../src/protocol/messages/add-partitions-to-txn.ts";
 import { ATTRIBUTES_AT, CRC_AT, TRANSACTIONAL_BIT } from "../../../../src/protocol/record-batch.ts";
@@ -316,4 +317,17 @@ describe("way 1: a producer id that both clusters have assigned", () => {
     expect([offsetOf(sent), offsetOf(retried), broker.log.logEndOffset]).toEqual([1, 1, 2]);
     expect(codeOf(await broker.produce({ t: transactional(7) }, { transactionalId: "x" }))).toBe(ErrorCodes.UNKNOWN_PRODUCER_ID);
   });
+});
+
+test("after a failover, a producer does not wait for a refused batch that another broker has written since", async () => {
+  const broker = await ForwardingBroker.start();
+  const first = await broker.produce({ t: numbered(0) });
+  await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
+  await broker.copy(numbered(0));
+  await broker.copy(makeEmptyBatch({ baseOffset: 0, offsets: MAX_EMPTY_OFFSETS, term: 0 }, tableCrc32c));
+  broker.setTopic({ state: "failed-over" });
+  const next = await broker.produce({ t: numbered(1) }, {}, reconnect(broker));
+  broker.storage.release();
+  await broker.runPromises();
+  expect([codeOf(first), codeOf(next)]).toEqual([NOT_ENOUGH_REPLICAS, NONE]);
 });
