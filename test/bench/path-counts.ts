@@ -19,6 +19,7 @@ import { formatNumber } from "./statistics.ts";
 const ROWS: readonly (readonly [name: string, load: RawFlags])[] = [
   ["a request, at 5,000/s", { partitions: 6, conns: 4, rate: 5000 }],
   ["a batch, 1,000 partitions", { partitions: 1000, conns: 50, "per-request": 40, rate: 500 }],
+  ["a request and its fetch, at 2,000/s", { partitions: 6, conns: 4, rate: 2000, groups: 1 }],
 ];
 const FIGURES = ["calls", "switches", "objects", "promises", "bytes"] as const;
 type Counts = Record<(typeof FIGURES)[number], number>;
