@@ -50,7 +50,7 @@ async function setUp(acls: AclMode, isEnabled = true) {
     config: fakeConfig(),
     random: new SeededRandom(1),
     findTopicError: () => undefined,
-    ports: { clusterCopies: { report: async () => [], catchUp: async () => [] } },
+    ports: { clusterCopies: { report: async () => [] } },
   });
   const getLink = () => LINKS.get(metadata.image, "old")!;
   return {
