@@ -61,14 +61,14 @@ export class GroupHolds implements GroupGate {
     const isJoin = use === "join" || use === "heartbeat";
     const endMs = clock.monotonicMs() + (isJoin ? HELD_JOIN_MS : CHANGE_WAIT_MS);
     const attempt = this.#attempt(groupId, links, topics === "any" ? [] : topics);
-    // Members that joined before the group was noted are not disturbed.
-    if (presence.hasMembers) return undefined;
+    // Members that joined before the group was noted are not disturbed, unless a resync has removed their offsets.
+    if (presence.hasMembers && findLinkedGroup(metadata.image, groupId)?.mayRewind !== true) return undefined;
     const hold = await withDeadline(clock, endMs - clock.monotonicMs(), attempt, () => UNDECIDED);
     if (hold === undefined) return undefined;
     if (isJoin) await clock.sleep(Math.max(0, endMs - clock.monotonicMs()));
     // Some libraries pass COORDINATOR_LOAD_IN_PROGRESS of a JoinGroup on to the application.
     if (use === "join") return "unknown-member";
-    if (use === "heartbeat" || hold.code !== MEMBERS_AT_SOURCE) return "loading";
+    if (use === "heartbeat" || (hold.code !== MEMBERS_AT_SOURCE && !presence.hasMembers)) return "loading";
     return use === "commit" ? "unknown-member" : "non-empty-group";
   }
 

@@ -154,7 +154,9 @@ export class GroupMover {
     this.#moving.add(groupId);
     try {
       const refusal = await groups.withShard(groupId, (shard) => {
-        if (!isUnchanged() || shard.getPresence(groupId).hasMembers) return undefined;
+        if (!isUnchanged()) return undefined;
+        // After a resync the group has no offsets but the source's, so it waits until its former members are gone.
+        if (shard.getPresence(groupId).hasMembers) return entry.mayRewind === true && offsets.length > 0 ? "non-empty-group" : undefined;
         // The offsets that stay are written again, so that their retention begins now.
         const kept = Array.from(shard.offsets.entries(groupId), ([at, committed]) => ({ ...at, ...committed }));
         const all = [...(isShare ? [] : kept), ...this.#toCommits(offsets)];

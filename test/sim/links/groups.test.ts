@@ -256,3 +256,20 @@ test("after a resync, a group's offsets fall back to the source's", () => {
   east.run(POLL_MS);
   expect(readOffset(east, "g")?.committedOffset).toBe(6n);
 });
+
+test("after a resync, a member from before lets nobody in without the source's offsets", () => {
+  const { east, west } = setUp();
+  commit(east, "g", 5);
+  west.linkFrom(east);
+  west.run(2 * POLL_MS);
+  west.command({ verb: "failover", name: "east", topics: ["*"], acceptsLoss: true });
+  east.linkFrom(west);
+  const epoch = expectAdmitted(east, "g");
+  east.command({ verb: "resync", name: "west", topics: ["*"] });
+  east.run(POLL_MS);
+  expect(commit(east, "g", 8, epoch)).toBe(NONE);
+  expect([join(east, "g").errorCode, commit(east, "g", 9), stateOf(east, "g")]).toEqual([LOADING, UNKNOWN_MEMBER_ID, "copying"]);
+  east.run(45_000);
+  expectAdmitted(east, "g");
+  expect([stateOf(east, "g"), readOffset(east, "g")?.committedOffset]).toEqual(["moved", 5n]);
+});
