@@ -27,10 +27,8 @@ export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }:
 export function findGapEnd(epochs: readonly LeaderEpochStart[]): number {
   const isBehindGap = ({ startOffset }: LeaderEpochStart, index: number): boolean => {
     const length = startOffset - (epochs[index - 1]?.startOffset ?? startOffset);
-    // A failed-over topic skips twice as far.
-    return [length - SKIPPED_OFFSETS, length - 2 * SKIPPED_OFFSETS].some(
-      (markers) => markers >= 0 && markers <= MAX_PRODUCERS_PER_PARTITION,
-    );
+    // A failed-over topic skips several times as far. Markers follow.
+    return length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MAX_PRODUCERS_PER_PARTITION;
   };
   return epochs.findLast(isBehindGap)?.startOffset ?? 0;
 }

@@ -204,17 +204,22 @@ function findWal(image: ClusterImage, walId: string): WalState {
 export function listPartitions(image: ClusterImage, walId: string): readonly LostPartition[] {
   return [...image.topics()].flatMap(({ topicId, name: topic, partitions }) =>
     partitions.flatMap(({ ownerWalId, committedEndOffset }, partition) =>
-      ownerWalId === walId ? [{ topicId, topic, partition, committedEndOffset, skippedOffsets: countSkippedOffsets(image, topicId) }] : [],
+      ownerWalId === walId
+        ? [{ topicId, topic, partition, committedEndOffset, skippedOffsets: countSkippedOffsets(image, topicId, partition) }]
+        : [],
     ),
   );
 }
 
-function countSkippedOffsets(image: ClusterImage, topicId: string): number {
+function countSkippedOffsets(image: ClusterImage, topicId: string, partition: number): number {
   const entry = LINKED_TOPICS.get(image, topicId);
   // A copy fetches the lost records again, at the same offsets.
   if (hasOnlyCopies(entry)) return 0;
-  // The WAL may have held the gap of the failover, and records behind it.
-  return (entry?.resync?.before ?? entry)?.state === "failed-over" ? 2 * SKIPPED_OFFSETS : SKIPPED_OFFSETS;
+  const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
+  if (state !== "failed-over") return SKIPPED_OFFSETS;
+  // The WAL may have held copies up to the source's end, the gap of the failover, and records behind it.
+  const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
+  return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
 }
 
 /** Partitions that depend on another WAL of the broker count too. */
@@ -234,7 +239,7 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const view = metadata.image.getPartition(topicId, partition);
   // Deleted meanwhile.
   if (view === undefined) return;
-  const skippedOffsets = countSkippedOffsets(metadata.image, topicId);
+  const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
   const { term, committedEndOffset } = view;
   // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.

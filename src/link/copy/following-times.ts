@@ -1,9 +1,10 @@
 /**
  * The keeper's duty that stores when each topic was last following. A new owner that cannot reach the source takes its lag from that time,
- * and a compacted topic is judged by it.
+ * and a compacted topic is judged by it. It also stores roughly where the source's partitions end, for a failover.
  */
-import { type Link, listLinkedTopics } from "../../metadata/links/link-tables.ts";
-import { type ClusterCopies, type DutyReport, FOLLOWING_LAG_MS, type KeeperDuty } from "../link-ports.ts";
+import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
+import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
+import { type ClusterCopies, type DutyReport, FOLLOWING_LAG_MS, type KeeperDuty, type PartitionCopy } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 
 export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "topicRules" | "clock"> {
@@ -25,25 +26,41 @@ export class FollowingTimes implements KeeperDuty {
   async poll({ name }: Pick<Link, "name">): Promise<DutyReport> {
     const { metadata, topicRules, clock, copies } = this.#options;
     const nowMs = clock.earliestWallMs();
-    const topics = [...listLinkedTopics(metadata.image, name)].flatMap(([topicId, { state, revision, followingAtMs }]) => {
+    const topics = [...listLinkedTopics(metadata.image, name)].flatMap(([topicId, { state, revision, followingAtMs, sourceEnds }]) => {
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined || state !== "copying") return [];
       const { isCompacted, compaction } = topicRules.get(topic);
       const renewalMs = isCompacted ? Math.min(RENEWAL_MS, compaction.deleteRetentionMs / 4) : RENEWAL_MS;
       const dueInMs = (followingAtMs ?? Number.NEGATIVE_INFINITY) + renewalMs - nowMs;
       // Those that are due soon share the slot.
-      return dueInMs <= renewalMs / 2 ? [{ topicId, revision, partitionCount: topic.partitionCount, isDue: dueInMs <= 0 }] : [];
+      return dueInMs <= renewalMs / 2 ? [{ topicId, revision, sourceEnds, partitionCount: topic.partitionCount, isDue: dueInMs <= 0 }] : [];
     });
     if (!topics.some(({ isDue }) => isDue)) return {};
-    const reported = (await copies.report(name, DEADLINE_MS)).filter(({ lagMs }) => lagMs !== null && lagMs < FOLLOWING_LAG_MS);
-    const byTopic = Map.groupBy(reported, ({ topicId }) => topicId);
-    const following = topics.filter(({ topicId, partitionCount }) => byTopic.get(topicId)?.length === partitionCount);
-    if (!following.some(({ isDue }) => isDue)) return {};
-    const edits = following.map(({ topicId, revision }) => ({ topicId, revision, set: { followingAtMs: nowMs } }));
+    const reported = Map.groupBy(await copies.report(name, DEADLINE_MS), ({ topicId }) => topicId);
+    const following = new Set(
+      topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
+    );
+    if (!following.values().some(({ isDue }) => isDue)) following.clear();
+    const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
+      const { topicId, revision } = topic;
+      const sourceEnds = raiseSourceEnds(topic.sourceEnds ?? [], topic.partitionCount, reported.get(topicId) ?? []);
+      const set = { ...(following.has(topic) && { followingAtMs: nowMs }), ...(sourceEnds && { sourceEnds }) };
+      return Object.keys(set).length === 0 ? [] : [{ topicId, revision, set }];
+    });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
       // It is refused if a topic has changed its state. The next poll tries again.
       await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};
   }
+}
+
+const isFollowing = ({ lagMs }: PartitionCopy): boolean => lagMs !== null && lagMs < FOLLOWING_LAG_MS;
+
+/** Undefined: none has risen. */
+function raiseSourceEnds(stored: readonly number[], partitionCount: number, reports: readonly PartitionCopy[]): number[] | undefined {
+  const ends = Array.from({ length: partitionCount }, (_, partition) => stored[partition] ?? 0);
+  const risen = reports.filter(({ partition, sourceEndOffset }) => (sourceEndOffset ?? 0) - ends[partition]! >= SOURCE_END_STEP);
+  for (const { partition, sourceEndOffset } of risen) ends[partition] = sourceEndOffset! - (sourceEndOffset! % SOURCE_END_STEP);
+  return risen.length === 0 ? undefined : ends;
 }

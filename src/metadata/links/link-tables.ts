@@ -52,6 +52,11 @@ export interface LinkedTopic {
   readonly firstTerm: number;
   /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. A lost WAL removes it. */
   readonly followingAtMs?: number;
+  /**
+   * The source's end of each partition, rounded down to `SOURCE_END_STEP`. It is missing while all are 0. A failover continues beyond it,
+   * however little was copied.
+   */
+  readonly sourceEnds?: readonly number[];
   /** A WAL was abandoned while the topic had records of this cluster. Without it, a jump of offsets is the source's or the failover's. */
   readonly hasLostWal?: true;
   /** In the state "stopped". */
@@ -75,6 +80,9 @@ export interface LinkedGroup {
 
 /** Copied batches keep the source's leader epochs, which must stay below the terms of this cluster. */
 export const TERM_DISTANCE = 2 ** 20;
+
+/** A quarter of a failover's gap. */
+export const SOURCE_END_STEP = 2 ** 30;
 
 function jsonCodec<Value>(): Codec<Value> {
   return { format: (value) => JSON.stringify(value), parse: (text) => JSON.parse(text) as Value };

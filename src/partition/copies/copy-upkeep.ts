@@ -100,9 +100,10 @@ export class CopyUpkeep {
   }
 
   #tryFailOver(log: PartitionLog): boolean {
-    const { storage, clock } = this.#options;
+    const { metadata, storage, clock } = this.#options;
+    const sourceEndOffset = LINKED_TOPICS.get(metadata.image, log.topicId)?.sourceEnds?.[log.partition];
     const reserve = () => (log.isFrozen ? undefined : storage.tryReserve(MARKER_BATCH_BYTES, 1));
-    if (!log.copy!.tryFailOver(reserve, clock.latestWallMs())) return false;
+    if (!log.copy!.tryFailOver(reserve, clock.latestWallMs(), sourceEndOffset)) return false;
     this.#failingOver.delete(log);
     log.endCopy();
     return true;

@@ -121,9 +121,16 @@ export class LogCopy {
   /**
    * Appends what the log lacks of a failover: the gap of `offset-gap.ts`, and an abort marker for each open transaction of the source.
    * The log itself shows how far an earlier owner has come. False: `reserve` had no room for a marker's size, and the call must be repeated.
+   * The source has reached `sourceEndOffset`, so a log that is far below it skips there first.
    */
-  tryFailOver(reserve: () => Reservation | undefined, nowMs: number): boolean {
+  tryFailOver(reserve: () => Reservation | undefined, nowMs: number, sourceEndOffset = 0): boolean {
     const log = this.#log;
+    if (sourceEndOffset - log.logEndOffset > MAX_EMPTY_OFFSETS / 2 && this.#listOwnEpochs().length === 0) {
+      const room = reserve();
+      if (room === undefined) return false;
+      this.skipTo(sourceEndOffset, room);
+      room.release();
+    }
     for (let term = this.#findGapEpoch(); term !== undefined; term = this.#findGapEpoch()) {
       const room = reserve();
       if (room === undefined) return false;

@@ -183,3 +183,26 @@ test("a WAL that is lost while a resync holds an ordinary topic leaves a gap", (
   loseWal(west, owner);
   expect(getView(west).committedEndOffset).toBe(SKIPPED_OFFSETS);
 });
+
+test.each(["before", "after"])("a WAL with the whole copy is lost %s a failover, and no offset is used again", (when) => {
+  const regions = new TwoRegions({ brokers: 2 });
+  const { east, west } = regions;
+  east.createTopic(1, "t", 1);
+  loseWal(east, east.listOwners("t")[0]!);
+  const write = (region: Region) =>
+    region.withClient((client) => client.retrying(async () => sendRecord(client, await openProducer(client, null), PLACE, "v")));
+  const offsets = [write(east)];
+  west.linkFrom(east);
+  west.awaitState(east, "t", "following");
+  west.run(6_000);
+  regions.cut();
+  if (when === "before") loseWal(west, west.listOwners("t")[0]!);
+  west.command(FAILOVER);
+  offsets.push(write(west));
+  if (when === "after") {
+    loseWal(west, west.listOwners("t")[0]!);
+    offsets.push(write(west));
+  }
+  expect(offsets[0]).toBe(SKIPPED_OFFSETS);
+  expect(offsets.filter((offset, index) => offset <= (offsets[index - 1] ?? -1))).toEqual([]);
+});

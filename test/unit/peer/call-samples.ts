@@ -138,6 +138,7 @@ const CHANGES: EachKind<Change> = {
             state: "promoted",
             endOffsets: [20],
             followingAtMs: 4,
+            sourceEnds: [0],
             stop: { code: "c", message: "m", remedy: "r" },
           },
         },
