@@ -74,7 +74,7 @@ const LEAST_PACED_BYTES = 16 * 1024;
 /** Between fetches that bring nothing, if the source does not wait. */
 const IDLE_PAUSE_MS = 50;
 const WAL_PAUSE_MS = 10;
-const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, highest: 16 };
+const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, withCheckedSessions: 13, highest: 16 };
 const NO_RECORDS = new Uint8Array(0);
 
 export class FetchLane {
@@ -147,6 +147,8 @@ export class FetchLane {
     try {
       this.#askedAtMs = this.#options.clock.monotonicMs();
       const connection = await this.#client.broker(this.kind.nodeId);
+      // In a session, older Kafka does not check leader epochs. The lane would miss a change of leader, and go on with a follower.
+      if (connection.pickVersion(fetchApi, {}) < VERSIONS.withCheckedSessions) this.#session.decline();
       let next = this.#fetch(connection, undefined, []);
       for (;;) {
         const answer = await next;

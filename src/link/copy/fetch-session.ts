@@ -21,13 +21,18 @@ export interface Seat {
 export type FetchLimits = Pick<FetchRequest, "maxWaitMs" | "maxBytes"> & { readonly partitionMaxBytes: number };
 
 export class FetchSession {
-  readonly #isWanted: boolean;
+  #isWanted: boolean;
   #id = 0;
   #epoch = OPENING_EPOCH;
   #forgotten: CopiedPartition[] = [];
 
   constructor(isWanted: boolean) {
     this.#isWanted = isWanted;
+  }
+
+  /** Before the first request. Each request then names all partitions. */
+  decline(): void {
+    this.#isWanted = false;
   }
 
   forget(seat: Seat): void {

@@ -228,6 +228,17 @@ test("catchUp waits for no long poll, and for what is not durable", async () => 
   expect(ends).toEqual([[2], [], [3]]);
 });
 
+test("a new leader epoch is noticed at a source whose fetch sessions do not check it", async () => {
+  const world = await following({ isOld: true });
+  await world.run(1_000);
+  world.source.logs[0]!.epoch += 1;
+  world.source.write(0, "c");
+  await world.run(1_000);
+  const caughtUp = world.copies.catchUp([world.topicId], 500);
+  await world.run(600);
+  expect((await caughtUp).map(({ endOffset }) => endOffset)).toEqual([3]);
+});
+
 test("a promoting topic with an unanswered forwarded batch does not catch up", async () => {
   const world = await following();
   world.change({ state: "promoting" });

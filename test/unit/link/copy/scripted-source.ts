@@ -116,7 +116,9 @@ export class ScriptedSource implements Pick<Transport, "connect"> {
   }
 
   #listOffsets({ topics }: offsets.ListOffsetsRequest): offsets.ListOffsetsResponse {
-    const partitions = topics[0]!.partitions.map(({ partitionIndex, timestamp }) => {
+    const partitions = topics[0]!.partitions.map(({ partitionIndex, timestamp, currentLeaderEpoch }) => {
+      if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.logs[partitionIndex]!.epoch)
+        return offsets.newListOffsetsPartitionResponse({ partitionIndex, errorCode: ErrorCodes.FENCED_LEADER_EPOCH });
       const { start, end } = this.logs[partitionIndex]!;
       return offsets.newListOffsetsPartitionResponse({ partitionIndex, offset: BigInt(timestamp === -2n ? start : end) });
     });
@@ -153,7 +155,9 @@ export class ScriptedSource implements Pick<Transport, "connect"> {
     let leftBytes = request.maxBytes;
     for (const [partitionIndex, state] of session) {
       const log = this.logs[partitionIndex]!;
-      const errorCode = this.#findError(nodeId, log, state.wanted);
+      // Older Kafka forgets the leader epochs of a session.
+      const isUnchecked = this.fetchVersion < 12 && request.sessionEpoch > 0;
+      const errorCode = this.#findError(nodeId, log, isUnchecked ? { ...state.wanted, currentLeaderEpoch: -1 } : state.wanted);
       const all = errorCode === 0 ? log.batches.filter(({ offset }) => offset >= state.wanted.fetchOffset).map(({ bytes }) => bytes) : [];
       const leastBytes = leftBytes === request.maxBytes ? (all[0]?.length ?? 0) : 0;
       const records = Buffer.concat(all).subarray(0, Math.max(leastBytes, Math.min(leftBytes, state.wanted.partitionMaxBytes)));
