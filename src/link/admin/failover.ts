@@ -22,7 +22,7 @@ export async function failOver(parts: AdminParts, link: Link, patterns: readonly
   if (!acceptsLoss) return results;
   const set = { state: "failed-over" } as const;
   const edits = chosen.flatMap(({ topicId, entry }) => (isCopy(entry) ? [{ topicId, revision: entry.revision, set }] : []));
-  if (edits.length > 0) await edit(parts, { op: "change-topics", edits, nowMs: clock.wallMs() });
+  if (edits.length > 0) await edit(parts, { op: "change-topics", edits, nowMs: clock.latestWallMs() });
   await moveGroups(parts, link, undefined);
   return results;
 }

@@ -131,7 +131,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
         remedy: `repeat \`weir link delete ${name} --delete-topics\``,
       };
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
-      if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
+      if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const outcomes = await metadata.deleteTopics(
         some.map(({ topicId }) => topicId),
         EDIT_DEADLINE_MS,

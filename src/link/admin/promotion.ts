@@ -189,7 +189,7 @@ export class Promotion {
     const { clock } = this.#parts;
     const change = (some: readonly NamedTopic[], step: number, set: (topic: NamedTopic) => LinkedTopicEdit["set"]) => {
       const edits = some.map((topic) => ({ topicId: topic.topicId, revision: topic.entry.revision + step, set: set(topic) }));
-      return edit(this.#parts, { op: "change-topics", edits, nowMs: clock.wallMs() });
+      return edit(this.#parts, { op: "change-topics", edits, nowMs: clock.latestWallMs() });
     };
     const startMs = clock.monotonicMs();
     let isHeld = false;

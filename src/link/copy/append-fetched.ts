@@ -95,7 +95,7 @@ function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, cop
   const { followingAtMs, changedAtMs } = copy.entry;
   const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;
   const ownMs = Math.min(copy.ownLagMs ?? Number.POSITIVE_INFINITY, backfillMs ?? Number.POSITIVE_INFINITY);
-  const behindMs = Number.isFinite(ownMs) ? ownMs : clock.latestWallMs() - (followingAtMs ?? changedAtMs);
+  const behindMs = Number.isFinite(ownMs) ? ownMs : clock.earliestWallMs() - (followingAtMs ?? changedAtMs);
   const { deleteRetentionMs } = rules.compaction;
   return behindMs > Math.max(deleteRetentionMs, FOLLOWING_LAG_MS) ? deleteRetentionMs : undefined;
 }

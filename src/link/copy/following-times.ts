@@ -14,6 +14,7 @@ export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "t
 /** A renewal costs a slot of the metadata log. */
 const RENEWAL_MS = 10 * 60_000;
 const DEADLINE_MS = 4_000;
+const DOUBTED_MS = 10 * 60_000;
 const TOPICS_AT_ONCE = 500;
 
 export class FollowingTimes implements KeeperDuty {
@@ -40,7 +41,9 @@ export class FollowingTimes implements KeeperDuty {
     const following = new Set(
       topics.filter(({ topicId, partitionCount }) => reported.get(topicId)?.filter(isFollowing).length === partitionCount),
     );
-    if (!following.values().some(({ isDue }) => isDue)) following.clear();
+    // With a doubted clock, the time would either understate the lag or stop a compacted topic.
+    const isDoubted = clock.latestWallMs() - clock.earliestWallMs() > DOUBTED_MS;
+    if (isDoubted || !following.values().some(({ isDue }) => isDue)) following.clear();
     const edits = topics.flatMap((topic): LinkedTopicEdit[] => {
       const { topicId, revision } = topic;
       const sourceEnds = raiseSourceEnds(topic.sourceEnds ?? [], topic.partitionCount, reported.get(topicId) ?? []);

@@ -350,7 +350,7 @@ export class LinkCopier implements LaneOwner {
     for (const [topicId, { phase, entry, topic, stop }] of this.#stops) {
       if (phase !== "ended" && entry.state !== "stopped") {
         const edits = [{ topicId, revision: entry.revision, set: { state: "stopped", stop: stop! } } as const];
-        const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, STOP_DEADLINE_MS);
+        const writing = metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, STOP_DEADLINE_MS);
         if ((await writing.catch(toProblem)) !== undefined) continue;
         logger.error("link.topic-stopped", stop!.message, { link: this.#link.name, topic, code: stop!.code, remedy: stop!.remedy });
       }

@@ -54,7 +54,7 @@ export class GoneTopics {
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
       // It is refused if a topic has changed its state. The next poll tries again.
       await metadata.editLinks(
-        { op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs: clock.wallMs() },
+        { op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs: clock.latestWallMs() },
         EDIT_DEADLINE_MS,
       );
     }

@@ -48,9 +48,10 @@ export class StateWatch {
     this.#timers.clear();
   }
 
-  #log(topic: string | undefined, { link, state, stop }: LinkedTopic): void {
+  #log(topic: string | undefined, { link, state, stop, resync }: LinkedTopic): void {
     const { logger } = this.#options;
-    if (stop === undefined) logger.info("link.topic-state", `a linked topic is ${state}`, { link, topic, state });
+    const what = resync === undefined ? state : "stopped for a resync";
+    if (stop === undefined || resync !== undefined) logger.info("link.topic-state", `a linked topic is ${what}`, { link, topic, state });
     else logger.warn("link.topic-state", stop.message, { link, topic, state, code: stop.code, remedy: stop.remedy });
   }
 
@@ -59,7 +60,7 @@ export class StateWatch {
     const end = async () => {
       const edits = [{ topicId, revision, set: { state: "copying" } } as const];
       const isDecided = await metadata
-        .editLinks({ op: "change-topics", edits, nowMs: clock.wallMs() }, PROMOTION_LIMIT_MS)
+        .editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, PROMOTION_LIMIT_MS)
         .then(() => true, ignoreTrouble);
       if (this.#timers.get(topicId) !== timer) return;
       if (isDecided) this.#timers.delete(topicId);

@@ -147,7 +147,10 @@ export class TopicDuty implements KeeperDuty {
     const remedy = "remove the cause, or leave the topic out with --exclude";
     if (error !== undefined) return { code: "link-topic-invalid", message: `the topic cannot be created here: ${error}`, remedy };
     const entry = { link: link.name, sourceTopicId, firstTerm: highestEpoch + TERM_DISTANCE };
-    return metadata.editLinks({ op: "add-topic", topicId: randomUuid(random), topic, nowMs: clock.wallMs(), ...entry }, EDIT_DEADLINE_MS);
+    return metadata.editLinks(
+      { op: "add-topic", topicId: randomUuid(random), topic, nowMs: clock.latestWallMs(), ...entry },
+      EDIT_DEADLINE_MS,
+    );
   }
 
   #translate(topic: string, settings: readonly SourceSetting[]): ReadonlyMap<string, string> {

@@ -98,7 +98,7 @@ export class Resync implements KeeperDuty {
     const attemptId = randomUuid(random);
     try {
       await this.#expectNoCircle(source, name);
-      await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.wallMs() });
+      await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.latestWallMs() });
       // If both clusters have begun, at least one of them sees it now.
       await this.#expectNoCircle(source, name);
       return await this.#exchange(link, topic, attemptId, atSource, groupIds);
@@ -122,7 +122,7 @@ export class Resync implements KeeperDuty {
     const [keptId, copyId] = [randomUuid(random), randomUuid(random)];
     await this.#edit({
       op: "finish-resync",
-      ...{ topicId, attemptId, keptId, copyId, sourcePartitionCount, groupIds, nowMs: clock.wallMs() },
+      ...{ topicId, attemptId, keptId, copyId, sourcePartitionCount, groupIds, nowMs: clock.latestWallMs() },
       endOffsets: ends.map(({ endOffset }) => endOffset),
       commonEnds: sourcePartitionCount < ends.length ? null : ends.map(({ commonEnd }) => commonEnd),
       sourceTopicId: atSource.topicId === ZERO_UUID ? null : atSource.topicId,

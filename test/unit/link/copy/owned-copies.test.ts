@@ -336,3 +336,17 @@ test("garbage from the source is no bug, and is not stored", async () => {
     expect([world.report.logStartOffset, world.source.fetches.length < 100]).toEqual([0, true]);
   }
 });
+
+test.each([
+  ["latestWallMs", 86_400_000],
+  ["earliestWallMs", -86_400_000],
+] as const)("a clock whose %s is a day off stops no compacted topic", async (bound, offMs) => {
+  const world = await following({ topicConfigs: COMPACTED });
+  world.clock[bound] = () => world.clock.wallMs() + offMs;
+  await world.storeFollowingTime();
+  world.restart();
+  world.source.logs[0]!.end += 1;
+  world.source.write(0, "c");
+  await world.run(3_000);
+  expect([world.entry.state, world.report.endOffset]).toEqual(["copying", 4]);
+});
