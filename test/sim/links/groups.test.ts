@@ -273,3 +273,18 @@ test("after a resync, a member from before lets nobody in without the source's o
   expectAdmitted(east, "g");
   expect([stateOf(east, "g"), readOffset(east, "g")?.committedOffset]).toEqual(["moved", 5n]);
 });
+
+test("after a resync, a moved group that the source has lost waits for its new members there", () => {
+  const { east, west } = setUp();
+  commit(east, "g", 5);
+  west.linkFrom(east);
+  west.run(2 * POLL_MS);
+  west.command({ verb: "failover", name: "east", topics: ["*"], acceptsLoss: true });
+  expect(stateOf(west, "g")).toBe("moved");
+  east.withClient((client) => deleteGroup(client, "g"));
+  west.command({ verb: "resync", name: "east", topics: ["*"] });
+  expectAdmitted(east, "g");
+  expect(join(west, "g").errorCode).toBe(LOADING);
+  leave(east, "g");
+  expectAdmitted(west, "g");
+});
