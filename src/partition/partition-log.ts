@@ -162,6 +162,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return ((getLastSequence(entry) - lastSequence) & 0x7fffffff) < 2 ** 30;
   }
 
+  /** Batches may have been lost, with a WAL or in a failover (`offset-gap.ts`). */
+  get hasGap(): boolean {
+    return this.#producers.gapEndOffset > 0;
+  }
+
   /** This broker opened the partition as its new owner. */
   get hasMovedHere(): boolean {
     return this.#guardEndMs !== undefined;

@@ -65,6 +65,12 @@ export class RefusedSequences {
     return isAfter(place.baseSequence, known.lowestSequence);
   }
 
+  /** Stops waiting for a batch that was last refused before that time. */
+  forgetBefore(place: SequencePlace, beforeMs: number): void {
+    const known = this.#refused.get(keyOf(place));
+    if (known !== undefined && known.untilMs - this.#rememberedMs < beforeMs) this.clear(place);
+  }
+
   /** A batch of the producer was appended: from now on the partition knows it. */
   clear(place: SequencePlace): void {
     if (this.#refused.size > 0) this.#refused.delete(keyOf(place));

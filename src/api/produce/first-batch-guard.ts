@@ -55,6 +55,8 @@ export class FirstBatchGuard {
     const place = placeOf(append);
     // After a gap the producer counts as unknown. If the log has the batch before this one, nothing can be overtaken.
     if (log.hasSequenceOf({ ...place, lastSequence: baseSequence - 1 })) return false;
+    // Another broker may have acknowledged the refused batch, and lost it.
+    if (log.hasGap) this.#refused.forgetBefore(place, nowMs - EARLY_REMEMBERED_MS);
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };
       if (this.#early.isBehind(place, nowMs) || this.#early.isBehind(byName, nowMs)) return true;
