@@ -38,11 +38,14 @@ export class LinkGroup {
     this.#history = history;
   }
 
-  beginRound(copyName: string): void {
+  /** `isNoted`: the copy's link knows the group. */
+  beginRound(copyName: string, isNoted: boolean): void {
+    // A group that the source lacked at the resync stays the former source's own, if that still has a member of it.
+    const mayBeOwn = this.#copyName !== "" && !isNoted && this.#acknowledged.keys().every((region) => region === copyName);
     this.#copyName = copyName;
     this.#acknowledged.delete(copyName);
     this.#askedInRound.clear();
-    this.mayBeCutOff = false;
+    this.mayBeCutOff = mayBeOwn;
     this.admittedAt = this.committedAt = undefined;
   }
 

@@ -81,7 +81,7 @@ class LinkRun {
       scheduler.remember(`ROUND: ${this.#copy.name} copies, and then: ${ending}`);
       this.#model = new LinkModel(history, this.#compacted);
       for (const [place, log] of this.#common) this.#model.inherit(this.#copy.name, place, log);
-      this.#group.beginRound(this.#copy.name);
+      this.#group.beginRound(this.#copy.name, LINKED_GROUPS.get(this.#copy.image, GROUP) !== undefined);
       if (ending === "source lost a WAL") this.#loseSourceWal();
       else {
         this.#switchOver(ending);
@@ -218,7 +218,8 @@ class LinkRun {
     this.#nemesis.heal();
     for (const [index, place] of PLACES.entries()) {
       const [former, isCompacted] = [before[index]!, this.#compacted.has(place)];
-      const kept = this.#read(copy, { ...place, topic: `${place.topic}.before-resync` }, isCompacted);
+      const fork = { ...place, topic: `${place.topic}.before-resync` };
+      const kept = isCompacted ? this.#readStable(copy, fork) : this.#read(copy, fork, false);
       // The fork aborts the transactions that were open.
       const batches = kept.batches.filter(({ baseOffset }) => baseOffset < former.endOffset);
       const difference = findDifference(isCompacted, former, { ...kept, batches }, place === TRIMMED ? kept.startOffset : 0);
@@ -274,7 +275,7 @@ class LinkRun {
   #readStable(region: Region, place: Place): ReadLog {
     return this.#insist(region, `no transaction is open in ${place.topic}`, () => {
       const log = this.#read(region, place, true);
-      if (place !== TRANSACTIONS) return log;
+      if (!place.topic.startsWith(TRANSACTIONS.topic)) return log;
       const { endOffset } = this.#ask(region, (client) => readLog(client, place, log.endOffset));
       if (endOffset === log.endOffset) return log;
       throw new Trouble({ code: "unstable", message: `from ${log.endOffset} to ${endOffset}`, retryable: true });
