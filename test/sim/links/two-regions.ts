@@ -9,6 +9,9 @@ import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { SimProcess } from "../world/process.ts";
 import type { Sizes } from "../world/sim-world.ts";
 
+/** On a half-open connection, a command of `weir link` gives up two minutes after its request timeout. */
+const OPERATOR_PATIENCE_MS = 240_000;
+
 const PATIENCE_MS = 120_000;
 
 export interface RegionsOptions {
@@ -56,7 +59,7 @@ export class Region extends ScriptedCluster {
     process.post(0, "test.ask", async () =>
       outcomes.push(...(await Promise.allSettled([talk(this.openClient(process, requestTimeoutMs))]))),
     );
-    this.runUntil("the operator is done", () => outcomes.length > 0);
+    this.runUntil("the operator is done", () => outcomes.length > 0, OPERATOR_PATIENCE_MS);
     process.kill("done");
     const outcome = outcomes[0]!;
     if (outcome.status === "rejected") throw outcome.reason;
