@@ -317,7 +317,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   /** Before `startServing`. */
   beginCopy(firstTerm: number): void {
     const store = this.#storeCopied.bind(this);
-    const access = { crc32c: this.#crc32c, epochs: this.#epochs, store };
+    const access = { crc32c: this.#crc32c, epochs: this.#epochs, store, settle: this.#settle.bind(this) };
     this.#copy = new LogCopy(this, access, firstTerm);
   }
 
@@ -349,6 +349,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return copy !== undefined;
   }
 
+  settleCopiedBelow(stableOffset: number): void {
+    if (this.lastStableOffset < stableOffset) this.#findWritableCopy()?.settleBelow(stableOffset);
+  }
+
   #findWritableCopy(): LogCopy | undefined {
     return this.#isServing && !this.#isFrozen && this.isCopy ? this.#copy : undefined;
   }
@@ -362,6 +366,14 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.traffic.countAppend(end - start);
     this.flow.countProduced(end - start, batch.recordCount);
     this.replayBatch(batch, source, nowMs);
+  }
+
+  #settle(producerId: number): void {
+    const entry = this.#producers.get(producerId)!;
+    this.#transactions.end(producerId, entry.transactionFirstOffset, this.logEndOffset - 1, false);
+    entry.transactionFirstOffset = NO_OFFSET;
+    this.requireCheckpoint();
+    this.onReleased();
   }
 
   // --- transactions ---

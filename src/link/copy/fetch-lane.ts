@@ -22,6 +22,7 @@ import type { CopiedPartition } from "./copied-partition.ts";
 import { type CopyOptions, invalidAnswer, toOffset } from "./copy-context.ts";
 import { type FetchLimits, FetchSession, type Seat } from "./fetch-session.ts";
 import { MAX_THROTTLE_MS, sourceTrouble } from "./source-questions.ts";
+import { StableEnds } from "./stable-ends.ts";
 
 export interface LaneKind {
   readonly nodeId: number;
@@ -117,7 +118,8 @@ export class FetchLane {
 
   add(copy: CopiedPartition): void {
     const [position, levelAtMs] = [copy.log!.logEndOffset, this.#options.clock.monotonicMs()];
-    this.#seats.set(copy.name, { copy, position, askedOffset: -1, highWatermark: undefined, levelAtMs, emptyAnswers: 0 });
+    const stableEnds = new StableEnds();
+    this.#seats.set(copy.name, { copy, stableEnds, position, askedOffset: -1, highWatermark: undefined, levelAtMs, emptyAnswers: 0 });
     this.#topicNames.set(copy.entry.sourceTopicId ?? copy.topic, copy.topic);
   }
 
@@ -229,6 +231,7 @@ export class FetchLane {
       // A session's answer leaves out what has not changed. A new leader may report an end below the records that it has.
       if (highWatermark === undefined || highWatermark < askedOffset || (isFull && !loads.has(seat))) continue;
       copy.noteSourceEnd(highWatermark, askedAtMs);
+      seat.stableEnds.advance(copy.log!, highWatermark);
       if (position >= highWatermark) seat.levelAtMs = nowMs;
     }
     const all = [...loads.values()];
@@ -253,6 +256,7 @@ export class FetchLane {
     }
     const records = row.records instanceof Uint8Array ? row.records : NO_RECORDS;
     seat.highWatermark = highWatermark;
+    seat.stableEnds.reported = toOffset(row.lastStableOffset) ?? 0;
     seat.position = findNextOffset(records, fromOffset);
     if (records.length > 0) {
       seat.emptyAnswers = 0;

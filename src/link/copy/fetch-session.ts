@@ -3,10 +3,12 @@ import { type FetchRequest, newFetchPartition, newFetchRequest } from "../../pro
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import type { CopiedPartition } from "./copied-partition.ts";
+import type { StableEnds } from "./stable-ends.ts";
 
 /** A partition's place in a lane. One that comes back gets a new seat. */
 export interface Seat {
   readonly copy: CopiedPartition;
+  readonly stableEnds: StableEnds;
   /** The next fetch's offset. It is above the log's end while fetched batches wait for their append. */
   position: number;
   /** The offset of the last request. -1: there was none. */

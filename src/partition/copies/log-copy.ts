@@ -31,6 +31,8 @@ export interface CopyAccess {
   readonly epochs: LeaderEpochs;
   /** Appends the batch as it is, and notes what it says of producers, transactions and epochs. */
   store(batch: StoredBatch, bytes: Uint8Array, reservation: Reservation, nowMs: number): void;
+  /** Ends the producer's open transaction as committed, without a marker. */
+  settle(producerId: number): void;
 }
 
 export class LogCopy {
@@ -163,6 +165,15 @@ export class LogCopy {
 
   #listOwnEpochs() {
     return this.#access.epochs.entries.filter(({ epoch }) => epoch >= this.#firstOwnEpoch);
+  }
+
+  /**
+   * The source has decided all transactions that begin below this offset, and their markers were copied. One that is still open has no
+   * marker there, and counts as committed. That is so where a Weir source was forked or resynced inside it (`forking.ts`).
+   */
+  settleBelow(stableOffset: number): void {
+    for (const { producerId, firstOffset } of this.#log.listOpenTransactions())
+      if (firstOffset < stableOffset) this.#access.settle(producerId);
   }
 
   noteSourceLogStart(offset: number): void {

@@ -159,3 +159,17 @@ test("way 6: a topic that the source has created again stops alone, and a resync
   west.awaitState(east, "t", "following");
   expect([readCommitted(west), readCommitted(west, "t.before-resync")]).toEqual([["new", "new"], ["first"]]);
 });
+
+test("a copy of a fork that was cut inside a committed transaction shows its records", () => {
+  const { east, west } = new TwoRegions();
+  east.createTopic(1, "t", 1);
+  const producer = openTransaction(east);
+  east.withClient((client) => endTransaction(client, producer, true));
+  east.run(1_000);
+  east.createTopic(1, "cut", -1, { "weir.fork.source": "t", "weir.fork.at": "1" });
+  expect(readCommitted(east, "cut")).toEqual(["in doubt"]);
+  west.linkFrom(east);
+  west.awaitState(east, "cut", "following");
+  west.run(3_000);
+  expect(readCommitted(west, "cut")).toEqual(["in doubt"]);
+});

@@ -154,6 +154,7 @@ for (const [awayMs, removed, state] of [
 async function removeBehindCopy(producerIds: readonly bigint[], removed: readonly number[], later = [-1n]) {
   const world = new CopyWorld({ topicConfigs: COMPACTED });
   const [log, atSource] = [world.logs[0]!, world.source.logs[0]!];
+  atSource.stableEnd = 0;
   for (const producerId of producerIds) world.source.write(0, "open", { producerId, producerEpoch: 0, attributes: TRANSACTIONAL_BIT });
   await world.run(200);
   atSource.batches = atSource.batches.filter(({ offset }) => !removed.includes(offset));

@@ -164,7 +164,11 @@ export class ScriptedSource implements Pick<Transport, "connect"> {
       leftBytes -= records.length;
       if (errorCode === 0 && records.length === 0 && state.toldEnd === log.end) continue;
       state.toldEnd = log.end;
-      const ends = { highWatermark: BigInt(log.end), lastStableOffset: BigInt(log.end), logStartOffset: BigInt(log.start) };
+      const ends = {
+        highWatermark: BigInt(log.end),
+        lastStableOffset: BigInt(log.stableEnd ?? log.end),
+        logStartOffset: BigInt(log.start),
+      };
       partitions.push(fetch.newPartitionData({ partitionIndex, errorCode, records, ...ends }));
     }
     const responses = partitions.length === 0 ? [] : [{ topic: TOPIC, topicId: SOURCE_TOPIC_ID, partitions }];
