@@ -22,6 +22,8 @@ export class SourceLog {
   batches: { readonly offset: number; readonly epoch: number; readonly bytes: Uint8Array }[] = [];
   start = 0;
   end = 0;
+  /** Default: the end. */
+  stableEnd: number | undefined;
   epoch = 0;
   leaderId = 1;
 }
