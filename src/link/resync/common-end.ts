@@ -66,20 +66,21 @@ async function checkEnd(log: PartitionLog, source: SourcePartition, end: number)
     const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
     if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
     // Behind the stable end the source lists no aborted transactions.
-    if (stableEnd >= cut) return first === end || (await readBatchAt(log, first, true)) !== undefined ? first : undefined;
+    // A copy can have offsets without a batch before the transaction, and no range may end with those.
+    if (stableEnd >= cut) return first === end || (await readBatchAt(log, first)) !== undefined ? first : undefined;
     cut = first;
   }
 }
 
-/** The batch that ends at `offset`, or with `isNext` the one that begins there. */
-async function readBatchAt(log: PartitionLog, offset: number, isNext = false): Promise<Uint8Array | undefined> {
+/** The batch that ends at `offset`. */
+async function readBatchAt(log: PartitionLog, offset: number): Promise<Uint8Array | undefined> {
   const limits = { endOffset: log.logEndOffset, maxBytes: 1, atLeastOneBatch: true };
-  const slice = await log.read(isNext ? offset : offset - 1, limits);
+  const slice = await log.read(offset - 1, limits);
   try {
     if (slice.sizeBytes === 0) return undefined;
     const bytes = await copySlice(slice);
-    const { end, baseOffset, lastOffset } = readStoredBatch(viewOf(bytes), 0);
-    return (isNext ? baseOffset : lastOffset + 1) === offset ? bytes.subarray(0, end) : undefined;
+    const { end, lastOffset } = readStoredBatch(viewOf(bytes), 0);
+    return lastOffset + 1 === offset ? bytes.subarray(0, end) : undefined;
   } finally {
     slice.release();
   }

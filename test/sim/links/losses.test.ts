@@ -206,3 +206,19 @@ test.each(["before", "after"])("a WAL with the whole copy is lost %s a failover,
   expect(offsets[0]).toBe(SKIPPED_OFFSETS);
   expect(offsets.filter((offset, index) => offset <= (offsets[index - 1] ?? -1))).toEqual([]);
 });
+
+test("neither a fork nor a resync ends a copy with offsets that have no batch", () => {
+  const regions = new TwoRegions({ brokers: 2 });
+  const { east, west } = regions;
+  east.createTopic(1, "t", 1);
+  loseWal(east, east.listOwners("t")[0]!);
+  const producer = open(east);
+  transact(east, producer, "aborted later");
+  west.linkFrom(east);
+  west.awaitState(east, "t", "following");
+  west.createTopic(1, "cut", -1, { "weir.fork.source": "t", "weir.fork.at": `${SKIPPED_OFFSETS}` });
+  west.command(FAILOVER);
+  end(east, producer, "abort");
+  const { commonEnds } = west.command({ verb: "resync", name: "east", topics: ["*"] }).topics[0]!;
+  expect([west.image.getTopic("cut")?.partitions[0]?.committedEndOffset, commonEnds]).toEqual([0, [0]]);
+});
