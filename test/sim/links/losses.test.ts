@@ -220,5 +220,6 @@ test("neither a fork nor a resync ends a copy with offsets that have no batch", 
   west.command(FAILOVER);
   end(east, producer, "abort");
   const { commonEnds } = west.command({ verb: "resync", name: "east", topics: ["*"] }).topics[0]!;
-  expect([west.image.getTopic("cut")?.partitions[0]?.committedEndOffset, commonEnds]).toEqual([0, [0]]);
+  const cut = west.image.getPartition(west.image.getTopic("cut")!.topicId, 0);
+  expect([cut?.committedEndOffset, commonEnds]).toEqual([0, [0]]);
 });
