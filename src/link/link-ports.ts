@@ -43,6 +43,10 @@ export const EDIT_DEADLINE_MS = 10_000;
 /** A partition follows while its lag is below this. */
 export const FOLLOWING_LAG_MS = 5_000;
 
+export function isFollowing({ lagMs }: PartitionCopy): boolean {
+  return lagMs !== null && lagMs < FOLLOWING_LAG_MS;
+}
+
 /** The copies of this broker's partitions. */
 export interface LocalCopies {
   isFollowing(id: StreamId): boolean;

@@ -10,8 +10,7 @@ import { type Link, type LinkedTopic, listLinkedTopics } from "../../metadata/li
 import { matchesAny, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { AskKeeper } from "../keeper/keeper-call.ts";
-import type { PartitionCopy } from "../link-ports.ts";
-import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import { EDIT_DEADLINE_MS, type PartitionCopy } from "../link-ports.ts";
 import type { LinkPorts } from "../link-services.ts";
 
 export interface AdminParts {

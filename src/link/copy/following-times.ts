@@ -4,7 +4,7 @@
  */
 import type { LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
 import { type Link, listLinkedTopics, SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
-import { type ClusterCopies, type DutyReport, FOLLOWING_LAG_MS, type KeeperDuty, type PartitionCopy } from "../link-ports.ts";
+import { type ClusterCopies, type DutyReport, isFollowing, type KeeperDuty, type PartitionCopy } from "../link-ports.ts";
 import type { CopyOptions } from "./copy-context.ts";
 
 export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "topicRules" | "clock"> {
@@ -57,8 +57,6 @@ export class FollowingTimes implements KeeperDuty {
     return {};
   }
 }
-
-const isFollowing = ({ lagMs }: PartitionCopy): boolean => lagMs !== null && lagMs < FOLLOWING_LAG_MS;
 
 /** Undefined: none has risen. */
 function raiseSourceEnds(stored: readonly number[], partitionCount: number, reports: readonly PartitionCopy[]): number[] | undefined {

@@ -17,7 +17,7 @@ import type { CopiedOffset, GroupOrder } from "./group-call.ts";
 import { writeEntries } from "./group-entries.ts";
 import { offsetsRefused } from "./group-mover.ts";
 import { catchUpTopics, findLinkedGroup, findSwitch, getTopicState, pickOffsets } from "./group-topics.ts";
-import { listTopicsOf, readSourceGroups, type SourceGroup, type SourceOffset } from "./source-groups.ts";
+import { listTopicsOf, readSourceGroups, type SourceGroup, type SourceOffset, throwTrouble } from "./source-groups.ts";
 
 export interface GroupDutyOptions extends GoneGroupsOptions {
   readonly clusterCopies: ClusterCopies;
@@ -61,10 +61,6 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
 
 function isUnswitched(image: ImageView, link: Link, topic: string): boolean {
   return !["promoted", "failed-over"].includes(getTopicState(image, link, topic) ?? "");
-}
-
-function throwTrouble(trouble: Trouble): never {
-  throw trouble;
 }
 
 export class GroupDuty implements KeeperDuty, SwitchedGroups {

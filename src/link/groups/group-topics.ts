@@ -12,7 +12,7 @@ import {
   listLinkedTopics,
 } from "../../metadata/links/link-tables.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import { type ClusterCopies, FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
+import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";
 import type { SourceOffset } from "./source-groups.ts";
 
 const REPORT_MS = 2_000;
@@ -55,7 +55,7 @@ export async function catchUpTopics(image: ImageView, link: Link, copies: Cluste
   });
   const isInDoubt = active.some(({ entry }) => entry.followingAtMs === undefined);
   const reported = isInDoubt ? await copies.report(link.name, REPORT_MS) : [];
-  const following = countByTopic(reported.filter(({ lagMs }) => lagMs !== null && lagMs < FOLLOWING_LAG_MS));
+  const following = countByTopic(reported.filter(isFollowing));
   const topics = active
     .filter(({ topic, entry }) => entry.followingAtMs !== undefined || following(topic.topicId) >= topic.partitionCount)
     .map(({ topic }) => topic);

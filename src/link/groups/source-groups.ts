@@ -164,3 +164,8 @@ function toPositions({ groupId, errorCode, topics }: OffsetFetchResponseGroup): 
 function isOffset(offset: bigint): boolean {
   return offset >= 0n && offset <= BigInt(Number.MAX_SAFE_INTEGER);
 }
+
+/** For `readSourceGroups`, where a part of the groups is of no use. */
+export function throwTrouble(trouble: Trouble): never {
+  throw trouble;
+}

@@ -16,8 +16,7 @@ import {
 } from "../../metadata/links/link-tables.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
-import type { DutyReport, KeeperDuty } from "../link-ports.ts";
-import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import { type DutyReport, EDIT_DEADLINE_MS, type KeeperDuty } from "../link-ports.ts";
 import { toProblem } from "../link-problems.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { isCopiedSetting, type SourceSetting, translateSettings } from "./copied-settings.ts";

@@ -15,9 +15,8 @@ import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import { listTopicsOf, readSourceGroups } from "../groups/source-groups.ts";
-import type { DutyReport, KeeperDuty } from "../link-ports.ts";
-import { EDIT_DEADLINE_MS } from "../link-ports.ts";
+import { listTopicsOf, readSourceGroups, throwTrouble } from "../groups/source-groups.ts";
+import { type DutyReport, EDIT_DEADLINE_MS, type KeeperDuty } from "../link-ports.ts";
 import { readCopiedBack } from "../source/copied-back.ts";
 import { findEnds, type OwnerParts, type PartitionEnds, RESYNC } from "./resync-owner.ts";
 
@@ -197,9 +196,7 @@ export class Resync implements KeeperDuty {
 /** The source's groups that read each topic. */
 async function readGroupsByTopic(source: KafkaClient): Promise<ReadonlyMap<string, readonly string[]>> {
   const readers = new Map<string, string[]>();
-  const groups = await readSourceGroups(source, (trouble) => {
-    throw trouble;
-  });
+  const groups = await readSourceGroups(source, throwTrouble);
   for (const group of groups.values()) {
     for (const topic of listTopicsOf(group)) readers.getOrInsertComputed(topic, () => []).push(group.groupId);
   }

@@ -5,6 +5,7 @@
  * their bytes. So an entry begins at the log's end, wherever its batch begins.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
+import { SOURCE_END_STEP } from "../../metadata/links/link-tables.ts";
 import type { Reservation } from "../../storage/types.ts";
 import { patchOffsetAndEpoch, readStoredBatch, type StoredBatch, viewOf } from "../batch/batch-layout.ts";
 import { makeMarker } from "../batch/control-batch.ts";
@@ -127,7 +128,7 @@ export class LogCopy {
    */
   tryFailOver(reserve: () => Reservation | undefined, nowMs: number, sourceEndOffset = 0): boolean {
     const log = this.#log;
-    if (sourceEndOffset - log.logEndOffset > MAX_EMPTY_OFFSETS / 2 && this.#listOwnEpochs().length === 0) {
+    if (sourceEndOffset - log.logEndOffset > SOURCE_END_STEP && this.#listOwnEpochs().length === 0) {
       const room = reserve();
       if (room === undefined) return false;
       this.skipTo(sourceEndOffset, room);
