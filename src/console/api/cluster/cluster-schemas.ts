@@ -14,6 +14,10 @@ export const Attention = z
     message: z.string(),
     remedy: z.string().nullable(),
     broker: nodeId.nullable(),
+    group: z.string().optional(),
+    topic: z.string().optional(),
+    partition: count.optional(),
+    transactionalId: z.string().optional(),
   })
   .openapi("Attention");
 export type Attention = z.infer<typeof Attention>;

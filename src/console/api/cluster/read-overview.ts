@@ -1,12 +1,14 @@
 /** The Overview: health, totals and counts, as far as the visitor may know them. */
+
+import { judgeCluster } from "../../../client/admin/attention.ts";
 import { describeBrokers } from "../../../client/admin/brokers.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { formatUpgradeCommand, NEWEST_FORMAT } from "../../../metadata/cluster-format.ts";
 import { addTo } from "../../../protocol/figure-report.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { addTopics, estimateLatency, nameRates } from "../figures/add-figures.ts";
 import { askBrokers } from "../figures/ask-brokers.ts";
 import type { Rates } from "../figures/figure-schemas.ts";
-import { judgeCluster } from "./attention.ts";
 import type { ClusterOverview } from "./cluster-schemas.ts";
 
 const BUSIEST_TOPICS = 5;
@@ -21,7 +23,9 @@ export async function readOverview(kafka: KafkaClient, { clock, version, metadat
   // Without the right, the request would be refused, and each refusal is logged.
   const brokers = home.vitals && (await describeBrokers(kafka)).filter(({ state, waiting }) => state !== "left" || waiting?.length);
   const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
-  const cluster = brokers && { brokers, vitals, formatLevel: metadata.image.formatLevel };
+  const { formatLevel } = metadata.image;
+  const upgradeCommand = formatLevel < NEWEST_FORMAT ? formatUpgradeCommand(NEWEST_FORMAT) : undefined;
+  const cluster = brokers && { brokers, vitals, formatLevel, upgradeCommand };
   const seesAny = brokers !== undefined || survey.topics > 0;
   const shares = [...reports.values()];
   const ofBrokers = [...vitals.values()];

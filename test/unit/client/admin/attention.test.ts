@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { judgeCluster } from "../../../../../src/console/api/cluster/attention.ts";
-import { NEWEST_FORMAT } from "../../../../../src/metadata/cluster-format.ts";
-import type { BrokerReportFields } from "../../../../../src/protocol/broker-report.ts";
+import { judgeCluster } from "../../../../src/client/admin/attention.ts";
+import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
+import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
 
 function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel = NEWEST_FORMAT, offlinePartitions = 0 } = {}): string {
   const brokers = [{ id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0, ...broker }];
@@ -9,7 +9,12 @@ function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel =
   const { health, attention } = judgeCluster({
     offlinePartitions,
     missing: [],
-    cluster: { formatLevel, brokers, vitals: new Map([[1, ofBroker]]) },
+    cluster: {
+      formatLevel,
+      upgradeCommand: formatLevel < NEWEST_FORMAT ? "upgrade" : undefined,
+      brokers,
+      vitals: new Map([[1, ofBroker]]),
+    },
   });
   return [health.status, ...attention.map(({ code }) => code)].join(" ");
 }

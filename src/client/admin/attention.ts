@@ -1,9 +1,27 @@
-/** Says what in a cluster needs an operator, and so how healthy it is. Pure. */
-import { formatUpgradeCommand, NEWEST_FORMAT } from "../../../metadata/cluster-format.ts";
-import { type BrokerReportFields, MIRROR_WARNING } from "../../../protocol/broker-report.ts";
-import type { VitalFields } from "../../../protocol/figure-report.ts";
-import type { MissingBroker } from "../figures/figure-schemas.ts";
-import type { Attention, ClusterOverview } from "./cluster-schemas.ts";
+/** Says what in a cluster needs an operator, and so how healthy it is. The Overview and `weir cluster` show the result. Pure. */
+import { type BrokerReportFields, MIRROR_WARNING } from "../../protocol/broker-report.ts";
+import type { VitalFields } from "../../protocol/figure-report.ts";
+
+export interface Attention {
+  /** An error makes the cluster unhealthy, and a warning makes it degraded. */
+  readonly severity: "error" | "warning" | "info";
+  /** Stable. */
+  readonly code: string;
+  readonly message: string;
+  readonly remedy: string | null;
+  readonly broker: number | null;
+  /** What else it is about. The Overview links the group, the topic and its partition. */
+  readonly group?: string;
+  readonly topic?: string;
+  readonly partition?: number;
+  readonly transactionalId?: string;
+}
+
+export interface Judgement {
+  readonly health: { readonly status: "healthy" | "degraded" | "unhealthy" | "unknown"; readonly reasons: string[] };
+  /** The most severe first. */
+  readonly attention: Attention[];
+}
 
 const FULL_WAL_SHARE = 0.8;
 const SEVERITIES = ["error", "warning", "info"] as const;
@@ -17,11 +35,15 @@ const FAULTS = [
 
 export interface ClusterFacts {
   readonly offlinePartitions: number;
-  readonly missing: readonly MissingBroker[];
+  readonly missing: readonly { readonly id: number; readonly reason: string }[];
+  /** About groups and transactions. They need no right on the cluster. */
+  readonly findings?: readonly Attention[];
   /** Undefined: the visitor may not describe the cluster. */
   readonly cluster:
     | {
         readonly formatLevel: number;
+        /** Undefined: the format is the newest. */
+        readonly upgradeCommand: string | undefined;
         readonly brokers: readonly BrokerReportFields[];
         readonly vitals: ReadonlyMap<number, Pick<VitalFields, "problems" | "warnings" | "walUsedBytes" | "walCapacityBytes">>;
       }
@@ -32,7 +54,7 @@ type Note = (severity: Attention["severity"], code: string, message: string, rem
 
 const partitionsHave = (count: number): string => (count === 1 ? "1 partition has" : `${count} partitions have`);
 
-export function judgeCluster({ offlinePartitions, missing, cluster }: ClusterFacts): Pick<ClusterOverview, "health" | "attention"> {
+export function judgeCluster({ offlinePartitions, missing, findings = [], cluster }: ClusterFacts): Judgement {
   const attention: Attention[] = [];
   const noteOf =
     (broker: number | null): Note =>
@@ -42,7 +64,19 @@ export function judgeCluster({ offlinePartitions, missing, cluster }: ClusterFac
     const remedy = "The brokers log the reason and the remedy at partitions.offline.";
     noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
   }
-  if (cluster === undefined) return { attention, health: { status: "unknown", reasons: attention.map(({ message }) => message) } };
+  if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
+  attention.push(...findings);
+  attention.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
+  const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
+  const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
+  return { attention, health: { status: cluster === undefined ? "unknown" : status, reasons } };
+}
+
+function judgeBrokers(
+  cluster: NonNullable<ClusterFacts["cluster"]>,
+  missing: ClusterFacts["missing"],
+  noteOf: (broker: number | null) => Note,
+): void {
   for (const broker of cluster.brokers) {
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
@@ -53,14 +87,10 @@ export function judgeCluster({ offlinePartitions, missing, cluster }: ClusterFac
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
     if (reason !== undefined) note("info", "figures-partial", `The figures lack broker ${broker.id}: ${reason}.`);
   }
-  if (cluster.formatLevel < NEWEST_FORMAT) {
-    const remedy = `When no broker needs to go back to an earlier release, run: ${formatUpgradeCommand(NEWEST_FORMAT)}`;
+  if (cluster.upgradeCommand !== undefined) {
+    const remedy = `When no broker needs to go back to an earlier release, run: ${cluster.upgradeCommand}`;
     noteOf(null)("info", "format-old", `The cluster has format ${cluster.formatLevel}, so some features are off.`, remedy);
   }
-  attention.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
-  const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
-  const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
-  return { attention, health: { status, reasons } };
 }
 
 function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, marks = [] }: BrokerReportFields, note: Note): void {
