@@ -16,6 +16,7 @@ import { parseOutput } from "./output.ts";
 import { addBrokerVerbs } from "./remote/broker-verbs.ts";
 import { warnOfRepeatedOptions } from "./repeated-options.ts";
 import { hideSecretArguments } from "./secret-arguments.ts";
+import { eraseStatusLine } from "./status-line.ts";
 import { getOutputTrouble, printNow } from "./stdout.ts";
 import { renderEnd, renderTrouble, useStdoutAsLog, writeLine } from "./terminal.ts";
 
@@ -398,6 +399,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
       exitCode = end.exitCode;
     }
   }
+  eraseStatusLine();
   const unwritten = getOutputTrouble();
   if (unwritten !== undefined) writeLine(2, renderTrouble(unwritten));
   process.exit(exitCode || (unwritten?.exitCode ?? 0));

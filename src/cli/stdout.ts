@@ -4,6 +4,7 @@
  */
 import { fstatSync, readFileSync, readlinkSync, writeSync } from "node:fs";
 import { codeOf, messageOf, Trouble } from "../base/trouble.ts";
+import { eraseStatusLine } from "./status-line.ts";
 
 const STDOUT = 1;
 const READER_IS_GONE = ["EPIPE", "ECONNRESET"];
@@ -20,6 +21,7 @@ function noteFailure(error: unknown): void {
 /** Blocks until stdout has taken it. False: stdout takes nothing any more. */
 export function printNow(data: string | Uint8Array): boolean {
   const bytes = typeof data === "string" ? Buffer.from(data) : data;
+  if (bytes.length > 0 && process.stdout.isTTY) eraseStatusLine();
   for (let from = 0; from < bytes.length && failure === undefined; ) {
     try {
       from += writeSync(STDOUT, bytes, from);

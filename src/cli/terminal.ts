@@ -1,6 +1,7 @@
 /** How commands speak: lines that are written at once (also when the process ends right after), and one line for a trouble. */
 import { writeSync } from "node:fs";
 import { codeOf, stackOf, Trouble } from "../base/trouble.ts";
+import { eraseStatusLine } from "./status-line.ts";
 import { printNow } from "./stdout.ts";
 
 /** Tries of a write whose pipe is full before the line is dropped: a reader that stands still must not stop the broker. */
@@ -19,6 +20,7 @@ export function writeLine(descriptor: 1 | 2, line: string): void {
     printNow(bytes);
     return;
   }
+  eraseStatusLine();
   let from = 0;
   for (let tries = 0; from < bytes.length && tries < WRITE_TRIES; tries++) {
     try {

@@ -9,10 +9,11 @@ import { auditWals, type WalSummary } from "../../audit/wal-audit.ts";
 import { codeOf, invalidValue, messageOf, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseSize } from "../../config/values.ts";
 import { type OutputForm, renderBytes, renderJson } from "../output.ts";
+import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import { makeProgress, withBucket } from "./bucket-session.ts";
+import { withBucket } from "./bucket-session.ts";
 
 export interface AuditCommandOptions extends StartOptions {
   readonly isScrubbed: boolean;
@@ -43,7 +44,7 @@ export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output,
       known.add(found.key);
       print(output === "json" ? renderJson(finding) : `${describeFinding(finding)}\n`);
     };
-    const showText = makeProgress(clock);
+    const showText = makeProgress(clock, LOG_EVERY_MS);
     const summary = await auditBucket({ cluster, clock, report, onProgress: showText });
     const wal = await auditWals({ cluster, openSideStore, report });
     if (wal !== undefined && output !== "json") print(renderWals(wal));

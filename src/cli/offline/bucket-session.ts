@@ -1,6 +1,5 @@
 /** What the verbs get that read a cluster's bucket without a broker: the bucket of the configuration that `weir start` uses, opened to read. */
 import { type AuditedCluster, type AuditWorld, openAuditedCluster } from "../../audit/audited-cluster.ts";
-import type { Clock } from "../../base/clock.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
 import { mistake } from "../../base/trouble.ts";
@@ -18,18 +17,6 @@ export interface BucketSession {
   readonly world: AuditWorld;
   /** Another bucket that holds a side of a WAL. `store`: in the syntax of `object.store`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
-}
-
-const PROGRESS_EVERY_MS = 5_000;
-
-/** Prints a line now and then, so short work prints none. */
-export function makeProgress(clock: Clock): (text: string) => void {
-  let shownMs = clock.monotonicMs();
-  return (text) => {
-    if (clock.monotonicMs() - shownMs < PROGRESS_EVERY_MS) return;
-    shownMs = clock.monotonicMs();
-    writeLine(2, text);
-  };
 }
 
 /** Gives what `body` gives. Rejects with a Trouble. */

@@ -4,9 +4,10 @@ import { type PlannedRepair, planRepairs } from "../../audit/repair-plan.ts";
 import { getAskedId } from "../../broker/start/asked-id-check.ts";
 import { repairPages } from "../../recovery/page-repair.ts";
 import { lossNotAccepted, type OutputForm, renderJson } from "../output.ts";
+import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
-import { makeProgress, withBucket } from "./bucket-session.ts";
+import { withBucket } from "./bucket-session.ts";
 import { withRecoveryWorld } from "./recovery-session.ts";
 
 export interface RepairOptions extends StartOptions {
@@ -18,7 +19,9 @@ export interface RepairOptions extends StartOptions {
 
 /** Rejects with a Trouble. */
 export async function runRepair({ isLossAccepted, isDryRun, output, ...options }: RepairOptions): Promise<void> {
-  const repairs = await withBucket(options, ({ cluster, world }) => planRepairs(cluster, world.crc32c, makeProgress(world.clock)));
+  const repairs = await withBucket(options, ({ cluster, world }) =>
+    planRepairs(cluster, world.crc32c, makeProgress(world.clock, LOG_EVERY_MS)),
+  );
   const isRefused = !isLossAccepted && repairs.some(({ lost }) => lost.length > 0);
   const isApplied = repairs.length > 0 && !isDryRun && !isRefused;
   if (isApplied) await withRecoveryWorld(options, (config, world) => repairPages(world, repairs, getAskedId(config)));

@@ -13,6 +13,8 @@ import {
   newListPartitionReassignmentsRequest,
 } from "../../protocol/messages/list-partition-reassignments.ts";
 import { renderJson } from "../output.ts";
+import { showWait } from "../progress.ts";
+import { hasStatusLine } from "../status-line.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
@@ -106,6 +108,8 @@ async function moveAll(session: BrokerSession, moves: readonly Move[], isDrain =
 async function awaitMoves(session: BrokerSession, moves: readonly Move[]): Promise<void> {
   const { client } = session;
   let left = moves;
+  const describe = (): string => `${moves.length - left.length} of ${count(moves.length)} moved`;
+  using _ = showWait(client.options.clock, describe);
   for (let gonePolls = 0; ; gonePolls++) {
     const names = [...new Set(left.map(({ topic }) => topic))];
     const leaders = new Map<string, number>();
@@ -113,7 +117,7 @@ async function awaitMoves(session: BrokerSession, moves: readonly Move[]): Promi
       for (const { partition, leaderId } of partitions) leaders.set(`${name}:${partition}`, leaderId);
     const before = left.length;
     left = left.filter((move) => leaders.get(nameOf(move)) !== move.to);
-    if (left.length < before && moves.length > 1) writeLine(2, `${moves.length - left.length} of ${count(moves.length)} moved`);
+    if (left.length < before && moves.length > 1 && !hasStatusLine()) writeLine(2, describe());
     const [first] = left;
     if (first === undefined) return;
     if (gonePolls > MAX_GONE_POLLS) throw droppedTrouble(first, left.length);

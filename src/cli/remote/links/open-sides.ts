@@ -5,8 +5,8 @@ import { ClientView } from "../../../client/links/cluster-view.ts";
 import { type LinkSides, refusal } from "../../../client/links/link-sides.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import type { LinkStatus } from "../../../protocol/links/link-reports.ts";
+import { LOG_EVERY_MS, makeProgress } from "../../progress.ts";
 import { readPropertiesFile } from "../../properties-file.ts";
-import { writeLine } from "../../terminal.ts";
 import { type BrokerSession, makeClient, readSettingsOf } from "../broker-session.ts";
 
 export interface SourceWish {
@@ -16,8 +16,6 @@ export interface SourceWish {
 }
 
 const OPTION = "--from-config";
-/** The least time before a line of progress. */
-const PROGRESS_MS = 5000;
 
 export async function withSides<Value>(
   { client }: BrokerSession,
@@ -49,12 +47,7 @@ export async function withSides<Value>(
   }
 }
 
-/** The result writes a line to stderr every few seconds, however often it is called. */
 export function showProgress<Progress>({ clock }: LinkSides, render: (progress: Progress) => string): (progress: Progress) => void {
-  let shownAtMs = clock.monotonicMs();
-  return (progress) => {
-    if (clock.monotonicMs() - shownAtMs < PROGRESS_MS) return;
-    shownAtMs = clock.monotonicMs();
-    writeLine(2, render(progress));
-  };
+  const show = makeProgress(clock, LOG_EVERY_MS);
+  return (progress) => show(() => render(progress));
 }

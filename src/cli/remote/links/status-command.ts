@@ -5,6 +5,7 @@ import { askLinks } from "../../../client/links/ask-links.ts";
 import { isSwitched } from "../../../client/links/link-sides.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { type Cell, renderBytes, renderFields, renderTable } from "../../output.ts";
+import { drawStatusLine, hasStatusLine } from "../../status-line.ts";
 import { writeLine } from "../../terminal.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { counted, renderLinkJson, renderNext, renderProblem, renderSeconds, renderShare, reportFailure } from "./link-words.ts";
@@ -50,7 +51,8 @@ export async function awaitFollowing(session: BrokerSession, name: string | null
       throw new Trouble({ code: "wait-timed-out", message, remedy: "the link goes on; repeat the command", retryable: false });
     }
     const text = links.map(renderWait).join("");
-    if (text !== shown.text && nowMs - shown.atMs >= PROGRESS_MS) {
+    if (hasStatusLine()) drawStatusLine(text);
+    else if (text !== shown.text && nowMs - shown.atMs >= PROGRESS_MS) {
       writeLine(2, text);
       shown = { text, atMs: nowMs };
     }

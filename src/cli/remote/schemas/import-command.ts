@@ -1,11 +1,10 @@
 /** `weir schema import`. The report goes to stdout, and the progress to stderr. */
-import type { Clock } from "../../../base/clock.ts";
 import { escapeControls, Trouble, usage } from "../../../base/trouble.ts";
 import type { Progress } from "../../../client/registry/import/read-registry.ts";
 import { type PreparedImport, prepareImport, runImport } from "../../../client/registry/import/registry-import.ts";
 import { renderFields, renderJson, renderTable } from "../../output.ts";
+import { makeProgress } from "../../progress.ts";
 import { onStopSignal } from "../../stop-signals.ts";
-import { writeLine } from "../../terminal.ts";
 import { type BrokerSession, readSettingsOf } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 
@@ -18,15 +17,6 @@ export interface ImportWish {
 }
 
 const PROGRESS_EVERY_MS = 2_000;
-
-function makeProgress(clock: Clock): Progress {
-  let lastMs = clock.monotonicMs();
-  return (step, done, total) => {
-    if (clock.monotonicMs() - lastMs < PROGRESS_EVERY_MS) return;
-    lastMs = clock.monotonicMs();
-    writeLine(2, `weir: ${step}: ${done} of ${total}`);
-  };
-}
 
 function renderReport({ output }: BrokerSession, { source, plan }: PreparedImport, result: "dry run" | "refused" | "verified"): string {
   const { conflicts, configs, modes } = plan;
@@ -65,7 +55,9 @@ export async function importRegistry(session: BrokerSession, wish: ImportWish): 
   });
   const [source, target] = [openRegistry(session, from.registry), openRegistry(session)];
   if (source.name === target.name) throw usage("--from and --schema-registry name the same registry", "leave --schema-registry out");
-  const options = { source, target, staysInImport: wish.keepImportMode, progress: makeProgress(clock) };
+  const show = makeProgress(clock, PROGRESS_EVERY_MS);
+  const progress: Progress = (step, done, total) => show(`weir: ${step}: ${done} of ${total}`);
+  const options = { source, target, staysInImport: wish.keepImportMode, progress };
   const prepared = await prepareImport(options);
   const { conflicts, warnings } = prepared.plan;
   for (const warning of warnings) session.warn(escapeControls(warning));

@@ -1,0 +1,44 @@
+/** Progress of long work, on stderr. Short work shows none. A terminal has one line that changes, and that the next output erases. */
+import type { Clock } from "../base/clock.ts";
+import { drawStatusLine, eraseStatusLine, hasStatusLine } from "./status-line.ts";
+import { writeLine } from "./terminal.ts";
+
+const FIRST_DRAW_MS = 1_000;
+const REDRAW_MS = 200;
+const TICK_MS = 1_000;
+/** For work that can take hours, and whose stderr is then often a log. */
+export const LOG_EVERY_MS = 5_000;
+
+/** It may be called for each record. A function is called only if its text is shown. */
+export type ShowProgress = (text: string | (() => string)) => void;
+
+/** `logEveryMs`: without a terminal, a line is written at most so often. By default nothing is written there. */
+export function makeProgress(clock: Pick<Clock, "monotonicMs">, logEveryMs = Number.POSITIVE_INFINITY): ShowProgress {
+  const isTerminal = hasStatusLine();
+  let nextMs = clock.monotonicMs() + (isTerminal ? FIRST_DRAW_MS : logEveryMs);
+  return (given) => {
+    const nowMs = clock.monotonicMs();
+    if (nowMs < nextMs) return;
+    nextMs = nowMs + (isTerminal ? REDRAW_MS : logEveryMs);
+    const text = typeof given === "string" ? given : given();
+    if (isTerminal) drawStatusLine(text);
+    else writeLine(2, text);
+  };
+}
+
+/** For work that cannot say how far it is. A terminal shows the text and the seconds that have passed, until this is disposed. */
+export function showWait(clock: Pick<Clock, "monotonicMs" | "schedule">, text: string | (() => string)): Disposable {
+  if (!hasStatusLine()) return { [Symbol.dispose]() {} };
+  const startMs = clock.monotonicMs();
+  const tick = (): void => {
+    drawStatusLine(`${Math.round((clock.monotonicMs() - startMs) / 1000)} s: ${typeof text === "string" ? text : text()}`);
+    timer = clock.schedule(TICK_MS, tick);
+  };
+  let timer = clock.schedule(FIRST_DRAW_MS, tick);
+  return {
+    [Symbol.dispose]() {
+      timer.cancel();
+      eraseStatusLine();
+    },
+  };
+}
