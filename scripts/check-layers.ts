@@ -92,8 +92,8 @@ export function roomOf(path: string): string | undefined {
 /** The console's pages run in a browser. */
 export const isPage = (path: string): boolean => path.startsWith("src/console/pages/");
 
-/** It imports nothing, and must read a value in the browser as the broker does. */
-const SHARED_WITH_PAGES = "src/base/units.ts";
+/** They import nothing, and must read a value in the browser as the broker does. */
+const SHARED_WITH_PAGES = ["src/base/units.ts", "src/client/records/plain-decoders.ts"];
 
 export function checkLayers(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
@@ -106,7 +106,7 @@ export function checkLayers(files: readonly SourceFile[]): Finding[] {
       continue;
     }
     for (const { target, line, isTypeOnly } of importsOf(file)) {
-      if (isPage(file.path) !== isPage(target) && !isTypeOnly && target !== SHARED_WITH_PAGES) {
+      if (isPage(file.path) !== isPage(target) && !isTypeOnly && !SHARED_WITH_PAGES.includes(target)) {
         findings.push({ path: file.path, line, message: `the pages and the broker share only types, so this must not import ${target}` });
       }
       const targetRoom = roomOf(target);

@@ -1,0 +1,156 @@
+/**
+ * Keys, values and headers that have no schema, to and from text. Numbers and UUIDs are big-endian, as Kafka's serializers write them.
+ * The pages import this file, so it imports nothing and uses no Buffer.
+ */
+
+export const PLAIN_DECODERS = ["text", "hex", "base64", "int16", "int32", "int64", "double", "uuid"] as const;
+export type PlainDecoder = (typeof PLAIN_DECODERS)[number];
+export const DECODER_CHOICES = ["auto", ...PLAIN_DECODERS] as const;
+export type DecoderChoice = (typeof DECODER_CHOICES)[number];
+
+export interface PlainText {
+  /** It differs from the chosen one after `auto`, and if the bytes do not fit the chosen one. */
+  readonly decoder: PlainDecoder;
+  readonly text: string;
+}
+
+interface Codec {
+  /** Of every encoded value. */
+  readonly bytes?: number;
+  /** Completes "must be ...". */
+  readonly expects: string;
+  tryDecode(bytes: Uint8Array): string | undefined;
+  tryEncode(text: string): Uint8Array | undefined;
+}
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const CONTROL = /[^\P{Cc}\t\n\r]/u;
+const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+/** So many arguments fit into one call. */
+const PIECE_BYTES = 8192;
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+const toHex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => HEX_PAIRS[byte]).join("");
+
+function orUndefined<T>(convert: () => T): T | undefined {
+  try {
+    return convert();
+  } catch {
+    return undefined;
+  }
+}
+
+function tryFromHex(text: string): Uint8Array | undefined {
+  const digits = text.replace(/\s/g, "");
+  if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) return undefined;
+  return Uint8Array.from({ length: digits.length / 2 }, (_, at) => Number.parseInt(digits.slice(2 * at, 2 * at + 2), 16));
+}
+
+function toBase64(bytes: Uint8Array): string {
+  let characters = "";
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) characters += String.fromCharCode(...bytes.subarray(at, at + PIECE_BYTES));
+  return btoa(characters);
+}
+
+function makeInteger(size: number): Codec {
+  const bits = 8 * size;
+  const limit = 2n ** BigInt(bits - 1);
+  return {
+    bytes: size,
+    expects: `a whole number from ${-limit} to ${limit - 1n}`,
+    tryDecode: (bytes) => `${BigInt.asIntN(bits, BigInt(`0x${toHex(bytes)}`))}`,
+    tryEncode(text) {
+      if (!/^-?\d{1,19}$/.test(text.trim()) || BigInt(text) < -limit || BigInt(text) >= limit) return undefined;
+      const digits = BigInt.asUintN(bits, BigInt(text)).toString(16);
+      return tryFromHex(digits.padStart(2 * size, "0"));
+    },
+  };
+}
+
+const CODECS: Readonly<Record<PlainDecoder, Codec>> = {
+  text: {
+    expects: "text without half of a surrogate pair",
+    tryDecode: (bytes) => orUndefined(() => UTF8.decode(bytes)),
+    tryEncode: (text) => (text.isWellFormed() ? new TextEncoder().encode(text) : undefined),
+  },
+  hex: { expects: "pairs of hex digits", tryDecode: toHex, tryEncode: tryFromHex },
+  base64: {
+    expects: "base64",
+    tryDecode: toBase64,
+    tryEncode: (text) => orUndefined(() => Uint8Array.from(atob(text), (character) => character.charCodeAt(0))),
+  },
+  int16: makeInteger(2),
+  int32: makeInteger(4),
+  int64: makeInteger(8),
+  double: {
+    bytes: 8,
+    expects: "a number",
+    tryDecode(bytes) {
+      const number = viewOf(bytes).getFloat64(0);
+      return Object.is(number, -0) ? "-0" : `${number}`;
+    },
+    tryEncode(text) {
+      if (!/^(?:NaN|-?Infinity|-?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)$/.test(text.trim())) return undefined;
+      const bytes = new Uint8Array(8);
+      viewOf(bytes).setFloat64(0, Number(text));
+      return bytes;
+    },
+  },
+  uuid: {
+    bytes: 16,
+    expects: "a UUID such as 123e4567-e89b-12d3-a456-426614174000",
+    tryDecode: (bytes) => toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-"),
+    tryEncode: (text) =>
+      /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text.trim()) ? tryFromHex(text.replaceAll("-", "")) : undefined,
+  },
+};
+
+export const isDecoderChoice = (name: unknown): name is DecoderChoice => DECODER_CHOICES.includes(name as DecoderChoice);
+
+/** Undefined: the bytes have another length, or are not UTF-8. */
+export function tryDecodePlain(bytes: Uint8Array, decoder: PlainDecoder): string | undefined {
+  const codec = CODECS[decoder];
+  return (codec.bytes ?? bytes.length) === bytes.length ? codec.tryDecode(bytes) : undefined;
+}
+
+/** Bytes that do not fit the chosen decoder are given as hex. */
+export function decodePlain(bytes: Uint8Array, choice: DecoderChoice = "auto"): PlainText {
+  const decoder = choice === "auto" ? guessDecoder(bytes) : choice;
+  const text = tryDecodePlain(bytes, decoder);
+  return text === undefined ? { decoder: "hex", text: toHex(bytes) } : { decoder, text };
+}
+
+/** `problem` completes a sentence about the text, such as "the key ...". */
+export function encodePlain(text: string, decoder: PlainDecoder): Uint8Array | { readonly problem: string } {
+  return CODECS[decoder].tryEncode(text) ?? { problem: `must be ${CODECS[decoder].expects}` };
+}
+
+/** A number is often valid UTF-8 too. But below 150 million, and for all times and offsets, it has a control character. */
+function isReadable(bytes: Uint8Array): boolean {
+  const text = tryDecodePlain(bytes, "text");
+  return text !== undefined && !CONTROL.test(text);
+}
+
+/** As an int64 it would be above 4 * 10^18. */
+function isEverydayDouble(bytes: Uint8Array): boolean {
+  const size = Math.abs(viewOf(bytes).getFloat64(0));
+  return size >= 1e-6 && size < 1e13;
+}
+
+/**
+ * One decoder for all samples, such as the keys of a page, if they have the one size of a number or a UUID and most are not readable.
+ * So the integer 1633837924 is not shown as "abcd" among other integers.
+ */
+export function tryGuessCommonDecoder(samples: readonly Uint8Array[]): PlainDecoder | undefined {
+  const size = samples[0]?.length;
+  const decoder = PLAIN_DECODERS.find((name) => size !== undefined && CODECS[name].bytes === size);
+  if (decoder === undefined || samples.some(({ length }) => length !== size)) return undefined;
+  if (2 * samples.filter(isReadable).length > samples.length) return undefined;
+  if (decoder !== "int64") return decoder;
+  const notZero = samples.filter((bytes) => bytes.some((byte) => byte !== 0));
+  return notZero.length > 0 && notZero.every(isEverydayDouble) ? "double" : decoder;
+}
+
+export function guessDecoder(bytes: Uint8Array): PlainDecoder {
+  return tryGuessCommonDecoder([bytes]) ?? (tryDecodePlain(bytes, "text") === undefined ? "hex" : "text");
+}
