@@ -3,9 +3,10 @@ import { type ListedMember, type ObjectReport, parseObjectKey, reportObject } fr
 import { type ParcelReport, reportParcel, tryParseParcelPath } from "../../audit/parcel-audit.ts";
 import { reportWalObject, tryParseWalKey, type WalObjectReport } from "../../audit/wal-object-report.ts";
 import { type OutputForm, renderFields, renderJson, renderTable } from "../output.ts";
+import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import type { StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
-import { makeProgress, withBucket } from "./bucket-session.ts";
+import { withBucket } from "./bucket-session.ts";
 
 const WAL_PURPOSES = {
   "wal-header": "begins a side of a WAL; a takeover needs it",
@@ -29,7 +30,7 @@ export function inspectObject(keyText: string, options: StartOptions, output: Ou
       const report = await reportParcel(parcelKey, cluster, openSideStore);
       return show({ ...report, key: `${cluster.clusterId}/${report.key}` }, output, renderParcel);
     }
-    const report = await reportObject(parseObjectKey(keyText, cluster.clusterId), cluster, world, makeProgress(world.clock));
+    const report = await reportObject(parseObjectKey(keyText, cluster.clusterId), cluster, world, makeProgress(world.clock, LOG_EVERY_MS));
     return show({ ...report, key: `${cluster.clusterId}/${report.key}` }, output, render);
   });
 }
