@@ -1,40 +1,21 @@
 /** Users with SCRAM credentials. A password is hashed on the runtime's threads, and only the result reaches the handler. */
 import { createRoute } from "@hono/zod-openapi";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
-import { expectNone } from "../../../client/client-troubles.ts";
+import { deleteUser, readUsers, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
-import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import {
-  type AlterUserScramCredentialsRequest,
-  alterUserScramCredentialsApi,
-  newAlterUserScramCredentialsRequest,
-} from "../../../protocol/messages/alter-user-scram-credentials.ts";
-import {
-  describeUserScramCredentialsApi,
-  newDescribeUserScramCredentialsRequest,
-} from "../../../protocol/messages/describe-user-scram-credentials.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { summarizeRoles } from "../../../security/roles.ts";
 import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
-import { findScramMechanism, MIN_ITERATIONS, randomText, scramTypeOf } from "../../../security/scram.ts";
-import type { ConsoleServices } from "../../console-services.ts";
+import { MIN_ITERATIONS } from "../../../security/scram.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Visit } from "./access-routes.ts";
 import { NewPassword, NewUser, TAGS, User, UserRemoval, UserRow } from "./rights-schemas.ts";
 import { searchPage } from "./search-page.ts";
 
-export function addUserRoutes(api: ApiRouter, { random }: ConsoleServices): void {
+export function addUserRoutes(api: ApiRouter): void {
   const hasher = new PasswordHasher();
-  async function setPassword(kafka: KafkaClient, { name, credentials }: User, password: string): Promise<void> {
-    const changes = credentials.map(async ({ mechanism, iterations }) => {
-      const salt = Buffer.from(randomText(random));
-      const saltedPassword = await hasher.salt(mechanism, password, salt, iterations);
-      return { upsertions: [{ name, mechanism: scramTypeOf(mechanism), iterations, salt, saltedPassword }] };
-    });
-    await alterUser(kafka, name, await Promise.all(changes));
-  }
 
   api.openapi(
     createRoute({
@@ -67,7 +48,7 @@ export function addUserRoutes(api: ApiRouter, { random }: ConsoleServices): void
       if ((await readUsers(context.var.kafka, name)).length > 0)
         throw new ApiProblem(409, "user-already-exists", `the user ${JSON.stringify(name)} exists already`);
       const user = { name, credentials: [...new Set(mechanisms)].sort().map((mechanism) => ({ mechanism, iterations: MIN_ITERATIONS })) };
-      await setPassword(context.var.kafka, user, password);
+      await setPassword(context.var.kafka, hasher, user, password);
       return context.json(user, 201);
     },
   );
@@ -85,7 +66,7 @@ export function addUserRoutes(api: ApiRouter, { random }: ConsoleServices): void
     async (context) => {
       const { name, password } = context.req.valid("json");
       const user = await readUser(context.var.kafka, name);
-      await setPassword(context.var.kafka, user, password);
+      await setPassword(context.var.kafka, hasher, user, password);
       return context.json(user, 200);
     },
   );
@@ -103,44 +84,16 @@ export function addUserRoutes(api: ApiRouter, { random }: ConsoleServices): void
     async (context) => {
       const { name } = context.req.valid("json");
       const user = await readUser(context.var.kafka, name);
-      const changes = user.credentials.map(({ mechanism }) => ({ deletions: [{ name, mechanism: scramTypeOf(mechanism) }] }));
-      await alterUser(context.var.kafka, name, changes);
+      await deleteUser(context.var.kafka, user);
       return context.json(user, 200);
     },
   );
-}
-
-/** null: all users. */
-function readUsers(kafka: KafkaClient, name: string | null): Promise<readonly User[]> {
-  return kafka.retrying(async () => {
-    const request = newDescribeUserScramCredentialsRequest({ users: name === null ? null : [{ name }] });
-    const { errorCode, errorMessage, results } = await (await kafka.any()).request(describeUserScramCredentialsApi, request);
-    expectNone(errorCode, "users cannot be listed", errorMessage);
-    return results.flatMap(({ user, credentialInfos, ...result }) => {
-      if (result.errorCode === ErrorCodes.RESOURCE_NOT_FOUND) return [];
-      expectNone(result.errorCode, `user ${JSON.stringify(user)}`, result.errorMessage);
-      const credentials = credentialInfos.map(({ mechanism, iterations }) => ({ mechanism: findScramMechanism(mechanism)!, iterations }));
-      return [{ name: user, credentials }];
-    });
-  });
 }
 
 async function readUser(kafka: KafkaClient, name: string): Promise<User> {
   const [user] = await readUsers(kafka, name);
   if (user === undefined) throw new ApiProblem(404, "user-not-found", `there is no user ${JSON.stringify(name)}`);
   return user;
-}
-
-/** Kafka's protocol takes one change of a user in a request. */
-async function alterUser(kafka: KafkaClient, name: string, changes: readonly Partial<AlterUserScramCredentialsRequest>[]): Promise<void> {
-  for (const change of changes) {
-    await kafka.retrying(async () => {
-      const { results } = await (await kafka.any()).request(alterUserScramCredentialsApi, newAlterUserScramCredentialsRequest(change));
-      // A deletion that is retried may have happened already.
-      for (const { errorCode, errorMessage } of results)
-        if (errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectNone(errorCode, `user ${JSON.stringify(name)}`, errorMessage);
-    });
-  }
 }
 
 async function addRights(visit: Visit, users: readonly User[]): Promise<UserRow[]> {
