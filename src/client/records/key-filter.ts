@@ -1,0 +1,48 @@
+/** What a typed key can stand for: the bytes of each plain decoder that takes it, or the JSON of a key with a schema. */
+import { parseExactJson, printExactJson, sortKeys } from "../../schema/exact-json.ts";
+import { SchemaError } from "../../schema/schema.ts";
+import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";
+
+/** Longer JSON is not parsed. Only its spaces and escapes could make it equal. */
+const MAX_GROWTH = 8;
+
+export interface KeyForm {
+  readonly decoder: PlainDecoder;
+  readonly bytes: Uint8Array;
+}
+
+/** Digits alone are a number and not hex, unless they begin with 0x or 0. Most words would pass as base64, so it must be chosen. */
+export function listKeyForms(text: string, choice: DecoderChoice): KeyForm[] | { readonly problem: string } {
+  const encode = (decoder: PlainDecoder) => encodePlain(decoder === "hex" ? text.replace(/^0x/i, "") : text, decoder);
+  if (choice !== "auto") {
+    const bytes = encode(choice);
+    return "problem" in bytes ? bytes : [{ decoder: choice, bytes }];
+  }
+  const numbers: PlainDecoder[] = ["int16", "int32", "int64", "double"];
+  const others: PlainDecoder[] = /^-?(?:0|[1-9]\d*)$/.test(text) ? numbers : ["double", "uuid", "hex"];
+  return (["text", ...others] as const).flatMap((decoder) => {
+    const bytes = encode(decoder);
+    return "problem" in bytes || (bytes.length === 0 && decoder !== "text") ? [] : [{ decoder, bytes }];
+  });
+}
+
+function tryNormalize(json: string): string | undefined {
+  try {
+    return printExactJson(sortKeys(parseExactJson(json)));
+  } catch (error) {
+    if (error instanceof SchemaError) return undefined;
+    throw error;
+  }
+}
+
+/** A string needs no quotes, and the fields of an object may have any order. */
+export function makeDecodedKeyTest(text: string): (json: string) => boolean {
+  const quoted = JSON.stringify(text);
+  const normalized = tryNormalize(text);
+  return (json) => {
+    if (json === quoted || json === normalized) return true;
+    if (json.length > MAX_GROWTH * quoted.length || !(json.includes("\\") || /^\s*[{[]/.test(json))) return false;
+    const other = tryNormalize(json);
+    return other !== undefined && (other === normalized || other === quoted);
+  };
+}

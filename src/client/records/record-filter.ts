@@ -1,0 +1,150 @@
+/** Which records a search wants, for the console and `weir consume`. A filter looks at a record in pieces, so a broker can yield between them. */
+import { compilePattern } from "../../base/linear-pattern.ts";
+import type { DecodedRecord } from "../../protocol/records.ts";
+import { makeFieldFinder } from "./field-filter.ts";
+import { type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-filter.ts";
+import type { DecoderChoice } from "./plain-decoders.ts";
+import { makeTextFinder, toText } from "./text-filter.ts";
+
+/** Instructions times bytes. A match cannot be interrupted, so this bounds how long it holds the event loop. */
+const MAX_PATTERN_STEPS = 1_000_000;
+const MAX_PROGRAM_SIZE = 500;
+
+export const FILTER_TYPES = ["text", "regex", "key", "field", "header"] as const;
+export const FILTER_PLACES = ["all", "key", "value", "headers"] as const;
+type Place = (typeof FILTER_PLACES)[number];
+
+export interface RecordSearch {
+  readonly type: (typeof FILTER_TYPES)[number];
+  /** The text, the pattern, the key, or the value. A field or a header without one only has to exist. */
+  readonly text: string;
+  /** The path of a field, or the name of a header. */
+  readonly name?: string | undefined;
+  /** For a text, a pattern or a field. The default is all. */
+  readonly place?: Place | undefined;
+  /** How a key or a header's value was written. The default tries all that fit. */
+  readonly decoder?: DecoderChoice | undefined;
+}
+
+export type SearchedRecord = Pick<DecodedRecord, "key" | "value" | "headers">;
+
+/** The JSON of the parts that were decoded by their schemas. */
+export interface DecodedJson {
+  readonly key?: string | undefined;
+  readonly value?: string | undefined;
+}
+
+/** "partly": no match in what was seen of it. */
+export type Verdict = "match" | "none" | "partly";
+
+export interface RecordFilter {
+  /** Whose JSON it looks at. Other parts need not be decoded. */
+  readonly parts: readonly ("key" | "value")[];
+  /** Of a search by key: the bytes that it may stand for. */
+  readonly keyForms?: readonly KeyForm[];
+  /** Yields after each piece of a long record. */
+  look(record: SearchedRecord, decoded?: DecodedJson): Generator<void, Verdict>;
+}
+
+export interface InvalidSearch {
+  readonly problem: string;
+}
+
+export function compileFilter(search: RecordSearch): RecordFilter | InvalidSearch {
+  const { type, text, name = "", place = "all", decoder = "auto" } = search;
+  if (type === "text") return filterEachPart(place, makeTextFinder(text));
+  if (type === "regex") return filterByPattern(text, place);
+  if (type === "key") return filterByKey(text, decoder);
+  if (name === "") return { problem: `a search by ${type} needs the name of the ${type}` };
+  if (type === "header") return filterByHeader(name, text, decoder);
+  if (place === "headers") return { problem: "a field is in the key or in the value" };
+  return filterEachPart(place, makeFieldFinder(name, text), false);
+}
+
+/** Looks at all pieces at once. */
+export function judgeRecord(filter: RecordFilter, record: SearchedRecord, decoded?: DecodedJson): Verdict {
+  const look = filter.look(record, decoded);
+  for (;;) {
+    const step = look.next();
+    if (step.done) return step.value;
+  }
+}
+
+function filterEachPart(place: Place, find: (bytes: Uint8Array) => Generator<void, Verdict>, mayBeHeader = true): RecordFilter {
+  const parts = (["key", "value"] as const).filter((part) => place === "all" || place === part);
+  const hasHeaders = mayBeHeader && (place === "all" || place === "headers");
+  return {
+    parts,
+    *look(record, decoded) {
+      let isPartly = false;
+      for (const part of parts) {
+        const json = decoded?.[part];
+        const bytes = json === undefined ? record[part] : Buffer.from(json);
+        const verdict = bytes === null ? "none" : yield* find(bytes);
+        if (verdict === "match") return verdict;
+        isPartly ||= verdict === "partly";
+      }
+      if (hasHeaders)
+        for (const { key, value } of record.headers) {
+          const verdicts = [yield* find(Buffer.from(key)), value === null ? "none" : yield* find(value)];
+          if (verdicts.includes("match")) return "match";
+          isPartly ||= verdicts.includes("partly");
+          yield;
+        }
+      return isPartly ? "partly" : "none";
+    },
+  };
+}
+
+function filterByPattern(text: string, place: Place): RecordFilter | InvalidSearch {
+  const pattern = compilePattern(text);
+  if (pattern.kind === "invalid-pattern" || pattern.programSize > MAX_PROGRAM_SIZE) {
+    const reason = pattern.kind === "invalid-pattern" ? pattern.reason : "expression is too large";
+    return { problem: `the filter is not a valid RE2 pattern: ${reason}` };
+  }
+  const seenBytes = Math.floor(MAX_PATTERN_STEPS / pattern.programSize);
+  return filterEachPart(place, function* (bytes) {
+    if (pattern.isFoundIn(toText(bytes.subarray(0, seenBytes)))) return "match";
+    yield;
+    return bytes.length > seenBytes ? "partly" : "none";
+  });
+}
+
+function isOneOf(forms: readonly KeyForm[], bytes: Uint8Array): boolean {
+  for (const form of forms) {
+    if (form.bytes.length !== bytes.length) continue;
+    // Keys tend to differ at their ends.
+    let at = bytes.length - 1;
+    while (at >= 0 && form.bytes[at] === bytes[at]) at--;
+    if (at < 0) return true;
+  }
+  return false;
+}
+
+function filterByKey(text: string, decoder: DecoderChoice): RecordFilter | InvalidSearch {
+  const keyForms = listKeyForms(text, decoder);
+  if ("problem" in keyForms) return { problem: `the key ${keyForms.problem}` };
+  const isDecodedKey = makeDecodedKeyTest(text);
+  return {
+    parts: decoder === "auto" ? ["key"] : [],
+    keyForms,
+    // biome-ignore lint/correctness/useYield: a key is one piece
+    *look({ key }, decoded) {
+      if (key !== null && isOneOf(keyForms, key)) return "match";
+      return decoder === "auto" && decoded?.key !== undefined && isDecodedKey(decoded.key) ? "match" : "none";
+    },
+  };
+}
+
+function filterByHeader(name: string, text: string, decoder: DecoderChoice): RecordFilter | InvalidSearch {
+  const forms = text === "" ? [] : listKeyForms(text, decoder);
+  if ("problem" in forms) return { problem: `the header's value ${forms.problem}` };
+  return {
+    parts: [],
+    *look({ headers }) {
+      return headers.some(({ key, value }) => key === name && (text === "" || (value !== null && isOneOf(forms, value))))
+        ? "match"
+        : "none";
+    },
+  };
+}

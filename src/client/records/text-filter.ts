@@ -1,0 +1,53 @@
+/** Finds a text in any case. It sees through JSON's escapes, and through the spaces around JSON's punctuation. */
+const PIECE_BYTES = 32 * 1024;
+/** A character takes 6 bytes as an escape. The rest is for the indentation of JSON. */
+const OVERLAP_BYTES_PER_CHARACTER = 6;
+const OVERLAP_BYTES = 1024;
+
+const ESCAPE = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
+const ESCAPED: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
+const PUNCTUATION = /[:,{}[\]]/;
+/** In other texts, such as "Doe, Jane", a space counts. */
+const LOOKS_LIKE_JSON = /"\s*[:,}\]]|[:,{[]\s*"|[{[]/;
+
+export const toText = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+
+function resolveEscapes(text: string): string {
+  if (!text.includes("\\")) return text;
+  return text.replace(ESCAPE, (found) =>
+    found.length === 2 ? (ESCAPED[found[1]!] ?? found[1]!) : String.fromCharCode(Number.parseInt(found.slice(2), 16)),
+  );
+}
+
+function compact(text: string): string {
+  return text.replace(/\s+/g, (spaces: string, at: number) =>
+    PUNCTUATION.test(text.charAt(at - 1) + text.charAt(at + spaces.length)) ? "" : spaces,
+  );
+}
+
+export function makeTextFinder(text: string): (bytes: Uint8Array) => Generator<void, "match" | "none"> {
+  const literal = text.toLowerCase();
+  const resolved = resolveEscapes(text).toLowerCase();
+  const compacted = LOOKS_LIKE_JSON.test(text) ? compact(resolved) : undefined;
+  // Only a piece that has all of these is worth compacting.
+  const words = compacted?.split(PUNCTUATION) ?? [];
+  const overlapBytes = OVERLAP_BYTES + OVERLAP_BYTES_PER_CHARACTER * text.length;
+
+  const isIn = (piece: string): boolean => {
+    let lower = piece.toLowerCase();
+    if (lower.includes(literal)) return true;
+    const hasEscapes = piece.includes("\\");
+    if (hasEscapes) lower = resolveEscapes(piece).toLowerCase();
+    if ((hasEscapes || resolved !== literal) && lower.includes(resolved)) return true;
+    return compacted !== undefined && words.every((word) => lower.includes(word)) && compact(lower).includes(compacted);
+  };
+
+  return function* (bytes) {
+    if (bytes.length <= PIECE_BYTES) return isIn(toText(bytes)) ? "match" : "none";
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      if (isIn(toText(bytes.subarray(at, at + PIECE_BYTES + overlapBytes)))) return "match";
+      yield;
+    }
+    return "none";
+  };
+}
