@@ -2,6 +2,7 @@
 
 import { FigureSampler } from "../api/figures/figure-sampler.ts";
 import type { FigureSources } from "../api/figures/figure-sources.ts";
+import { OwnershipLog } from "../api/figures/ownership-log.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
 import { LATENCY_BUCKETS_SECONDS } from "../server/dispatcher.ts";
 import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
@@ -16,15 +17,17 @@ export function wireFigures(
   status: HttpStatus,
 ): FigureSources | undefined {
   if (world.startHttpServer === undefined) return undefined;
-  const { wal, storage, partitions, handOver } = owned;
+  const { wal, storage, ownership, partitions, handOver } = owned;
   return {
     sampler: new FigureSampler({
       clock: world.clock,
       onBug: world.onBug,
       flows: partitions.flows,
-      isInternal: (topicId) => metadata.image.getTopicById(topicId)?.isInternal === true,
+      getTopic: (topicId) => metadata.image.getTopicById(topicId),
+      latencyBuckets: LATENCY_BUCKETS_SECONDS.length + 1,
       countLatencies: () => server.countLatencies(produceApi.key),
     }),
+    ownershipLog: new OwnershipLog({ clock: world.clock, metadata, ownership }),
     getVitals: () => ({
       version: world.version,
       problems: status.getReadinessProblems(),

@@ -1,7 +1,14 @@
 /** Bytes and records that were produced and fetched, for the console. Whoever takes them visits only the partitions that had some. */
 
 /** Produced bytes, produced records, fetched bytes and fetched records. */
-export type FlowCounts = [number, number, number, number];
+export const FLOW_COUNTS = 4;
+
+/** An entry for each partition that had traffic, so a topic can have several. */
+export interface FlowSample {
+  readonly topicIds: readonly string[];
+  /** `FLOW_COUNTS` for each entry. */
+  readonly counts: Float32Array;
+}
 
 export class Flows {
   #active: Flow[] = [];
@@ -23,12 +30,15 @@ export class Flows {
     return true;
   }
 
-  /** The counts since the last call, by topic id. */
-  take(): Map<string, FlowCounts> {
-    const topics = new Map<string, FlowCounts>();
-    for (const flow of this.#active) flow.moveTo(topics.getOrInsertComputed(flow.topicId, () => [0, 0, 0, 0]));
+  /** The counts since the last call. */
+  take(): FlowSample {
+    const counts = new Float32Array(this.#active.length * FLOW_COUNTS);
+    const topicIds = this.#active.map((flow, at) => {
+      flow.moveTo(counts, at * FLOW_COUNTS);
+      return flow.topicId;
+    });
     this.#active = [];
-    return topics;
+    return { topicIds, counts };
   }
 }
 
@@ -59,11 +69,11 @@ export class Flow {
     this.#isListed ||= this.#flows?.enlist(this) === true;
   }
 
-  moveTo(counts: FlowCounts): void {
-    counts[0] += this.#producedBytes;
-    counts[1] += this.#producedRecords;
-    counts[2] += this.#fetchedBytes;
-    counts[3] += this.#fetchedRecords;
+  moveTo(counts: Float32Array, start: number): void {
+    counts[start] = this.#producedBytes;
+    counts[start + 1] = this.#producedRecords;
+    counts[start + 2] = this.#fetchedBytes;
+    counts[start + 3] = this.#fetchedRecords;
     this.#producedBytes = this.#producedRecords = this.#fetchedBytes = this.#fetchedRecords = 0;
     this.#isListed = false;
   }

@@ -6,7 +6,15 @@ const QUESTION_BYTES_MAX = 256 * 1024;
 
 /** A step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
 export const STEP_MS = 10_000;
+/** An hour. */
 export const HISTORY_STEPS = 360;
+export const DAY_STEPS = 24 * HISTORY_STEPS;
+
+/** The steps before `endStep`. The asker names it, so that all brokers cut their past into the same cells. */
+export interface HistorySpan {
+  readonly endStep: number;
+  readonly steps: number;
+}
 
 export interface FigureQuestion {
   /** Whose rows are wanted. */
@@ -16,6 +24,7 @@ export interface FigureQuestion {
   readonly hasMoves?: boolean | undefined;
   /** Of a topic, or with null of all that the client may describe. */
   readonly history?: string | null | undefined;
+  readonly span?: HistorySpan | undefined;
 }
 
 /** Produced bytes, produced records, fetched bytes and fetched records, each a second. */
@@ -67,11 +76,18 @@ export interface VitalFields {
   readonly moves: readonly MoveFields[];
 }
 
+/** A step, how many more partitions the broker owned after it, and how many of those were created in it. */
+export type OwnershipStep = readonly [step: number, gained: number, created: number];
+
 export interface HistoryFields {
   /** Nothing is known of earlier steps. */
   readonly firstStep: number;
-  /** The steps with traffic: the step, its four counts, and perhaps the requests in each latency bucket. */
+  /** The cells with traffic: the first step, the four counts, and perhaps the requests in each latency bucket. */
   readonly rows: readonly (readonly number[])[];
+  /** The first step of each cell, and the end of the last. An earlier release sends neither this nor `ownership`. */
+  readonly borders?: readonly number[] | undefined;
+  /** How many partitions the topics have now, how many of them this broker owns, and how that came about. */
+  readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
 }
 
 /** Everything about topics is filtered by the client's rights before it is added up. */
@@ -91,28 +107,28 @@ export const FIGURES_CALL = ownCall<FigureQuestion, FigureReport>(10_110, { ...j
 function decodeQuestion(data: Uint8Array): FigureQuestion | undefined {
   if (data.length > QUESTION_BYTES_MAX) return undefined;
   try {
-    const { topics, isSurveyed, hasMoves, history } = json<Record<string, unknown> | null>().decode(data) ?? {};
+    const { topics, isSurveyed, hasMoves, history, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
     const names = Array.isArray(topics) ? topics.filter((name) => typeof name === "string") : undefined;
     return {
       topics: topics === "all" || topics === "busiest" ? topics : names,
       isSurveyed: isSurveyed === true,
       hasMoves: hasMoves === true,
       history: history === null || typeof history === "string" ? history : undefined,
+      span: decodeSpan(span),
     };
   } catch {
     return undefined;
   }
 }
 
+function decodeSpan(span: unknown): HistorySpan | undefined {
+  const { endStep, steps } = (span ?? {}) as Partial<HistorySpan>;
+  const isValid = Number.isInteger(endStep) && Math.abs(endStep!) < 2 ** 40 && (steps === HISTORY_STEPS || steps === DAY_STEPS);
+  return isValid ? { endStep: endStep!, steps } : undefined;
+}
+
 /** Adds `values` to `sum`, which grows as needed. */
 export function addTo(sum: number[], values: ArrayLike<number>): number[] {
   for (let at = 0; at < values.length; at++) sum[at] = (sum[at] ?? 0) + values[at]!;
   return sum;
-}
-
-/** `sums` has the counts of each step with traffic. */
-export function sumHistories(histories: readonly HistoryFields[]): { readonly firstStep: number; readonly sums: Map<number, number[]> } {
-  const sums = new Map<number, number[]>();
-  for (const [step, ...counts] of histories.flatMap(({ rows }) => rows)) addTo(sums.getOrInsert(step!, []), counts);
-  return { firstStep: Math.min(...histories.map(({ firstStep }) => firstStep)), sums };
 }

@@ -1,30 +1,38 @@
-/**
- * Turns the counts of partitions into rates and into the history of the last hour. It runs only while there is traffic.
- *
- * The totals always have a history. A topic has one only while somebody asks for it, and only a bounded number of topics do.
- */
+/** Turns the counts of partitions into rates, and into the history of each topic and of the totals. It runs only while there is traffic. */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
-import type { FlowCounts, Flows } from "../../partition/flows.ts";
-import { addTo, type HistoryFields, STEP_MS } from "../../protocol/figure-report.ts";
-import { StepRing } from "./step-ring.ts";
+import { FLOW_COUNTS, type FlowSample, type Flows } from "../../partition/flows.ts";
+import { addTo, DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../protocol/figure-report.ts";
+import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** A topic's history takes 9 kB. */
-export const WATCHED_TOPICS_MAX = 200;
-export const WATCHED_FOR_MS = 600_000;
+/** Ten minutes. */
+export const FINE_STEPS = 60;
+export const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
+export const HALF_HOURS: Tier = { cellSteps: 180, keptSteps: DAY_STEPS };
+/** A topic takes 1.5 kB. */
+const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HALF_HOURS];
+const TOTAL_TIERS = [{ cellSteps: 1, keptSteps: HISTORY_STEPS }, HALF_HOURS];
+/** The rows of deleted topics are freed this often. */
+const SWEEP_STEPS = 60;
 
 export interface FigureSamplerOptions extends PeriodicOptions {
   readonly flows: Pick<Flows, "isIdle" | "onActive" | "take">;
-  readonly isInternal: (topicId: string) => boolean;
+  readonly getTopic: (topicId: string) => { readonly isInternal: boolean } | undefined;
+  readonly latencyBuckets: number;
   /** Produce requests since the start, in each latency bucket. */
   readonly countLatencies: () => ArrayLike<number>;
 }
 
-interface Sample {
+interface Sample extends FlowSample {
   readonly tick: number;
-  readonly topics: ReadonlyMap<string, FlowCounts>;
   readonly latencies: readonly number[];
+}
+
+/** As in `HistoryFields`. */
+export interface CountedCells {
+  readonly borders: readonly number[];
+  readonly rows: readonly (readonly number[])[];
 }
 
 const stepOf = (tick: number): number => Math.floor(tick / TICKS_IN_STEP);
@@ -33,9 +41,14 @@ export class FigureSampler {
   readonly #options: FigureSamplerOptions;
   readonly #tasks: PeriodicTasks;
   readonly #task: PeriodicTask;
-  readonly #totals: StepRing;
-  /** By topic id. The one that was asked for last is last. */
-  readonly #watched = new Map<string, { readonly ring: StepRing; readonly untilMs: number }>();
+  /** One row: the counts without internal topics, and the latency buckets. */
+  readonly #totals: StepTable;
+  readonly #totalsWidth: number;
+  readonly #topics = new StepTable(TOPIC_TIERS, FLOW_COUNTS);
+  /** By topic id, so a topic that is created again starts empty. */
+  readonly #rows = new Map<string, number>();
+  readonly #internalRows = new Set<number>();
+  #sweptStep = 0;
   #recent: Sample[] = [];
   #latencies: readonly number[] = [];
   /** The tick that is being counted. Undefined while idle. */
@@ -43,7 +56,9 @@ export class FigureSampler {
 
   constructor(options: FigureSamplerOptions) {
     this.#options = options;
-    this.#totals = new StepRing(stepOf(this.#tick));
+    this.#totalsWidth = FLOW_COUNTS + options.latencyBuckets;
+    this.#totals = new StepTable(TOTAL_TIERS, this.#totalsWidth);
+    this.#totals.addRow();
     this.#tasks = new PeriodicTasks(options);
     this.#task = this.#tasks.every(
       () => this.#openNextTick(),
@@ -58,30 +73,24 @@ export class FigureSampler {
     const latencies: number[] = [];
     for (const sample of this.#catchUp()) {
       addTo(latencies, sample.latencies);
-      for (const [topicId, counts] of sample.topics) rates.set(topicId, addTo(rates.get(topicId) ?? [], counts));
+      for (const [at, topicId] of sample.topicIds.entries()) {
+        const sum = rates.getOrInsertComputed(topicId, () => [0, 0, 0, 0]);
+        for (let column = 0; column < FLOW_COUNTS; column++) sum[column]! += sample.counts[at * FLOW_COUNTS + column]!;
+      }
     }
     for (const counts of rates.values()) for (const at of counts.keys()) counts[at]! /= STEP_MS / 1000;
     return { rates, latencies };
   }
 
-  readTotals(): HistoryFields {
+  readTotals(span: HistorySpan): CountedCells {
     this.#catchUp();
-    return { firstStep: this.#totals.firstStep, rows: this.#totals.list(stepOf(this.#tick)) };
+    return sumRows(this.#totals.listCells(span), [0], this.#totalsWidth);
   }
 
-  /** Begins or prolongs the history of a topic. */
-  watch(topicId: string): HistoryFields {
-    const recent = this.#catchUp();
-    const step = stepOf(this.#tick);
-    let ring = this.#watched.get(topicId)?.ring;
-    if (ring === undefined) {
-      ring = new StepRing(step);
-      for (const { tick, topics } of recent) if (stepOf(tick) === step && topics.has(topicId)) ring.add(step, topics.get(topicId)!);
-    }
-    this.#watched.delete(topicId);
-    this.#watched.set(topicId, { ring, untilMs: this.#options.clock.monotonicMs() + WATCHED_FOR_MS });
-    this.#forgetUnwatched();
-    return { firstStep: ring.firstStep, rows: ring.list(step) };
+  readTopics(topicIds: readonly string[], span: HistorySpan): CountedCells {
+    this.#catchUp();
+    const rows = topicIds.flatMap((topicId) => this.#rows.get(topicId) ?? []);
+    return sumRows(this.#topics.listCells(span), rows, FLOW_COUNTS);
   }
 
   close(): void {
@@ -106,36 +115,62 @@ export class FigureSampler {
       this.#sample();
       this.#task.reschedule();
     }
-    this.#forgetUnwatched();
     return this.#recent.filter(({ tick }) => tick < now && tick >= now - TICKS_IN_STEP);
   }
 
   #sample(): void {
-    const { flows, isInternal, countLatencies } = this.#options;
+    const { flows, countLatencies } = this.#options;
     const now = this.#tick;
     const tick = Math.min(now, Math.max(this.#openTick ?? now, now - 1));
     this.#openTick = undefined;
     this.#recent = this.#recent.filter((sample) => sample.tick <= tick && sample.tick >= now - TICKS_IN_STEP);
-    this.#forgetUnwatched();
-    const topics = flows.take();
+    const { topicIds, counts } = flows.take();
     const counted = Array.from(countLatencies());
     const latencies = counted.map((count, bucket) => count - (this.#latencies[bucket] ?? 0));
     this.#latencies = counted;
-    if (topics.size === 0 && latencies.every((count) => count === 0)) return;
-    this.#recent.push({ tick, topics, latencies });
-    const totals = [0, 0, 0, 0];
-    for (const [topicId, counts] of topics) {
-      if (!isInternal(topicId)) addTo(totals, counts);
-      this.#watched.get(topicId)?.ring.add(stepOf(tick), counts);
-    }
-    this.#totals.add(stepOf(tick), [...totals, ...latencies]);
+    if (topicIds.length === 0 && latencies.every((count) => count === 0)) return;
+    this.#recent.push({ tick, topicIds, counts, latencies });
+    const step = stepOf(tick);
+    if (Math.abs(step - this.#sweptStep) >= SWEEP_STEPS) this.#sweep(step);
+    const totals = new Float64Array(this.#totalsWidth);
+    totals.set(latencies, FLOW_COUNTS);
+    this.#addToTopics(step, { topicIds, counts }, totals);
+    this.#totals.add(step, 0, totals);
   }
 
-  #forgetUnwatched(): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    for (const [topicId, { untilMs }] of this.#watched) {
-      if (untilMs > nowMs && this.#watched.size <= WATCHED_TOPICS_MAX) break;
-      this.#watched.delete(topicId);
+  /** Topics that are not internal are also added to `totals`. */
+  #addToTopics(step: number, { topicIds, counts }: FlowSample, totals: Float64Array): void {
+    for (let at = 0; at < topicIds.length; at++) {
+      const row = this.#rows.get(topicIds[at]!) ?? this.#addRow(topicIds[at]!);
+      this.#topics.add(step, row, counts, at * FLOW_COUNTS);
+      if (this.#internalRows.has(row)) continue;
+      for (let column = 0; column < FLOW_COUNTS; column++) totals[column]! += counts[at * FLOW_COUNTS + column]!;
     }
   }
+
+  #addRow(topicId: string): number {
+    const row = this.#topics.addRow();
+    this.#rows.set(topicId, row);
+    if (this.#options.getTopic(topicId)?.isInternal) this.#internalRows.add(row);
+    return row;
+  }
+
+  #sweep(step: number): void {
+    this.#sweptStep = step;
+    for (const [topicId, row] of this.#rows) {
+      if (this.#options.getTopic(topicId) !== undefined) continue;
+      this.#rows.delete(topicId);
+      this.#internalRows.delete(row);
+      this.#topics.removeRow(row);
+    }
+  }
+}
+
+function sumRows(cells: readonly Cell[], rows: readonly number[], width: number): CountedCells {
+  const sums = cells.flatMap(({ firstStep, get }) => {
+    if (get === undefined) return [];
+    const counts = Array.from({ length: width }, (_, column) => rows.reduce((sum, row) => sum + get(row, column), 0));
+    return counts.some((count) => count > 0) ? [[firstStep, ...counts]] : [];
+  });
+  return { borders: [...cells.map(({ firstStep }) => firstStep), cells.at(-1)!.endStep], rows: sums };
 }

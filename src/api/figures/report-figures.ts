@@ -6,9 +6,9 @@ import {
   type FigureQuestion,
   type FigureReport,
   type HistoryFields,
+  type HistorySpan,
   type MoveFields,
   type SurveyFields,
-  sumHistories,
   type TopicRowFields,
 } from "../../protocol/figure-report.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
@@ -17,11 +17,12 @@ import { getVisibility, HIDDEN_TOPICS } from "../own/own-service.ts";
 import { isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import type { FigureSources } from "./figure-sources.ts";
+import { reportTopicHistory } from "./report-history.ts";
 import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-survey.ts";
 
 const BUSIEST_TOPICS = 20;
 /** A client that may not see all topics gets the sum of the histories of its own, if they are not more. */
-const SUMMED_TOPICS_MAX = 50;
+const SUMMED_TOPICS_MAX = 1_000;
 const NAMED_PARTITIONS = 5;
 const NO_RATES = [0, 0, 0, 0] as const;
 
@@ -76,7 +77,7 @@ export function reportFigures(
       .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
     survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster ? { ...figures.getVitals(), latencies, moves: question.hasMoves ? listMoves(asked) : [] } : undefined,
-    history: question.history === undefined ? undefined : reportHistory(asked, question.history),
+    history: question.history === undefined ? undefined : reportHistory(asked, question.history, question.span),
   };
 }
 
@@ -97,18 +98,17 @@ function reportSurvey({ services: { metadata, admin }, survey }: Asked): SurveyF
   return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, uploadedBytes };
 }
 
-function reportHistory(asked: Asked, name: string | null): HistoryFields | undefined {
-  const { sampler } = asked.figures;
+function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): HistoryFields | undefined {
+  const report = (topicIds: readonly string[], isTotal = false) =>
+    reportTopicHistory(asked.services, asked.figures, topicIds, isTotal, span);
   if (name !== null) {
     const topic = asked.findByName(name);
-    return topic && sampler.watch(topic.topicId);
+    return topic && report([topic.topicId]);
   }
   const { topicIds, hasHidden } = asked.survey();
   // The totals also contain topics that were deleted, so they belong to the cluster.
-  if (!hasHidden && asked.mayDescribeCluster) return sampler.readTotals();
-  if (topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX) return undefined;
-  const { firstStep, sums } = sumHistories(topicIds.map((topicId) => sampler.watch(topicId)));
-  return { firstStep, rows: [...sums].map(([step, sum]) => [step, ...sum]) };
+  if (!hasHidden && asked.mayDescribeCluster) return report(topicIds, true);
+  return topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX ? undefined : report(topicIds);
 }
 
 function listMoves({ figures, findById }: Asked): readonly MoveFields[] {

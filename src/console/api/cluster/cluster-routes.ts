@@ -1,7 +1,7 @@
 /** The routes for the cluster as a whole. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { type ApiRouter, answers, PROBLEMS, TopicName } from "../api-router.ts";
-import { History } from "../figures/figure-schemas.ts";
+import { History, HistoryRange } from "../figures/figure-schemas.ts";
 import { readHistory } from "../figures/read-figures.ts";
 import { ClusterOverview } from "./cluster-schemas.ts";
 import { readOverview } from "./read-overview.ts";
@@ -23,17 +23,17 @@ export function addClusterRoutes(api: ApiRouter): void {
       method: "get",
       path: "/cluster/history",
       operationId: "readHistory",
-      summary: "Show the rates and the latency of the last hour",
-      description: "The history of a topic begins with the first request for it, and ends ten minutes after the last.",
+      summary: "Show the rates and the latency of the last hour or day",
+      description: "Older steps have the mean of a longer time: of a minute after ten minutes for topics, and of 30 minutes after an hour.",
       tags: ["Cluster"],
-      request: { query: z.object({ topic: TopicName.optional() }) },
+      request: { query: z.object({ topic: TopicName.optional(), range: HistoryRange }) },
       responses: { 200: answers(History, "Of the topic, or of all topics that the visitor may describe."), ...PROBLEMS },
     }),
     async (context) => {
-      const { topic } = context.req.valid("query");
+      const { topic, range } = context.req.valid("query");
       // Refuses a topic that is unknown or hidden.
       if (topic !== undefined) await context.var.kafka.topics([topic]);
-      return context.json(await readHistory(context.var.kafka, topic), 200);
+      return context.json(await readHistory(context.var.kafka, range, topic), 200);
     },
   );
 }

@@ -1,9 +1,8 @@
 /** Adds up the reports of brokers. Pure. */
-import { addTo, type FigureReport, HISTORY_STEPS, type RateFields, STEP_MS, sumHistories } from "../../../protocol/figure-report.ts";
-import type { History, Latency, Rates, TopicFigures } from "./figure-schemas.ts";
+import { addTo, type FigureReport, type RateFields } from "../../../protocol/figure-report.ts";
+import type { Latency, Rates, TopicFigures } from "./figure-schemas.ts";
 
-const RATE_COUNT = 4;
-const round = (value: number): number => Math.round(value * 100) / 100;
+export const round = (value: number): number => Math.round(value * 100) / 100;
 
 export function nameRates(rates: RateFields): Rates {
   const [producedBytes = 0, producedRecords = 0, fetchedBytes = 0, fetchedRecords = 0] = rates.map(round);
@@ -36,22 +35,4 @@ export function estimateLatency(boundsMs: readonly number[], counts: readonly nu
     return boundsMs.at(-1)!;
   };
   return { p50Ms: quantile(0.5), p99Ms: quantile(0.99) };
-}
-
-export function addHistories(reports: readonly FigureReport[], nowMs: number): Omit<History, "missing"> {
-  const { firstStep, sums } = sumHistories(reports.flatMap(({ history }) => history ?? []));
-  const boundsMs = reports[0]?.vitals?.latencyBoundsMs ?? [];
-  const steps = Array.from({ length: HISTORY_STEPS }, (_, at) => Math.floor(nowMs / STEP_MS) - HISTORY_STEPS + at);
-  const rateOf = (at: number) => steps.map((step) => (step < firstStep ? null : round(((sums.get(step)?.[at] ?? 0) * 1000) / STEP_MS)));
-  const latencies = steps.map((step) => estimateLatency(boundsMs, sums.get(step)?.slice(RATE_COUNT) ?? []));
-  return {
-    stepMs: STEP_MS,
-    timesMs: steps.map((step) => (step + 1) * STEP_MS),
-    producedBytes: rateOf(0),
-    producedRecords: rateOf(1),
-    fetchedBytes: rateOf(2),
-    fetchedRecords: rateOf(3),
-    produceP50Ms: latencies.map((latency) => latency?.p50Ms ?? null),
-    produceP99Ms: latencies.map((latency) => latency?.p99Ms ?? null),
-  };
 }

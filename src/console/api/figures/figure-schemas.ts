@@ -25,6 +25,12 @@ export const Latency = z
   .openapi({ description: "Of the Produce requests of the last 10 seconds, estimated from the buckets of weir_request_seconds." });
 export type Latency = z.infer<typeof Latency>;
 
+export const HistoryRange = z
+  .enum(["hour", "day"])
+  .default("hour")
+  .openapi({ description: "An hour has steps of 10 s, and a day of 5 minutes." });
+export type HistoryRange = z.infer<typeof HistoryRange>;
+
 const column = z.array(z.number().nullable());
 
 export const History = z
@@ -37,9 +43,10 @@ export const History = z
     fetchedRecords: column,
     produceP50Ms: column,
     produceP99Ms: column,
+    isPartial: z.array(z.boolean()).openapi({ description: "The step lacks the share of a broker that has restarted or is lost." }),
     missing: z.array(MissingBroker),
   })
-  .openapi("History", { description: "The last hour in columns of equal length. Rates are a second. Null stands for an unknown value." });
+  .openapi("History", { description: "Columns of equal length. Rates are a second. Null stands for an unknown value." });
 export type History = z.infer<typeof History>;
 
 export const TopicsEvent = z

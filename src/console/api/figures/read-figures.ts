@@ -1,8 +1,10 @@
 /** The figures of topics, for any route. They contain only what the visitor may describe. */
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { addHistories, addTopics, nameRates } from "./add-figures.ts";
+import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
+import { addTopics, nameRates } from "./add-figures.ts";
+import { addHistories } from "./add-histories.ts";
 import { askBrokers } from "./ask-brokers.ts";
-import type { History, MissingBroker, TopicFigures } from "./figure-schemas.ts";
+import type { History, HistoryRange, MissingBroker, TopicFigures } from "./figure-schemas.ts";
 
 const IDLE: TopicFigures = { ...nameRates([]), storedBytes: 0 };
 
@@ -19,10 +21,14 @@ export async function readTopicFigures(kafka: KafkaClient, names?: readonly stri
   return { get: (name) => topics.get(name) ?? IDLE, missing };
 }
 
-/** Without a topic: of the totals. The history of a topic begins with the first call, and ends ten minutes after the last. */
-export async function readHistory(kafka: KafkaClient, topic?: string): Promise<History> {
-  // Taken first, so that every broker has ended the last step.
-  const nowMs = kafka.options.clock.wallMs();
-  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null });
-  return { ...addHistories([...reports.values()], nowMs), missing };
+/** It is taken before the brokers are asked, so that each has ended the last step. */
+function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
+  return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
+}
+
+/** Without a topic: of the totals. */
+export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
+  const span = getSpan(kafka, range);
+  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span });
+  return { ...addHistories([...reports.values()], span, topic !== undefined), missing };
 }

@@ -1,7 +1,9 @@
-/** Values over time. A null is a gap. */
+/** Values over time. A null is a gap, and a value that is known only in part is dashed. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
+import { Segmented } from "./fields.tsx";
 import { formatTime, UNKNOWN } from "./format.ts";
+import { useQuery } from "./hooks.ts";
 import { isSystemDark, theme } from "./theme.ts";
 
 type Values = readonly (number | null)[];
@@ -12,8 +14,22 @@ interface TimeChartProps {
   timesMs: readonly number[];
   /** At most four. */
   series: readonly { readonly label: string; readonly values: Values }[];
+  /** At these times the true values may be higher. */
+  isPartial?: readonly boolean[];
   format: (value: number) => string;
   height?: number;
+}
+
+const RANGES = [
+  ["hour", "Hour"],
+  ["day", "Day"],
+] as const;
+
+/** How far the charts of a page look back, and the control that chooses it. */
+export function useChartRange() {
+  const [query, change] = useQuery({ range: "hour" });
+  const range = query.range === "day" ? "day" : "hour";
+  return { range, rangeSwitch: <Segmented label="Time shown" value={range} options={RANGES} onChange={(range) => change({ range })} /> };
 }
 
 /** A canvas cannot use the variables of CSS. */
@@ -41,16 +57,20 @@ function makeOptions(element: HTMLElement, { series, format, height = 190 }: Tim
     ],
     series: [
       {},
-      ...series.map((_, index) => {
+      ...series.flatMap((_, index) => {
         const stroke = readColour(element, `series-${index}`);
-        return { stroke, fill: stroke.replace(/^rgb\((.*)\)$/, "rgba($1, 0.07)"), width: 1.75, points: { show: false } };
+        const fill = stroke.replace(/^rgb\((.*)\)$/, "rgba($1, 0.07)");
+        return [
+          { stroke, fill, width: 1.75, points: { show: false } },
+          { stroke, dash: [3, 4], width: 1.25, points: { show: false } },
+        ];
       }),
     ],
   };
 }
 
 export function TimeChart(props: TimeChartProps) {
-  const { label, timesMs, series, format, height = 190 } = props;
+  const { label, timesMs, series, isPartial, format, height = 190 } = props;
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const [pointed, setPointed] = useState<number>();
@@ -59,7 +79,8 @@ export function TimeChart(props: TimeChartProps) {
     0,
     timesMs.findIndex((_, index) => series.some(({ values }) => values[index] !== null)),
   );
-  const columns = [timesMs, ...series.map(({ values }) => values)];
+  const only = (values: Values, partial: boolean) => values.map((value, at) => ((isPartial?.[at] ?? false) === partial ? value : null));
+  const columns = [timesMs, ...series.flatMap(({ values }) => [only(values, false), only(values, true)])];
   const data = columns.map((column) => column.slice(first)) as uPlot.AlignedData;
   useEffect(() => {
     const element = holder.current!;
@@ -73,16 +94,17 @@ export function TimeChart(props: TimeChartProps) {
       made.destroy();
     };
   }, [theme.value, isSystemDark.value, series.length, height]);
-  useEffect(() => plot.current?.setData(data), columns);
+  useEffect(() => plot.current?.setData(data), [timesMs, ...series.map(({ values }) => values)]);
+  const shown = pointed === undefined ? timesMs.length - 1 : first + pointed;
   const hasLine = series.some(({ values }) => values.some((value, index) => value !== null && (values[index - 1] ?? null) !== null));
   return (
     <figure class="chart" aria-label={label}>
       <figcaption>
         {series.map(({ label, values }, index) => {
-          const value = values[pointed === undefined ? values.length - 1 : first + pointed] ?? null;
+          const value = values[shown] ?? null;
           return (
             <span key={label} class={`legend series-${index}`}>
-              {label} <b>{value === null ? UNKNOWN : format(value)}</b>
+              {label} <b>{value === null ? UNKNOWN : `${isPartial?.[shown] ? "≥ " : ""}${format(value)}`}</b>
             </span>
           );
         })}
@@ -90,6 +112,9 @@ export function TimeChart(props: TimeChartProps) {
       </figcaption>
       <div ref={holder} class={hasLine ? "plot" : "plot blank"} style={{ height: `${height}px` }} />
       {!hasLine && <p class="chart-note">No measurements yet</p>}
+      {hasLine && isPartial?.includes(true, first) && (
+        <p class="small muted">Dashed lines and gaps lack the share of a broker that was restarted or lost.</p>
+      )}
     </figure>
   );
 }

@@ -1,20 +1,22 @@
-/** Throughput and latency of up to the last hour. */
+/** Throughput and latency of the last hour or day. */
 import type { History } from "../../api/figures/figure-schemas.ts";
-import { Await, Card, formatByteRate, formatDuration, TimeChart, useApi } from "../kit/kit.ts";
+import { Await, Card, formatByteRate, formatDuration, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
 /** The brokers add a point this often. */
 const STEP_MS = 10_000;
 
 export function HistoryCharts() {
-  const loaded = useApi<History>("/cluster/history", { refreshMs: STEP_MS });
+  const { range, rangeSwitch } = useChartRange();
+  const loaded = useApi<History>("/cluster/history", { query: { range }, refreshMs: STEP_MS });
   return (
     <Await loaded={loaded}>
-      {({ timesMs, producedBytes, fetchedBytes, produceP50Ms, produceP99Ms }) => (
+      {({ timesMs, producedBytes, fetchedBytes, produceP50Ms, produceP99Ms, isPartial }) => (
         <div class="columns">
-          <Card title="Throughput">
+          <Card title="Throughput" actions={rangeSwitch}>
             <TimeChart
               label="Throughput over time"
               timesMs={timesMs}
+              isPartial={isPartial}
               format={formatByteRate}
               series={[
                 { label: "Produced", values: producedBytes },
@@ -22,7 +24,7 @@ export function HistoryCharts() {
               ]}
             />
           </Card>
-          <Card title="Produce latency">
+          <Card title="Produce latency" actions={rangeSwitch}>
             <TimeChart
               label="Produce latency over time"
               timesMs={timesMs}

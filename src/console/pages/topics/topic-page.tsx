@@ -22,6 +22,7 @@ import {
   topicUrl,
   UNKNOWN,
   useApi,
+  useChartRange,
   useList,
   useServerEvent,
 } from "../kit/kit.ts";
@@ -63,13 +64,15 @@ function Figures({ topic }: { topic: TopicDetail }) {
 }
 
 function Throughput({ name }: { name: string }) {
-  const history = useApi<History>("/cluster/history", { query: { topic: name }, refreshMs: HISTORY_MS });
+  const { range, rangeSwitch } = useChartRange();
+  const history = useApi<History>("/cluster/history", { query: { topic: name, range }, refreshMs: HISTORY_MS });
   return (
-    <Card title="Throughput">
+    <Card title="Throughput" actions={rangeSwitch}>
       <Await loaded={history}>
-        {({ timesMs, producedBytes, fetchedBytes }) => (
+        {({ timesMs, producedBytes, fetchedBytes, isPartial }) => (
           <TimeChart
-            label="Bytes a second in the last hour"
+            label={`Bytes a second in the last ${range}`}
+            isPartial={isPartial}
             timesMs={timesMs}
             series={[
               { label: "Produced", values: producedBytes },

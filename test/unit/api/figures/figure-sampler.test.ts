@@ -1,14 +1,25 @@
 import { expect, test } from "bun:test";
-import { FigureSampler, WATCHED_FOR_MS, WATCHED_TOPICS_MAX } from "../../../../src/api/figures/figure-sampler.ts";
+import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
-import { HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/figure-report.ts";
+import { DAY_STEPS, HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/figure-report.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 function setUp() {
   const [clock, flows, latencies] = [new ManualClock(), new Flows(), [0, 0]];
   const onBug = (error: unknown) => expect.unreachable(String(error));
-  const sampler = new FigureSampler({ clock, onBug, flows, isInternal: (id) => id === "internal", countLatencies: () => latencies });
-  return { clock, sampler, latencies, step: clock.wallMs() / STEP_MS, flowOf: (topicId: string) => new Flow(topicId, flows) };
+  const deleted = new Set<string>();
+  const getTopic = (id: string) => (deleted.has(id) ? undefined : { isInternal: id === "internal" });
+  const sampler = new FigureSampler({ clock, onBug, flows, getTopic, latencyBuckets: 2, countLatencies: () => latencies });
+  const last = (steps: number) => ({ endStep: Math.floor(clock.wallMs() / STEP_MS), steps });
+  return {
+    clock,
+    deleted,
+    last,
+    sampler,
+    latencies,
+    step: clock.wallMs() / STEP_MS,
+    flowOf: (topicId: string) => new Flow(topicId, flows),
+  };
 }
 
 test("rates are the mean of ten seconds, and an idle broker has no timer", async () => {
@@ -35,34 +46,58 @@ test("a reader that comes before a late timer sees the tick that has ended, once
 });
 
 test("totals are kept for an hour without a visitor, and without internal topics", async () => {
-  const { clock, sampler, flowOf, latencies, step } = setUp();
+  const { clock, sampler, flowOf, latencies, step, last } = setUp();
   const flow = flowOf("a");
   flow.countProduced(1000, 10);
   flowOf("internal").countProduced(7, 7);
   latencies[1] = 3;
   await clock.advance(HISTORY_STEPS * STEP_MS);
-  expect(sampler.readTotals()).toEqual({ firstStep: step, rows: [[step, 1000, 10, 0, 0, 0, 3]] });
+  expect(sampler.readTotals(last(HISTORY_STEPS)).rows).toEqual([[step, 1000, 10, 0, 0, 0, 3]]);
   await clock.advance(STEP_MS);
   flow.countProduced(5, 1);
   await clock.advance(STEP_MS);
-  expect(sampler.readTotals().rows).toEqual([[step + HISTORY_STEPS + 1, 5, 1, 0, 0, 0, 0]]);
+  expect(sampler.readTotals(last(HISTORY_STEPS)).rows).toEqual([[step + HISTORY_STEPS + 1, 5, 1, 0, 0, 0, 0]]);
 });
 
-test("a topic has a history only while somebody asks, and only so many topics have one", async () => {
-  const { clock, sampler, flowOf, step } = setUp();
-  flowOf("a").countProduced(1, 1);
+test("each count of a topic is in exactly one cell of the day, whenever it is read, and leaves after a day", async () => {
+  const { clock, sampler, flowOf, last } = setUp();
+  const flow = flowOf("a");
+  const counted: number[] = [];
+  for (let turn = 0; turn < 300; turn++) {
+    counted.push(last(0).endStep);
+    flow.countProduced(1, 0);
+    await clock.advance((1 + ((turn * 37) % 89)) * STEP_MS);
+    for (const steps of [HISTORY_STEPS, DAY_STEPS]) {
+      const { borders, rows } = sampler.readTopics(["a"], last(steps));
+      expect(borders[0]).toBeLessThanOrEqual(last(0).endStep - steps);
+      const cells = Map.groupBy(counted, (step) => borders.findLast((border) => border <= step));
+      cells.delete(undefined);
+      expect(rows).toEqual([...cells].map(([border, steps]) => [border!, steps.length, 0, 0, 0]));
+    }
+  }
+  expect(counted[0]).toBeLessThan(last(0).endStep - DAY_STEPS);
+});
+
+test("large counts are rounded by at most 0.05 %", async () => {
+  const { clock, sampler, flowOf, last } = setUp();
+  const counts = [2_047, 2_049, 123_456_789, 2 ** 45 + 2 ** 34];
+  for (const count of counts) flowOf(`${count}`).countProduced(count, 1);
   await clock.advance(STEP_MS);
-  flowOf("a").countProduced(20, 2);
-  await clock.advance(4_000);
-  expect(sampler.watch("a")).toEqual({ firstStep: step + 1, rows: [] });
-  flowOf("a").countProduced(300, 3);
-  await clock.advance(6_000);
-  expect(sampler.watch("a").rows).toEqual([[step + 1, 320, 5, 0, 0]]);
-  await clock.advance(WATCHED_FOR_MS);
-  expect(sampler.watch("a").rows).toEqual([]);
-  flowOf("a").countProduced(1, 1);
+  const errors = counts.map((count) => Math.abs(sampler.readTopics([`${count}`], last(HISTORY_STEPS)).rows[0]![1]! / count - 1));
+  expect(errors[0]).toBe(0);
+  expect(Math.max(...errors)).toBeLessThan(0.0005);
+});
+
+test("a topic that takes the row of a deleted one starts empty", async () => {
+  const { clock, sampler, flowOf, deleted, last } = setUp();
+  for (let step = 0; step < 70; step++) {
+    flowOf("old").countProduced(5, 1);
+    await clock.advance(STEP_MS);
+  }
+  deleted.add("old");
+  await clock.advance(60 * STEP_MS);
+  flowOf("new").countProduced(1, 1);
   await clock.advance(STEP_MS);
-  expect(sampler.watch("a").rows).toHaveLength(1);
-  for (let topic = 0; topic < WATCHED_TOPICS_MAX; topic++) sampler.watch(`other-${topic}`);
-  expect(sampler.watch("a").rows).toEqual([]);
+  expect(sampler.readTopics(["old"], last(DAY_STEPS)).rows).toEqual([]);
+  expect(sampler.readTopics(["new"], last(DAY_STEPS)).rows).toEqual([[last(0).endStep - 1, 1, 1, 0, 0]]);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
 import type { FigureSources } from "../../../../src/api/figures/figure-sources.ts";
+import { OwnershipLog } from "../../../../src/api/figures/ownership-log.ts";
 import { reportFigures } from "../../../../src/api/figures/report-figures.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
@@ -15,7 +16,15 @@ test("the history of totals and the moves tell nothing of a hidden topic, even w
   const idOf = (name: string) => harness.metadata.image.getTopic(name)!.topicId;
   const onBug = (error: unknown) => expect.unreachable(String(error));
   const figures: FigureSources = {
-    sampler: new FigureSampler({ clock, onBug, flows, isInternal: () => false, countLatencies: () => [] }),
+    sampler: new FigureSampler({
+      clock,
+      onBug,
+      flows,
+      getTopic: () => ({ isInternal: false }),
+      latencyBuckets: 0,
+      countLatencies: () => [],
+    }),
+    ownershipLog: new OwnershipLog({ clock, metadata: harness.metadata, ownership: { onChange() {} } }),
     getVitals: () => ({
       version: "",
       problems: [],
@@ -32,10 +41,9 @@ test("the history of totals and the moves tell nothing of a hidden topic, even w
   const ask = (allowed: readonly string[], question: FigureQuestion) => {
     const authorizer = { ...ALLOW_ALL, isEnabled: true, isAllowed: (...asked: unknown[]) => allowed.includes(asked[3] as string) };
     const context = { ...harness.context(2), connection: { ...harness.connection } };
-    return reportFigures({ ...harness.services, authorizer }, figures, context, question);
+    return reportFigures({ ...harness.services, clock, authorizer }, figures, context, question);
   };
   const bytesOf = (allowed: readonly string[], history: string | null) => ask(allowed, { history }).history?.rows.map((row) => row[1]);
-  bytesOf(["open", "secret"], null);
   new Flow(idOf("open"), flows).countProduced(10, 1);
   new Flow(idOf("secret"), flows).countProduced(700, 1);
   await clock.advance(STEP_MS);
@@ -55,5 +63,9 @@ test("a malformed question is ignored", () => {
   const read = (text: string) => FIGURES_CALL.question.read({ unknownTaggedFields: [{ tag, data: Buffer.from(text) }] });
   expect(read("{")).toBeUndefined();
   expect(read("null")).toEqual({ isSurveyed: false, hasMoves: false });
-  expect(read('{"topics":[1,"a",{}],"history":5}')).toEqual({ topics: ["a"], isSurveyed: false, hasMoves: false });
+  expect(read('{"topics":[1,"a",{}],"history":5,"span":{"endStep":1,"steps":1e9}}')).toEqual({
+    topics: ["a"],
+    isSurveyed: false,
+    hasMoves: false,
+  });
 });

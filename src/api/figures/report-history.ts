@@ -1,0 +1,32 @@
+/** This broker's share of the history of topics. */
+import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/figure-report.ts";
+import type { ApiServices } from "../services.ts";
+import { FINE_STEPS } from "./figure-sampler.ts";
+import type { FigureSources } from "./figure-sources.ts";
+
+/** `isTotal`: the topics are all that exist, and the counts of deleted topics and the latencies are wanted too. */
+export function reportTopicHistory(
+  { metadata: { image }, clock, config }: ApiServices,
+  { sampler, ownershipLog }: FigureSources,
+  topicIds: readonly string[],
+  isTotal: boolean,
+  asked: HistorySpan | undefined,
+): HistoryFields {
+  // An earlier release asks for no span, and takes each row for one step.
+  const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
+  const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
+  let [partitions, owned] = [0, 0];
+  for (const topicId of topicIds) {
+    const count = image.getTopicById(topicId)?.partitionCount ?? 0;
+    partitions += count;
+    for (let partition = 0; partition < count; partition++) {
+      if (image.getPartition(topicId, partition)?.ownerNodeId === config.nodeId) owned++;
+    }
+  }
+  return {
+    firstStep: asked ? ownershipLog.firstStep : Math.max(ownershipLog.firstStep, borders[0]!),
+    rows,
+    borders,
+    ownership: { partitions, owned, changes: ownershipLog.list(new Set(topicIds)) },
+  };
+}

@@ -1,0 +1,158 @@
+/**
+ * The past of many rows of numbers, in a fixed amount of memory for each row.
+ *
+ * Time is cut into cells. Each tier has cells of one length, and keeps a ring of them. A cell is one array with the values of all rows, at
+ * 16 bits a value. It is allocated when it first has a value, so an idle broker keeps none. Each cell knows its first step, so nothing is
+ * cleared while the broker is idle, and the wall clock may jump.
+ */
+import type { HistorySpan } from "../../protocol/figure-report.ts";
+
+/** Tiers are listed from fine to coarse. The length of a cell is a multiple of the finer ones. */
+export interface Tier {
+  readonly cellSteps: number;
+  readonly keptSteps: number;
+}
+
+export interface Cell {
+  readonly firstStep: number;
+  readonly endStep: number;
+  /** Undefined: no row has a value. */
+  readonly get: ((row: number, column: number) => number) | undefined;
+}
+
+/** For the cell that a span begins in, and for an asker whose clock is behind. */
+const SPARE_CELLS = 2;
+
+// A packed value is a 32-bit float without its sign, with 6 bits of exponent and 10 of mantissa.
+const float = new Float32Array(1);
+const bits = new Uint32Array(float.buffer);
+const BITS_OF_HALF = 126 << 23;
+const DROPPED_BITS = 13;
+
+/** Whole numbers up to 2,048 stay exact. Larger ones, up to 2^62, are off by at most 0.05 %. */
+function pack(value: number): number {
+  if (value < 1) return 0;
+  float[0] = value;
+  return Math.min(0xffff, (bits[0]! - BITS_OF_HALF + (1 << (DROPPED_BITS - 1))) >>> DROPPED_BITS);
+}
+
+function unpack(packed: number): number {
+  if (packed === 0) return 0;
+  bits[0] = (packed << DROPPED_BITS) + BITS_OF_HALF;
+  return float[0]!;
+}
+
+class Ring {
+  readonly tier: Tier;
+  readonly #cells: ({ firstStep: number; readonly values: Uint16Array } | undefined)[];
+  /** The newest cell is not packed, because values are still added to it. */
+  open = new Float64Array(0);
+  #openStep: number | undefined;
+
+  constructor(tier: Tier) {
+    this.tier = tier;
+    this.#cells = new Array(tier.keptSteps / tier.cellSteps + SPARE_CELLS).fill(undefined);
+  }
+
+  /** Makes `open` the cell of this step. `length` values are in use. */
+  turnTo(step: number, length: number): void {
+    const firstStep = step - (step % this.tier.cellSteps);
+    if (firstStep === this.#openStep) return;
+    if (this.#openStep !== undefined) {
+      const at = this.#indexOf(this.#openStep);
+      const values = this.#cells[at]?.values.length === length ? this.#cells[at].values : new Uint16Array(length);
+      const { open } = this;
+      for (let index = 0; index < length; index++) values[index] = pack(open[index]!);
+      this.#cells[at] = { firstStep: this.#openStep, values };
+      open.fill(0);
+    }
+    this.#openStep = firstStep;
+  }
+
+  grow(length: number): void {
+    if (length <= this.open.length) return;
+    const open = new Float64Array(Math.ceil(length * 1.25));
+    open.set(this.open);
+    this.open = open;
+  }
+
+  clear(start: number, end: number): void {
+    this.open.fill(0, start, end);
+    for (const cell of this.#cells) cell?.values.fill(0, start, end);
+  }
+
+  /** The open cell is rounded too, so that a value does not change when its cell is packed. */
+  getReader(firstStep: number, width: number): Cell["get"] {
+    if (firstStep === this.#openStep) return (row, column) => unpack(pack(this.open[row * width + column]!));
+    const cell = this.#cells[this.#indexOf(firstStep)];
+    return cell?.firstStep === firstStep ? (row, column) => unpack(cell.values[row * width + column] ?? 0) : undefined;
+  }
+
+  #indexOf(firstStep: number): number {
+    return (firstStep / this.tier.cellSteps) % this.#cells.length;
+  }
+}
+
+export class StepTable {
+  readonly #rings: readonly Ring[];
+  readonly #width: number;
+  readonly #freeRows: number[] = [];
+  #rowCount = 0;
+  #step: number | undefined;
+
+  /** A row has `width` values, which are whole numbers and not negative. */
+  constructor(tiers: readonly Tier[], width: number) {
+    this.#rings = tiers.map((tier) => new Ring(tier));
+    this.#width = width;
+  }
+
+  /** The new row is 0 at all times. */
+  addRow(): number {
+    const row = this.#freeRows.pop() ?? this.#rowCount++;
+    for (const ring of this.#rings) ring.grow(this.#rowCount * this.#width);
+    return row;
+  }
+
+  removeRow(row: number): void {
+    for (const ring of this.#rings) ring.clear(row * this.#width, (row + 1) * this.#width);
+    this.#freeRows.push(row);
+  }
+
+  /** For counts: a cell has the sum of its steps. The row's values begin at `values[start]`. */
+  add(step: number, row: number, values: ArrayLike<number>, start = 0): void {
+    const width = this.#width;
+    this.#turnTo(step);
+    for (const { open } of this.#rings) {
+      for (let column = 0; column < width; column++) open[row * width + column]! += values[start + column]!;
+    }
+  }
+
+  /** For levels: a cell has the highest value of its steps. */
+  raise(step: number, row: number, column: number, value: number): void {
+    const at = row * this.#width + column;
+    this.#turnTo(step);
+    for (const { open } of this.#rings) if (value > open[at]!) open[at] = value;
+  }
+
+  /** The finest cells that cover a span without overlap, oldest first. Their borders depend only on the span and the tiers. */
+  listCells({ endStep, steps }: HistorySpan): Cell[] {
+    const cells: Cell[] = [];
+    let end = endStep;
+    for (const [at, ring] of this.#rings.entries()) {
+      const { cellSteps, keptSteps } = ring.tier;
+      const coarser = keptSteps < steps ? this.#rings[at + 1]?.tier.cellSteps : undefined;
+      const start = coarser === undefined ? endStep - Math.min(steps, keptSteps) : Math.ceil((endStep - keptSteps) / coarser) * coarser;
+      for (; end > start; end -= cellSteps) {
+        cells.push({ firstStep: end - cellSteps, endStep: end, get: ring.getReader(end - cellSteps, this.#width) });
+      }
+      if (coarser === undefined) break;
+    }
+    return cells.reverse();
+  }
+
+  #turnTo(step: number): void {
+    if (step === this.#step) return;
+    this.#step = step;
+    for (const ring of this.#rings) ring.turnTo(step, this.#rowCount * this.#width);
+  }
+}

@@ -1,0 +1,100 @@
+/** Adds up the histories of brokers, and finds the steps of which a share is forgotten. Pure. */
+import { addTo, type FigureReport, HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
+import { estimateLatency, round } from "./add-figures.ts";
+import type { History } from "./figure-schemas.ts";
+
+const RATE_COUNT = 4;
+/** A day has points of five minutes. */
+const STEPS_IN_COARSE_POINT = 30;
+
+interface Step {
+  /** Its part of its cell's counts. */
+  readonly counts: readonly number[];
+  readonly isPartial: boolean;
+}
+
+/** The steps that make each point of a chart, and the end of the last point. */
+export function planPoints({ endStep, steps }: HistorySpan): { readonly pointSteps: number; readonly ends: number[] } {
+  const pointSteps = steps > HISTORY_STEPS ? STEPS_IN_COARSE_POINT : 1;
+  const count = steps / pointSteps;
+  return { pointSteps, ends: Array.from({ length: count }, (_, at) => endStep - (count - 1 - at) * pointSteps) };
+}
+
+/** `isOfTopic`: before its creation a topic has no history, whereas a sum of no topics is 0. */
+export function addHistories(reports: readonly FigureReport[], span: HistorySpan, isOfTopic: boolean): Omit<History, "missing"> {
+  const known = spreadCells(
+    reports.flatMap(({ history }) => history ?? []),
+    span,
+    isOfTopic,
+  );
+  const boundsMs = reports[0]?.vitals?.latencyBoundsMs ?? [];
+  const { pointSteps, ends } = planPoints(span);
+  const points = ends.map((end) => {
+    const steps = Array.from({ length: pointSteps }, (_, at) => known.get(end - 1 - at)).filter((step) => step !== undefined);
+    const counts = steps.reduce<number[]>((sum, step) => addTo(sum, step.counts), []);
+    return { counts, seconds: (steps.length * STEP_MS) / 1000, isPartial: steps.some(({ isPartial }) => isPartial) };
+  });
+  // If the brokers that remember have counted nothing, all traffic may have been at the one that has forgotten.
+  const rateOf = (at: number) =>
+    points.map(({ counts, seconds, isPartial }) =>
+      seconds === 0 || (isPartial && !counts[at]) ? null : round((counts[at] ?? 0) / seconds),
+    );
+  const latencies = points.map(({ counts }) => estimateLatency(boundsMs, counts.slice(RATE_COUNT)));
+  return {
+    stepMs: pointSteps * STEP_MS,
+    timesMs: ends.map((end) => end * STEP_MS),
+    producedBytes: rateOf(0),
+    producedRecords: rateOf(1),
+    fetchedBytes: rateOf(2),
+    fetchedRecords: rateOf(3),
+    produceP50Ms: latencies.map((latency) => latency?.p50Ms ?? null),
+    produceP99Ms: latencies.map((latency) => latency?.p99Ms ?? null),
+    isPartial: points.map(({ isPartial }) => isPartial),
+  };
+}
+
+/** By step. A step that no broker has counted is left out. The other steps of its cell share the cell's counts evenly. */
+function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
+  const borders = histories[0]?.borders ?? [];
+  const shares = findShares(histories, borders[0] ?? span.endStep, span.endStep, isOfTopic);
+  // Rows of an earlier release are single steps, also where the others have longer cells.
+  const rows = new Map<number, number[]>();
+  for (const [step, ...counts] of histories.flatMap((history) => history.rows)) addTo(rows.getOrInsert(step!, []), counts);
+  const known = new Map<number, Step>();
+  for (let cell = 1; cell < borders.length; cell++) {
+    const steps = Array.from({ length: borders[cell]! - borders[cell - 1]! }, (_, at) => borders[cell - 1]! + at);
+    const counted = steps.filter((step) => shares.has(step));
+    const sum = steps.reduce<number[]>((sum, step) => addTo(sum, rows.get(step) ?? []), []);
+    const part = { counts: sum.map((count) => count / counted.length), isPartial: counted.some((step) => shares.get(step) === "some") };
+    for (const step of counted) known.set(step, part);
+  }
+  return known;
+}
+
+/** By step: whether the brokers that remember it owned all of the partitions or some. Steps in which they owned none are left out. */
+function findShares(histories: readonly HistoryFields[], firstStep: number, endStep: number, isOfTopic: boolean) {
+  const shares = new Map<number, "all" | "some">();
+  // Both walk back from the present. In the step of a move, both of its brokers count as owners.
+  let partitions = histories[0]?.ownership?.partitions ?? 0;
+  const brokers = histories.map(({ firstStep, ownership }) => ({
+    // An earlier release does not say what it owned, so it is taken to have the rest.
+    owned: ownership?.owned ?? Number.POSITIVE_INFINITY,
+    firstStep: ownership === undefined ? Math.max(firstStep, endStep - HISTORY_STEPS) : firstStep,
+    changes: new Map(ownership?.changes.map(([step, gained, created]) => [step, { gained, created }])),
+  }));
+  const lastStep = Math.max(endStep, ...brokers.flatMap(({ changes }) => [...changes.keys()]));
+  for (let step = lastStep; step >= firstStep; step--) {
+    let [owned, isRemembered] = [0, false];
+    for (const broker of brokers) {
+      const { gained = 0, created = 0 } = broker.changes.get(step) ?? {};
+      if (step > broker.firstStep) owned += Math.max(broker.owned, broker.owned - gained);
+      // A broker has seen only the end of its first step, which is all there is of a new partition.
+      else if (step === broker.firstStep) owned += created;
+      isRemembered ||= step >= broker.firstStep;
+      broker.owned -= gained;
+      partitions -= created;
+    }
+    if (owned > 0 || (isRemembered && !isOfTopic && partitions <= 0)) shares.set(step, owned >= partitions ? "all" : "some");
+  }
+  return shares;
+}

@@ -1,0 +1,140 @@
+/** Brokers' samplers and ownership logs over one metadata log, and the sum of their reports. */
+import { expect, test } from "bun:test";
+import { FigureSampler } from "../../../../../src/api/figures/figure-sampler.ts";
+import type { FigureSources } from "../../../../../src/api/figures/figure-sources.ts";
+import { OwnershipLog } from "../../../../../src/api/figures/ownership-log.ts";
+import { reportTopicHistory } from "../../../../../src/api/figures/report-history.ts";
+import type { ApiServices } from "../../../../../src/api/services.ts";
+import { addHistories } from "../../../../../src/console/api/figures/add-histories.ts";
+import { Flow, Flows } from "../../../../../src/partition/flows.ts";
+import { Ownership } from "../../../../../src/partition/ownership.ts";
+import { DAY_STEPS, HISTORY_STEPS, type HistoryFields, STEP_MS } from "../../../../../src/protocol/figure-report.ts";
+import { FakeMetadata } from "../../../support/fake-metadata.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { onBug } from "../../../support/on-bug.ts";
+
+/** The fake's images are views of one state. These keep the partitions that there were. */
+function withLastingImages(metadata: FakeMetadata) {
+  return {
+    onChange: metadata.onChange.bind(metadata),
+    get image() {
+      const partitions = structuredClone(metadata.partitions);
+      return { ...metadata.image, getPartition: (topicId: string, partition: number) => partitions.get(topicId)?.[partition] };
+    },
+  };
+}
+
+class Cluster {
+  readonly clock = new ManualClock();
+  readonly metadata = new FakeMetadata();
+  readonly brokers = new Map<number, { flows: Flows; figures: FigureSources }>();
+  topicId = "";
+
+  /** Brokers 1 and 2 have run for a minute, and broker 1 owns a new topic. */
+  static async start(partitions: number): Promise<Cluster> {
+    const cluster = new Cluster();
+    for (const nodeId of [1, 2]) cluster.startBroker(nodeId);
+    await cluster.clock.advance(6 * STEP_MS);
+    cluster.topicId = cluster.metadata.addTopic("orders", partitions).topicId;
+    return cluster;
+  }
+
+  startBroker(nodeId: number): void {
+    const { clock, metadata } = this;
+    const flows = new Flows();
+    const sampler = new FigureSampler({
+      clock,
+      onBug,
+      flows,
+      getTopic: () => ({ isInternal: false }),
+      latencyBuckets: 0,
+      countLatencies: () => [],
+    });
+    const ownershipLog = new OwnershipLog({ clock, metadata: withLastingImages(metadata), ownership: new Ownership({ metadata, nodeId }) });
+    this.brokers.set(nodeId, { flows, figures: { sampler, ownershipLog } as FigureSources });
+  }
+
+  move(partition: number, ownerNodeId: number): void {
+    this.metadata.setPartition(this.topicId, partition, { ownerNodeId });
+  }
+
+  /** Each of the partitions receives one byte a second. */
+  async run(steps: number, partitions: readonly number[]): Promise<void> {
+    for (let step = 0; step < steps; step++) {
+      for (const partition of partitions) {
+        const { ownerNodeId } = this.metadata.image.getPartition(this.topicId, partition)!;
+        new Flow(this.topicId, this.brokers.get(ownerNodeId)!.flows).countProduced(10, 1);
+      }
+      await this.clock.advance(STEP_MS);
+    }
+  }
+
+  /** The last points. A partial one is a string. */
+  read(count: number, steps = HISTORY_STEPS, more: readonly HistoryFields[] = []) {
+    const { clock, metadata } = this;
+    const span = { endStep: clock.wallMs() / STEP_MS, steps };
+    const histories = [...this.brokers].map(([nodeId, { figures }]) =>
+      reportTopicHistory({ clock, metadata, config: { nodeId } } as unknown as ApiServices, figures, [this.topicId], false, span),
+    );
+    const reports = [...histories, ...more].map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
+    const { producedBytes, isPartial } = addHistories(reports, span, true);
+    return producedBytes.map((rate, at) => (isPartial[at] && rate !== null ? `${rate}+` : rate)).slice(-count);
+  }
+}
+
+test("a history begins with its topic, is 0 without traffic, and does not show moves or new brokers", async () => {
+  const cluster = await Cluster.start(2);
+  await cluster.run(2, [0, 1]);
+  cluster.move(1, 2);
+  await cluster.run(2, [0, 1]);
+  cluster.startBroker(3);
+  cluster.move(0, 3);
+  await cluster.run(1, [0, 1]);
+  await cluster.run(1, []);
+  expect(cluster.read(7)).toEqual([null, 2, 2, 2, 2, 2, 0]);
+});
+
+test("what a lost broker has counted is a gap, not 0", async () => {
+  const cluster = await Cluster.start(1);
+  await cluster.run(2, [0]);
+  cluster.brokers.delete(1);
+  cluster.move(0, 2);
+  await cluster.run(2, [0]);
+  expect(cluster.read(4)).toEqual([null, null, 1, 1]);
+});
+
+test("the share of the other brokers is marked as partial after a restart, and is a gap where it is 0", async () => {
+  const cluster = await Cluster.start(2);
+  await cluster.run(1, []);
+  cluster.move(1, 2);
+  await cluster.run(1, []);
+  await cluster.run(2, [0, 1]);
+  await cluster.run(1, [1]);
+  cluster.startBroker(2);
+  await cluster.run(3, [0, 1]);
+  expect(cluster.read(6)).toEqual(["1+", "1+", null, "2+", 2, 2]);
+});
+
+test("added partitions and the restart of a broker without a share leave the past complete", async () => {
+  const cluster = await Cluster.start(1);
+  await cluster.run(2, [0]);
+  cluster.startBroker(2);
+  await cluster.metadata.createPartitions([{ topicId: cluster.topicId, totalCount: 2 }]);
+  await cluster.run(2, [0, 1]);
+  expect(cluster.read(4)).toEqual([1, 1, 2, 2]);
+});
+
+test("a steady rate is the same in cells of every length, also in the one that the topic was created in", async () => {
+  const cluster = await Cluster.start(1);
+  await cluster.run(750, [0]);
+  expect(new Set(cluster.read(360))).toEqual(new Set([1]));
+  expect(cluster.read(26, DAY_STEPS)).toEqual([null, ...Array(25).fill(1)]);
+});
+
+test("the steps of an earlier release are added", async () => {
+  const cluster = await Cluster.start(2);
+  cluster.move(1, 3);
+  await cluster.run(4, [0]);
+  const now = cluster.clock.wallMs() / STEP_MS;
+  expect(cluster.read(2, HISTORY_STEPS, [{ firstStep: now - 2, rows: [[now - 1, 50, 1, 0, 0]] }])).toEqual(["1+", 6]);
+});
