@@ -7,6 +7,7 @@ import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { ShareStatePort } from "../coordinator/share-state-port.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
+import type { LagSampler } from "../group/lag/lag-sampler.ts";
 import type { LinkServices } from "../link/link-services.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
@@ -28,6 +29,7 @@ import type { Storage } from "../storage/storage.ts";
 import type { Confirmations } from "../storage/wal/confirmations.ts";
 import type { ClientMetrics } from "../telemetry/clients/client-metrics.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import type { OpenTransactions } from "../transaction/open-transactions.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import type { ClientZones } from "../zones/client-zones.ts";
 import type { Relay } from "../zones/relay.ts";
@@ -41,6 +43,11 @@ export interface Fencing {
   hasLease(): boolean;
   /** Another broker answers, and would announce a takeover. */
   reachesPeer(): boolean;
+}
+
+export interface LagSources {
+  readonly sampler: LagSampler;
+  readonly transactions: OpenTransactions;
 }
 
 export interface ApiServices {
@@ -66,6 +73,8 @@ export interface ApiServices {
   readonly clientMetrics?: ClientMetrics;
   /** Absent: the broker reports no live figures. */
   readonly figures?: FigureSources | undefined;
+  /** Absent: the broker reports no lag in time. */
+  readonly lag?: LagSources | undefined;
   /** What of each partition lies in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly storage: Storage;

@@ -3,6 +3,7 @@
 import type { FigureSources } from "../api/figures/figure-sources.ts";
 import type { ApiHandler } from "../api/handler.ts";
 import { createApiHandlers } from "../api/served-apis.ts";
+import type { LagSources } from "../api/services.ts";
 import { readClientMetricsSubscription } from "../config/client-metrics-settings.ts";
 import type { LinkServices } from "../link/link-services.ts";
 import type { FetchWaiters } from "../partition/fetch-waiters.ts";
@@ -24,6 +25,7 @@ export interface HandlerInputs extends ServingParts {
   readonly waiters: FetchWaiters;
   readonly relay: Relay | undefined;
   readonly figures: FigureSources | undefined;
+  readonly lag: LagSources | undefined;
   readonly links: LinkServices;
 }
 
@@ -51,6 +53,7 @@ export function wireHandlers(inputs: HandlerInputs): readonly ApiHandler[] {
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
     figures: inputs.figures,
+    lag: inputs.lag,
     registry: inputs.registry,
     links: inputs.links,
     groups,

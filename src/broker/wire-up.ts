@@ -56,6 +56,7 @@ import { wireCoordinators, wireRegistry } from "./wire-coordinators.ts";
 import { wireFigures } from "./wire-figures.ts";
 import { wireHandlers } from "./wire-handlers.ts";
 import { type HttpHandlers, type HttpStatus, makeHttpAuthenticator, startHttp } from "./wire-http.ts";
+import { wireLag } from "./wire-lag.ts";
 import { wireMaintenance } from "./wire-maintenance.ts";
 import { wireRelay } from "./wire-relay.ts";
 import { type Logins, wireLogins, wireSecurity } from "./wire-security.ts";
@@ -269,10 +270,12 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   const registry = services.add("handed-over", wireRegistry(parts, security.authorizer));
   const relay = services.add("answered", wireRelay(parts, cluster));
   services.add("ended", relay?.zoneStores);
+  const lag = wireLag(parts, coordinators);
+  services.add("begun", lag?.sampler);
   const figures = wireFigures(parts, cluster, status);
   services.add("handed-over", figures?.sampler);
   const links = wireLinks({ ...parts, cluster, security, coordinators, registry, waiters }, services);
-  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures, links });
+  const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures, lag, links });
   metadata.onChange(() => {
     // A failed write of the header shows in the WAL's own state. The next change notes a newer slot.
     owned.wal.noteMetadataSlot(metadata.image.slot, hashText(metadata.image.hash)).catch(() => {});

@@ -48,7 +48,7 @@ import {
   type SyncRequest,
   type TransactionalCommitRequest,
 } from "./group-types.ts";
-import { readLags } from "./offsets/group-lag.ts";
+import { type GetSampledEnd, readLags } from "./offsets/group-lag.ts";
 import type { TransactionalCommitResult } from "./offsets/transactional-commits.ts";
 import type { ShardSettings } from "./shard-options.ts";
 import type { SharePartition } from "./share/share-group-types.ts";
@@ -89,6 +89,8 @@ export interface FetchedOffset {
 export class GroupCoordinator {
   /** Set once, when the broker is constructed. */
   gate: GroupGate | undefined;
+  /** Also set then: the end of another broker's partition, as `lag/lag-sampler.ts` has seen it last. */
+  getSampledEnd: GetSampledEnd | undefined;
   readonly #options: GroupCoordinatorOptions;
   readonly #settings: ShardSettings;
   readonly #metrics: GroupMetrics;
@@ -133,7 +135,7 @@ export class GroupCoordinator {
       countOffsets: () => this.#sum((shard) => shard.offsets.count),
       countPending: () => this.#sum((shard) => shard.pending.count),
       countLoading: () => this.#shards.openingCount + this.#sum((shard) => (shard.state === "loading" ? 1 : 0)),
-      readLags: () => readLags(this.#shards.all(), options.metadata, options.partitions),
+      readLags: () => readLags(this.#shards.all(), options.metadata, options.partitions, this.getSampledEnd),
     });
     metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
     this.#tasks.every(
@@ -359,6 +361,10 @@ export class GroupCoordinator {
   readShareOffsets(groupId: string, partitions: readonly SharePartition[]): Promise<(ShareOffset | "no-start" | "not-now")[]> {
     const calls = new StateCalls({ ...this.#options, patienceMs: this.#settings.commitTimeoutMs, isClosed: () => this.#shards.isClosed });
     return calls.readOffsets(groupId, partitions);
+  }
+
+  listShards(): Iterable<CoordinatorShard> {
+    return this.#shards.all();
   }
 
   /** All groups of this broker. */

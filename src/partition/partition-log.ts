@@ -299,7 +299,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const entry = this.#producers.get(producerId);
     if (entry === undefined || entry.transactionFirstOffset !== NO_OFFSET) return;
     entry.transactionFirstOffset = baseOffset;
-    this.#transactions.begin(producerId, baseOffset);
+    this.#transactions.begin(producerId, baseOffset, nowMs);
   }
 
   // --- while the topic is a copy (`copies/log-copy.ts`) ---
@@ -391,6 +391,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       const hasRecordsBehindGap = getLastOffset(entry) - firstOffset >= SKIPPED_OFFSETS;
       return { producerId, producerEpoch, coordinatorEpoch, firstOffset, isAtGap: this.#isOpenAtGap(producerId), hasRecordsBehindGap };
     });
+  }
+
+  /** A wall time at which the transaction was open here already. Undefined: it has ended. */
+  getTransactionStartMs({ producerId, firstOffset }: OpenTransaction): number | undefined {
+    const entry = this.#producers.get(producerId);
+    return entry?.transactionFirstOffset === firstOffset ? (this.#transactions.getStartMs(firstOffset) ?? entry.lastUsedMs) : undefined;
   }
 
   #isOpenAtGap(producerId: number): boolean {

@@ -28,6 +28,8 @@ interface EndedTransaction {
 export class TransactionState {
   /** First offset to producer id. */
   readonly #open = new Map<number, number>();
+  /** First offset to the wall time of its append or replay. Not of those that a checkpoint held. */
+  readonly #startsMs = new Map<number, number>();
   /** Ended, marker not durable; in order of marker. */
   #ended: EndedTransaction[] = [];
   /** Ended, marker durable, and possibly only in the WAL; in order of marker. */
@@ -49,7 +51,12 @@ export class TransactionState {
     return this.#firstUnstable;
   }
 
-  begin(producerId: number, firstOffset: number): void {
+  getStartMs(firstOffset: number): number | undefined {
+    return this.#startsMs.get(firstOffset);
+  }
+
+  begin(producerId: number, firstOffset: number, nowMs?: number): void {
+    if (nowMs !== undefined) this.#startsMs.set(firstOffset, nowMs);
     this.#open.set(firstOffset, producerId);
     if (firstOffset < this.#firstUnstable) this.#firstUnstable = firstOffset;
   }
@@ -57,6 +64,7 @@ export class TransactionState {
   /** The marker at `markerOffset` has been appended. */
   end(producerId: number, firstOffset: number, markerOffset: number, isAbort: boolean): void {
     assert(this.#open.delete(firstOffset), `the transaction of producer ${producerId} that began at ${firstOffset} is open`);
+    this.#startsMs.delete(firstOffset);
     this.#ended.push({ firstOffset, markerOffset });
     if (!isAbort) return;
     const nextOpen = this.#open.keys().next().value;

@@ -38,6 +38,9 @@ export const PEER_CALL_KINDS = [
   "link-reach",
   "link-doubts",
   "resync",
+  "lag-bounds",
+  "lag-records",
+  "find-transactions",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

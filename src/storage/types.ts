@@ -77,6 +77,12 @@ export interface ReadLimits {
  */
 export type Readiness = "ready" | "coming" | "failed" | "absent";
 
+/** A private copy of consecutive whole batches. */
+export interface Glance {
+  readonly bytes: Uint8Array;
+  readonly nextOffset: number;
+}
+
 /** One partition log, open for its owner. Made by `Storage.openStream`. */
 export interface Stream {
   readonly id: StreamId;
@@ -109,6 +115,10 @@ export interface Stream {
   announceRead(fromOffset: number, limits: ReadLimits): void;
   /** Knows only of blocks that were announced or read ahead for this offset. */
   getReadiness(fromOffset: number): Readiness;
+  /** As `read`, without an effect on the caches and the read-ahead of consumers. The limits end at or below the durable end. */
+  glance(fromOffset: number, limits: ReadLimits): Promise<Glance>;
+  /** The greatest timestamp of the batch, block or range at the offset, whichever is known in memory. */
+  estimateTime(offset: number): number | undefined;
 
   /**
    * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of

@@ -277,6 +277,12 @@ export class TransactionCoordinator implements TransactionGate {
     return { unknownStateNames: filter.stateNames.filter((name) => !isState(name)), transactions };
   }
 
+  /** Those that serve. */
+  listShards(): { readonly shards: readonly TransactionShard[]; readonly isLoading: boolean } {
+    const shards = [...this.#shards.all()].filter(({ isServing }) => isServing);
+    return { shards, isLoading: this.#shards.isClosed || this.#countLoading() > 0 };
+  }
+
   #countTransactions(state: TransactionState): number {
     let count = 0;
     for (const shard of this.#shards.all()) for (const { fields } of shard.entries()) if (fields.state === state) count += 1;

@@ -5,6 +5,7 @@ import { BROKERS_SERVICE } from "./broker-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { FIGURES_SERVICE } from "./figure-report.ts";
+import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
@@ -17,4 +18,7 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   BALANCE_SERVICE,
   DELETED_TOPICS_SERVICE,
   LINK_SERVICE,
+  GROUP_LAG_SERVICE,
+  OPEN_TRANSACTIONS_SERVICE,
+  LAG_FINDINGS_SERVICE,
 ];

@@ -15,18 +15,21 @@ export interface GroupLag {
   readonly lag: number;
 }
 
+export type GetSampledEnd = (topicId: string, partition: number) => number | undefined;
+
 type OffsetsOfShard = { readonly offsets: Pick<OffsetStore, "groupIds" | "entries"> };
 
 /**
  * Records that a group can still read: none that retention or DeleteRecords removed (case U4). Those of open transactions count, as in Kafka's tools.
  *
  * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative ones: clients read them as "no offset". A partition
- * whose log is not open is measured to its committed end. That is its end, except while its recovered tail waits to be opened.
+ * whose log is not open here is measured to its committed end, or to the end that its owner has told last.
  */
 export function* readLags(
   shards: Iterable<OffsetsOfShard>,
   metadata: Pick<ClusterMetadata, "image">,
   partitions: Pick<PartitionRegistry, "find">,
+  getSampledEnd?: GetSampledEnd,
 ): Generator<GroupLag> {
   const { image } = metadata;
   for (const { offsets } of shards) {
@@ -37,7 +40,8 @@ export function* readLags(
         const offset = Number(committed.offset);
         const bounds = findBounds(topicId, partition, image, partitions);
         if (offset < 0 || bounds === undefined) continue;
-        yield { groupId, topic, partition, lag: Math.max(0, bounds.end - Math.max(bounds.start, offset)) };
+        const end = Math.max(bounds.end, getSampledEnd?.(topicId, partition) ?? 0);
+        yield { groupId, topic, partition, lag: Math.max(0, end - Math.max(bounds.start, offset)) };
       }
     }
   }

@@ -178,7 +178,7 @@ export class CatchUpReader implements TailSource {
 
   /** As `Stream.announceRead`. The WAL device answers soon enough without it. */
   announce(log: StreamLog, fromOffset: number, limits: ReadLimits, readAhead: ReadAhead): void {
-    if (!this.#needsObjects(log, fromOffset)) return;
+    if (!this.needsObjects(log, fromOffset)) return;
     const cursor = readAhead.take(fromOffset);
     readAhead.put(fromOffset, cursor);
     cursor.streamsInTurn = limits.streamsInTurn ?? 1;
@@ -187,7 +187,7 @@ export class CatchUpReader implements TailSource {
   }
 
   getReadiness(log: StreamLog, fromOffset: number, readAhead: ReadAhead): Readiness {
-    if (!this.#needsObjects(log, fromOffset)) return "ready";
+    if (!this.needsObjects(log, fromOffset)) return "ready";
     const cursor = readAhead.peek(fromOffset);
     if (cursor === undefined) return "absent";
     if (cursor.aheadOffset > fromOffset) {
@@ -198,7 +198,7 @@ export class CatchUpReader implements TailSource {
     return cursor.isFetching ? "coming" : "absent";
   }
 
-  #needsObjects(log: StreamLog, offset: number): boolean {
+  needsObjects(log: StreamLog, offset: number): boolean {
     if (offset >= log.committedEndOffset) return false;
     if (offset < log.tailStartOffset) return true;
     const sequence = log.index.find(offset);
@@ -420,7 +420,7 @@ function placeOf({ id, index }: StreamLog, sequence: number): PayloadPlace {
   return { location: index.location(sequence), stream: id, term: index.term(sequence), baseOffset: index.baseOffset(sequence) };
 }
 
-function copySelection(selection: Selection, target: Uint8Array): void {
+export function copySelection(selection: Selection, target: Uint8Array): void {
   let position = 0;
   for (const { held, firstBatch, endBatch } of selection.pieces) {
     const { block } = held;

@@ -5,9 +5,10 @@
  * return references synchronously. All other reads use the catch-up reader.
  */
 import { assert } from "../../base/assert.ts";
-import type { AppendInput, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
+import type { AppendInput, Glance, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
 import { BATCH_ENTRY_KIND, type Wal } from "../wal/wal.ts";
 import { type CatchUpReader, selectTail } from "./catch-up-reader.ts";
+import { estimateTime, glance } from "./glance.ts";
 import { emptySlice } from "./private-slice.ts";
 import { ReadAhead } from "./read-ahead.ts";
 import type { ReleaseTracker } from "./release-tracker.ts";
@@ -96,6 +97,14 @@ export class LocalStream implements Stream {
 
   getReadiness(fromOffset: number): Readiness {
     return this.#reader.getReadiness(this.log, fromOffset, this.#readAhead);
+  }
+
+  glance(fromOffset: number, limits: ReadLimits): Promise<Glance> {
+    return glance(this.#reader, this.log, fromOffset, limits);
+  }
+
+  estimateTime(offset: number): number | undefined {
+    return estimateTime(this.#reader.objects, this.log, offset);
   }
 
   async findBatchByTimestamp(timestampMs: number, fromOffset: number, endOffset: number): Promise<number | undefined> {

@@ -15,6 +15,7 @@ import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
+import { LAG_BOUNDS, LAG_RECORDS } from "../../../src/group/lag/partition-probes.ts";
 import { LINK_CATCH_UP, LINK_REPORT } from "../../../src/link/copy/peer-copies.ts";
 import { LINK_DOUBTS } from "../../../src/link/forward/former-owners.ts";
 import { LINK_GROUPS } from "../../../src/link/groups/group-call.ts";
@@ -29,6 +30,7 @@ import { SHARE_OWNER } from "../../../src/share/share-owners.ts";
 import { SHARE_STATE } from "../../../src/share/state/state-calls.ts";
 import { VERIFY } from "../../../src/transaction/cluster-gate.ts";
 import { MARKERS } from "../../../src/transaction/cluster-marker-writer.ts";
+import { FIND_TRANSACTIONS } from "../../../src/transaction/open-transactions.ts";
 import { REVIEW } from "../../../src/transaction/reconciliation.ts";
 
 /** The type without optional fields, at any depth. */
@@ -339,4 +341,16 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   ),
   asked(LINK_DOUBTS, { partitions: [{ topicId, partition: 3 }], slot: 9 }, [15_000]),
   asked(RESYNC, { topicId, attemptId: "a", slot: 7, partitions: [0] }, [{ partition: 0, endOffset: 9, commonEnd: 4 }]),
+  asked(LAG_BOUNDS, [[topicId, 3]], [[2, 7, 9], null]),
+  asked(LAG_RECORDS, [[topicId, 3, 4, 9, true]], [["exact", 5, 1000], null]),
+  asked(
+    FIND_TRANSACTIONS,
+    { producerIds: [7] },
+    {
+      known: [
+        { transactionalId: "x", producerId: 7, isEnding: false, ageMs: 5, timeoutMs: 900, partitions: [{ topic: "t", partition: 3 }] },
+      ],
+      searched: [0],
+    },
+  ),
 ];

@@ -91,6 +91,14 @@ export class FakeStream implements Stream {
     return this.readiness;
   }
 
+  glance(): never {
+    throw new Error("the fake stream has no glance");
+  }
+
+  estimateTime(): undefined {
+    return undefined;
+  }
+
   announceRead(fromOffset: number): void {
     this.announced.push(fromOffset);
   }

@@ -25,6 +25,7 @@ import {
 } from "./group-schemas.ts";
 import { toGroupVisit } from "./group-visit.ts";
 import { LagTrends } from "./lag-trends.ts";
+import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const tags = ["Groups"];
 const STEPS_AT_ONCE = 8;
@@ -37,6 +38,7 @@ export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void
   const trends = new LagTrends();
   addViews(api, trends);
   addChanges(api, trends);
+  addTransactionRoutes(api);
   addDeadLetters(api, new RecordLimits(clock, STEPS_AT_ONCE * STEP_BYTES_MAX));
 }
 

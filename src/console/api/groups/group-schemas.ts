@@ -83,6 +83,30 @@ export const GroupDetail = z
   .openapi("GroupDetail");
 export type GroupDetail = z.infer<typeof GroupDetail>;
 
+export const TransactionQuery = PageQuery.omit({ search: true }).extend({ topic: TopicName.optional() });
+
+export const OpenTransaction = z
+  .object({
+    topic: z.string(),
+    partition: Count,
+    firstOffset: Int64,
+    waiting: Int64.openapi({ description: "The offsets from there to the end of the partition." }),
+    state: z.enum(["ongoing", "ending", "hanging", "copied", "unknown"]).openapi({
+      description: "hanging: no coordinator knows it. copied: it is open at the source of a link. unknown: a coordinator has not answered.",
+    }),
+    transactionalId: z.string().nullable().openapi({ description: "It needs DESCRIBE on that id." }),
+    producerId: MaybeInt64.openapi({ description: "It needs DESCRIBE on the transactional id, or READ on the topic." }),
+    ageMs: z.number(),
+    timesOutInMs: z.number().nullable().openapi({ description: "Null: never, or it is not known." }),
+    remedy: z.string(),
+    command: z.string().nullable().openapi({ description: "Aborts the transaction." }),
+  })
+  .openapi("OpenTransaction");
+export type OpenTransaction = z.infer<typeof OpenTransaction>;
+
+export const OpenTransactionList = pageOf(OpenTransaction).extend({ isComplete }).openapi("OpenTransactionList");
+export type OpenTransactionList = z.infer<typeof OpenTransactionList>;
+
 export const PartitionQuery = PageQuery.extend({ sort: z.enum(["partition", "lag"]).default("partition"), order: Order });
 export type PartitionQuery = z.infer<typeof PartitionQuery>;
 

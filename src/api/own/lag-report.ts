@@ -1,0 +1,106 @@
+/** Lag and open transactions. Rights are asked for quietly, and before anything is added up. */
+import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
+import {
+  type FindingKind,
+  GROUP_LAG_CALL,
+  type GroupLagFields,
+  LAG_FINDINGS_CALL,
+  type LagFindings,
+  type LagQuestion,
+  OLD_TRANSACTION_MS,
+  OPEN_TRANSACTIONS_CALL,
+  type OpenTransactionFields,
+  type PartitionLagFields,
+} from "../../protocol/lag/lag-report.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowed, RIGHTS } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+import { getVisibility, type OwnService } from "./own-service.ts";
+
+/** Of each kind, in one answer. */
+const FINDINGS_MAX = 50;
+
+export const GROUP_LAG_SERVICE: OwnService<LagQuestion, { readonly groups: readonly GroupLagFields[] }> = {
+  call: GROUP_LAG_CALL,
+  permission: "per-resource",
+  isBare: true,
+  async answer(services, { groups, hasPartitions }, context) {
+    const allowed = groups.filter((groupId) => isAllowed(services, context, RIGHTS[60].group, groupId, true));
+    const measured = await services.lag?.sampler.measure(allowed, hasPartitions);
+    const isVisible = getVisibility(services, context);
+    return measured && { groups: measured.map((group) => describeGroup(services, group, isVisible, hasPartitions)) };
+  },
+};
+
+export const OPEN_TRANSACTIONS_SERVICE: OwnService<
+  { readonly topics: readonly string[] | null },
+  { readonly transactions: readonly OpenTransactionFields[] }
+> = {
+  call: OPEN_TRANSACTIONS_CALL,
+  permission: "per-resource",
+  isBare: true,
+  async answer(services, { topics }, context) {
+    const [named, isVisible] = [topics && new Set(topics), getVisibility(services, context)];
+    const open = await services.lag?.transactions.list((topic) => named?.has(topic) !== false && isVisible(topic));
+    return open && { transactions: open.map((each) => hideProducer(services, context, each)) };
+  },
+};
+
+export const LAG_FINDINGS_SERVICE: OwnService<null, LagFindings> = {
+  call: LAG_FINDINGS_CALL,
+  permission: "per-resource",
+  isBare: true,
+  async answer(services, _, context) {
+    if (services.lag === undefined) return undefined;
+    const isVisible = getVisibility(services, context);
+    const omitted: Partial<Record<FindingKind, number>> = {};
+    const cut = <Item>(kind: FindingKind, items: readonly Item[]): Item[] => {
+      if (items.length > FINDINGS_MAX) omitted[kind] = items.length - FINDINGS_MAX;
+      return items.slice(0, FINDINGS_MAX);
+    };
+    const visible = services.lag.sampler
+      .listFindings()
+      .filter((each) => isAllowed(services, context, RIGHTS[60].group, each.group, true) && (!("topic" in each) || isVisible(each.topic)));
+    const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind));
+    const old = (await services.lag.transactions.list(isVisible, OLD_TRANSACTION_MS)).sort((left, right) => right.ageMs - left.ageMs);
+    // A transaction with many partitions is one finding. A hanging one must be ended in each partition.
+    const byTransaction = Map.groupBy(old, (each) => each.transactionalId ?? each);
+    const worst = Array.from(byTransaction.values(), (parts) => parts.reduce((a, b) => (countWaiting(b) > countWaiting(a) ? b : a)));
+    return { groups, transactions: cut("transaction", worst).map((each) => hideProducer(services, context, each)), omitted };
+  },
+};
+
+const countWaiting = ({ firstOffset, endOffset }: OpenTransactionFields): number => endOffset - firstOffset;
+
+/** By the rights of DescribeTransactions and DescribeProducers. */
+function hideProducer(services: ApiServices, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
+  const { transactionalId, topic } = open;
+  if (transactionalId !== null && isAllowed(services, context, RIGHTS[65].transaction, transactionalId, true)) return open;
+  const producer = isAllowed(services, context, RIGHTS[61].topic, topic, true) ? open.producer : null;
+  return { ...open, producer, transactionalId: null, coordinator: null, timesOutInMs: null };
+}
+
+function describeGroup(
+  { clock }: ApiServices,
+  { groupId, topics }: WatchedGroup,
+  isVisible: (topic: string) => boolean,
+  hasPartitions: boolean,
+): GroupLagFields {
+  const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+  const partitions = [...topics]
+    .filter(([topic]) => isVisible(topic))
+    .flatMap(([topic, { positions }]) =>
+      Array.from(positions, ([partition, position]): PartitionLagFields => {
+        const { offset, committedAtMs = null, next = null, stuckSinceMs = nowMs, loss } = position;
+        const [lagMs, deleted] = [position.getLagMs(wallMs) ?? null, loss === undefined ? 0 : loss.to - loss.from];
+        return { topic, partition, offset, committedAtMs, lagMs, next, stuckMs: Math.round(nowMs - stuckSinceMs), deleted };
+      }),
+    );
+  const committedAtMs = partitions.reduce((latest, each) => Math.max(latest, each.committedAtMs ?? -1), -1);
+  return {
+    group: groupId,
+    lagMs: findGreatestLagMs(partitions.map(({ lagMs }) => lagMs ?? undefined)) ?? null,
+    committedAtMs: committedAtMs < 0 ? null : committedAtMs,
+    partitions: hasPartitions ? partitions : [],
+  };
+}

@@ -1,0 +1,49 @@
+/** The route for open transactions. */
+import { createRoute } from "@hono/zod-openapi";
+import { adviseOnTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
+import type { OpenTransactionFields } from "../../../protocol/lag/lag-report.ts";
+import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { takePage } from "../paging.ts";
+import { type OpenTransaction, OpenTransactionList, TransactionQuery } from "./group-schemas.ts";
+
+export function addTransactionRoutes(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/transactions",
+      operationId: "listOpenTransactions",
+      summary: "List the transactions that are open in partitions",
+      description: "A consumer with read_committed receives nothing from the first offset of the earliest one on.",
+      tags: ["Groups"],
+      request: { query: TransactionQuery },
+      responses: { 200: answers(OpenTransactionList, "One page, by partition and first offset."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      const query = context.req.valid("query");
+      let isComplete = true;
+      const onMissing = (): void => {
+        isComplete = false;
+      };
+      const topics = query.topic === undefined ? null : [query.topic];
+      const open = await kafka.retrying(() => readOpenTransactions(kafka, topics, onMissing, onMissing));
+      return context.json({ items: takePage(open, query).map(toOpenTransaction), total: open.length, isComplete }, 200);
+    },
+  );
+}
+
+export function toOpenTransaction(open: OpenTransactionFields): OpenTransaction {
+  const { topic, partition, firstOffset, endOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
+  return {
+    topic,
+    partition,
+    firstOffset: String(firstOffset),
+    waiting: String(Math.max(0, endOffset - firstOffset)),
+    state,
+    transactionalId,
+    producerId: producer === null ? null : String(producer.id),
+    ageMs,
+    timesOutInMs,
+    ...adviseOnTransaction(open),
+  };
+}

@@ -1,0 +1,34 @@
+/** Exposes the last round of the sampler, so a scrape waits for nothing. */
+import type { Metrics, Series } from "../../telemetry/telemetry.ts";
+import { LAG_SERIES_MAX } from "../group-metrics.ts";
+import type { TopicLag } from "./watched-group.ts";
+
+const LABELS = ["consumergroup", "topic"];
+
+export function declareLagMetrics(metrics: Metrics, sampler: { readonly lags: readonly TopicLag[] }): void {
+  const list = (read: (lag: TopicLag) => number | undefined): Series[] => {
+    const { lags } = sampler;
+    const shown = lags.length <= LAG_SERIES_MAX ? lags : lags.toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0)).slice(0, LAG_SERIES_MAX);
+    return shown.flatMap((lag) => {
+      const value = read(lag);
+      return value === undefined ? [] : { labels: { consumergroup: lag.groupId, topic: lag.topic }, value };
+    });
+  };
+  metrics.observedSeries(
+    "weir_group_lag_records",
+    "Records of a topic that a group of any type has not read yet. Its coordinator samples this every 10 s.",
+    LABELS,
+    () => list(({ lag }) => lag),
+  );
+  metrics.observedSeries(
+    "weir_group_lag_seconds",
+    "For how long the oldest of those records has waited. Markers and aborted records do not count.",
+    LABELS,
+    () => list(({ lagMs }) => (lagMs === undefined ? undefined : lagMs / 1000)),
+  );
+  metrics.observedGauge(
+    "weir_group_topic_lags_omitted",
+    "Pairs of group and topic whose lag is not exposed because there are too many. Those that lag longest are exposed.",
+    () => Math.max(0, sampler.lags.length - LAG_SERIES_MAX),
+  );
+}

@@ -1,0 +1,278 @@
+/**
+ * Measures how far the groups of this coordinator are behind: all of them every 10 s, and some when a client asks. A measurement asks each
+ * owner for the bounds of its partitions, and then for the first unread record wherever that is not known yet.
+ *
+ * Invariant: offsets are read after the bounds. Otherwise records that were deleted after a later commit would count as lost.
+ */
+import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { inStretches } from "../../coordinator/in-stretches.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { TopicRulesCache } from "../../partition/topic-rules.ts";
+import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
+import { ZERO_UUID } from "../../protocol/reader.ts";
+import type { AnyGroup } from "../any-group.ts";
+import type { CoordinatorShard } from "../coordinator-shard.ts";
+import { StateCalls, type StateCallsOptions } from "../share/state-calls.ts";
+import { PartitionProbes, type PartitionProbesOptions, type Search } from "./partition-probes.ts";
+import { Position } from "./position.ts";
+import { type TopicLag, WatchedGroup } from "./watched-group.ts";
+import { WatchedPartition } from "./watched-partition.ts";
+
+export const SAMPLE_MS = 10_000;
+/** With more than 10,000 offsets the pause grows, so that the share of the processor stays the same. */
+const PAUSE_MS_PER_OFFSET = 1;
+const LONGEST_PAUSE_MS = 50_000;
+const SHARE_STATE_MS = 3_000;
+
+export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets">;
+
+export interface LagSamplerOptions extends PeriodicOptions, PartitionProbesOptions, Pick<StateCallsOptions, "shareState" | "shareOwners"> {
+  readonly topicRules: Pick<TopicRulesCache, "get">;
+  readonly listShards: () => Iterable<LagShard>;
+}
+
+/** Receives all groups of this coordinator after each round. `atMs` is the wall time. */
+export type LagListener = (lags: readonly TopicLag[], atMs: number) => void;
+
+interface StoredOffset {
+  readonly offset: bigint | number;
+  readonly topicId: string;
+  readonly commitTimestampMs?: number;
+  readonly finishedCount?: number;
+}
+
+/** By topic name and partition. */
+type Offsets = ReadonlyMap<string, ReadonlyMap<number, StoredOffset>>;
+
+interface Subject {
+  readonly shard: LagShard;
+  readonly group: AnyGroup;
+  readonly watched: WatchedGroup;
+}
+
+interface Planned {
+  readonly position: Position;
+  readonly search: Search;
+  readonly stableEnd: number;
+  readonly compactedEnd: number;
+}
+
+export class LagSampler {
+  readonly #options: LagSamplerOptions;
+  readonly #tasks: PeriodicTasks;
+  readonly #probes: PartitionProbes;
+  readonly #listeners: LagListener[] = [];
+  readonly #groups = new Map<string, WatchedGroup>();
+  readonly #troubled = new Set<WatchedGroup>();
+  /** By topic id and partition. */
+  readonly #partitions = new Map<string, Map<number, WatchedPartition>>();
+  #lags: readonly TopicLag[] = [];
+  #measurements = 0;
+
+  constructor(options: LagSamplerOptions) {
+    this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    this.#probes = new PartitionProbes(options);
+  }
+
+  start(): void {
+    this.#tasks.every(
+      () => this.#findPauseMs(),
+      () => this.sample(),
+    );
+  }
+
+  close(): void {
+    this.#tasks.close();
+    this.#lags = [];
+  }
+
+  onSample(listener: LagListener): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Of the last round. */
+  get lags(): readonly TopicLag[] {
+    return this.#lags;
+  }
+
+  /** The high watermark that the partition's owner has told last. */
+  getEnd(topicId: string, partition: number): number | undefined {
+    return this.#partitions.get(topicId)?.get(partition)?.end;
+  }
+
+  listFindings(): GroupFindingFields[] {
+    return [...this.#troubled].flatMap(({ groupId, findings }) => (this.#findSubject(groupId) === undefined ? [] : findings));
+  }
+
+  /** Measures those of the groups that are coordinated here. With `isWatched`, no time is estimated if its record can be read. */
+  async measure(groupIds: readonly string[], isWatched: boolean): Promise<readonly WatchedGroup[]> {
+    const subjects = groupIds.flatMap((groupId) => this.#findSubject(groupId) ?? []);
+    await this.#measure(subjects, isWatched);
+    return subjects.map(({ watched }) => watched);
+  }
+
+  /** One round. */
+  async sample(): Promise<void> {
+    const { listShards, clock } = this.#options;
+    const subjects: Subject[] = [];
+    for (const shard of listShards()) if (shard.isServing) for (const group of shard.groups()) subjects.push(this.#toSubject(shard, group));
+    if (this.#groups.size === 0) return;
+    const measurement = this.#measurements + 1;
+    if (this.#groups.size > subjects.length) this.#forgetGroups(new Set(subjects.map(({ watched }) => watched)));
+    await this.#measure(subjects, false);
+    if (this.#tasks.isClosed) return;
+    this.#forgetPartitions(measurement);
+    const atMs = clock.wallMs();
+    this.#lags = subjects.flatMap(({ watched }) => watched.sumTopics(atMs));
+    for (const listener of this.#listeners) listener(this.#lags, atMs);
+  }
+
+  /** Rounds begin at multiples of SAMPLE_MS, so each step of a chart has one. */
+  #findPauseMs(): number {
+    let offsets = 0;
+    for (const shard of this.#options.listShards()) offsets += shard.offsets.count;
+    const rounds = Math.max(1, Math.ceil(Math.min(offsets * PAUSE_MS_PER_OFFSET, LONGEST_PAUSE_MS) / SAMPLE_MS));
+    return rounds * SAMPLE_MS - (this.#options.clock.wallMs() % SAMPLE_MS) + 100;
+  }
+
+  #findSubject(groupId: string): Subject | undefined {
+    for (const shard of this.#options.listShards()) {
+      const group = shard.getGroup(groupId);
+      if (group !== undefined && shard.isServing) return this.#toSubject(shard, group);
+    }
+    return undefined;
+  }
+
+  #toSubject(shard: LagShard, group: AnyGroup): Subject {
+    return { shard, group, watched: this.#groups.getOrInsertComputed(group.groupId, (groupId) => new WatchedGroup(groupId)) };
+  }
+
+  #forgetGroups(kept: ReadonlySet<WatchedGroup>): void {
+    for (const watched of this.#groups.values()) {
+      if (kept.has(watched)) continue;
+      this.#groups.delete(watched.groupId);
+      this.#troubled.delete(watched);
+    }
+  }
+
+  #forgetPartitions(measurement: number): void {
+    for (const [topicId, partitions] of this.#partitions) {
+      for (const [number, { askedIn }] of partitions) if (askedIn < measurement) partitions.delete(number);
+      if (partitions.size === 0) this.#partitions.delete(topicId);
+    }
+  }
+
+  async #measure(subjects: readonly Subject[], isWatched: boolean): Promise<void> {
+    const { clock } = this.#options;
+    const forEach = (visit: (subject: Subject) => void) => inStretches(clock, subjects, visit, () => this.#tasks.isClosed);
+    const measurement = ++this.#measurements;
+    const asked: WatchedPartition[] = [];
+    await forEach((subject) => this.#collectPartitions(subject, measurement, asked));
+    const askedMs = clock.wallMs();
+    const bounds = await this.#probes.readBounds(asked.map(({ place }) => place));
+    const answeredMs = clock.wallMs();
+    for (const [at, each] of bounds.entries()) if (each !== null) asked[at]!.note(each, measurement, askedMs, answeredMs);
+
+    const shared = await this.#readShareOffsets(subjects);
+    const planned: Planned[] = [];
+    await forEach(({ shard, group, watched }) => {
+      const offsets = group.kind === "share" ? shared.get(watched) : shard.offsets.ofGroup(group.groupId);
+      if (offsets !== undefined) this.#update(watched, offsets, isWatched, planned);
+    });
+    const found = await this.#probes.findUnread(planned.map(({ search }) => search));
+    for (const [at, { position, search, stableEnd, compactedEnd }] of planned.entries()) {
+      const unread = found[at];
+      if (unread) position.noteFound(search, unread, stableEnd, compactedEnd);
+    }
+
+    const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+    await forEach(({ group, watched }) => {
+      watched.judge(group, nowMs, wallMs);
+      if (watched.findings.length > 0 && this.#groups.get(group.groupId) === watched) this.#troubled.add(watched);
+      else this.#troubled.delete(watched);
+    });
+  }
+
+  #collectPartitions({ shard, group }: Subject, measurement: number, asked: WatchedPartition[]): void {
+    const { image } = this.#options.metadata;
+    const collect = (topic: TopicView | undefined, numbers: Iterable<number>): void => {
+      if (topic === undefined) return;
+      for (const number of numbers) {
+        const partition = this.#watch(topic, number);
+        if (partition === undefined || partition.askedIn === measurement) continue;
+        partition.askedIn = measurement;
+        asked.push(partition);
+      }
+    };
+    if (group.kind === "share")
+      for (const [topicId, { partitions }] of group.index.initialized) collect(image.getTopicById(topicId), partitions);
+    else for (const [name, partitions] of shard.offsets.ofGroup(group.groupId)) collect(image.getTopic(name), partitions.keys());
+  }
+
+  #watch({ topicId, partitionCount }: TopicView, number: number): WatchedPartition | undefined {
+    const known = this.#partitions.get(topicId)?.get(number);
+    if (known !== undefined || number < 0 || number >= partitionCount) return known;
+    return this.#partitions.getOrInsert(topicId, new Map()).getOrInsert(number, new WatchedPartition([topicId, number]));
+  }
+
+  /** A group is left out if a part of its state cannot be read now. */
+  async #readShareOffsets(subjects: readonly Subject[]): Promise<ReadonlyMap<WatchedGroup, Offsets>> {
+    const found = new Map<WatchedGroup, Offsets>();
+    const calls = new StateCalls({ ...this.#options, patienceMs: 0, isClosed: () => this.#tasks.isClosed });
+    const read = async ({ group, watched }: Subject): Promise<void> => {
+      if (group.kind !== "share") return;
+      const wanted = [...group.index.initialized].flatMap(([topicId, { name, partitions }]) =>
+        partitions.map((partition) => ({ topicId, name, partition })),
+      );
+      const offsets = new Map<string, Map<number, StoredOffset>>();
+      for (const [at, summary] of (await calls.summarize(group.groupId, wanted)).entries()) {
+        if (summary === "not-now") return;
+        if (typeof summary === "string") continue;
+        const { topicId, name, partition } = wanted[at]!;
+        offsets.getOrInsert(name, new Map()).set(partition, { topicId, offset: summary.startOffset, finishedCount: summary.finishedCount });
+      }
+      found.set(watched, offsets);
+    };
+    const shares = subjects.filter(({ group }) => group.kind === "share");
+    if (shares.length > 0) await withDeadline(this.#options.clock, SHARE_STATE_MS, Promise.all(shares.map(read)));
+    return found;
+  }
+
+  /** Offsets of a topic that is gone or was created again have no position. Neither have negative ones, which clients read as none. */
+  #update(watched: WatchedGroup, offsets: Offsets, isWatched: boolean, planned: Planned[]): void {
+    const { metadata, topicRules, clock } = this.#options;
+    const { image } = metadata;
+    const nowMs = clock.monotonicMs();
+    for (const [name, { topicId }] of watched.topics)
+      if (!offsets.has(name) || image.getTopic(name)?.topicId !== topicId) watched.topics.delete(name);
+    for (const [name, stored] of offsets) {
+      const topic = image.getTopic(name);
+      if (topic === undefined) continue;
+      const { topicId } = topic;
+      const { isDeleted } = topicRules.get(topic);
+      const { positions } = watched.topics.getOrInsertComputed(name, () => ({ topicId, positions: new Map() }));
+      for (const [number, each] of stored) {
+        const partition = this.#watch(topic, number);
+        if (partition === undefined || each.offset < 0 || (each.topicId !== topicId && each.topicId !== ZERO_UUID)) {
+          positions.delete(number);
+          continue;
+        }
+        let position = positions.get(number);
+        if (position?.partition !== partition) {
+          position = new Position(partition);
+          positions.set(number, position);
+        }
+        position.committedAtMs = each.commitTimestampMs;
+        position.finishedCount = each.finishedCount ?? 0;
+        position.update(Number(each.offset), isDeleted, nowMs);
+        const compactedEnd = isWatched ? (image.getPartition(topicId, number)?.compaction?.completeFromOffset ?? 0) : 0;
+        const search = position.planSearch(isWatched, compactedEnd);
+        if (search !== undefined) planned.push({ position, search, stableEnd: partition.stableEnd, compactedEnd });
+      }
+      for (const number of positions.keys()) if (!stored.has(number)) positions.delete(number);
+      if (positions.size === 0) watched.topics.delete(name);
+    }
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * What a coordinator asks the owners of partitions: their bounds, and the first unread record from an offset on. An owner keeps no state
+ * for this. Bounds and estimates come from memory. Work that needs the object store is limited for each request, and the rest is
+ * estimated or left unanswered.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import type { Decompress } from "../../partition/batch/record-content.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import type { PartitionRegistry } from "../../partition/partition-registry.ts";
+import { peerCall } from "../../peer/peer-call.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { CommittedRangesPort } from "../../storage/ports.ts";
+import { findUnread, type Unread } from "./unread-record.ts";
+
+// These are tuples, because a round can have tens of thousands of them.
+export type Place = readonly [topicId: string, partition: number];
+export type Bounds = readonly [start: number, stableEnd: number, end: number];
+export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
+
+/** Answers are in the order of the questions. Null: not known now. */
+export const LAG_BOUNDS = peerCall<readonly Place[], readonly (Bounds | null)[]>("lag-bounds");
+export const LAG_RECORDS = peerCall<readonly Search[], readonly (Unread | null)[]>("lag-records");
+
+export interface PartitionProbesOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly ranges: Pick<CommittedRangesPort, "findRange">;
+  readonly partitions: Pick<PartitionRegistry, "find" | "open">;
+  readonly peers: Pick<PeerNetwork, "request" | "handle">;
+  readonly decompress: Decompress;
+}
+
+/** Of one request. It is answered in about a millisecond. */
+const QUESTIONS_MAX = 2_000;
+const PEER_DEADLINE_MS = 3_000;
+/** Of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
+const COLD_READS_MAX = 32;
+const PARALLEL_SEARCHES = 4;
+const SEARCH_MS = 1_500;
+const TURN_MS = 1;
+/** So few offsets before the end may all be markers, which an estimate would take for records. */
+const NEAR_END = 8;
+
+export class PartitionProbes {
+  readonly #options: PartitionProbesOptions;
+
+  constructor(options: PartitionProbesOptions) {
+    this.#options = options;
+    options.peers.handle(LAG_BOUNDS, async (_, places) => places.map((place) => this.#getBounds(place)));
+    options.peers.handle(LAG_RECORDS, (_, searches) => this.#search(searches));
+  }
+
+  readBounds(places: readonly Place[]): Promise<(Bounds | null)[]> {
+    const { nodeId, peers } = this.#options;
+    return this.#askOwners(places, async (owner, part) =>
+      owner === nodeId ? part.map((place) => this.#getBounds(place)) : peers.request(owner, LAG_BOUNDS, part, PEER_DEADLINE_MS),
+    );
+  }
+
+  findUnread(searches: readonly Search[]): Promise<(Unread | null)[]> {
+    const { nodeId, peers } = this.#options;
+    return this.#askOwners(searches, (owner, part) =>
+      owner === nodeId ? this.#search(part) : peers.request(owner, LAG_RECORDS, part, PEER_DEADLINE_MS),
+    );
+  }
+
+  async #askOwners<Question extends Place | Search, Answer>(
+    questions: readonly Question[],
+    ask: (owner: number, part: readonly Question[]) => Promise<readonly (Answer | null)[]>,
+  ): Promise<(Answer | null)[]> {
+    const { metadata, clock } = this.#options;
+    const { image } = metadata;
+    const answers = new Array<Answer | null>(questions.length).fill(null);
+    const byOwner = Map.groupBy(questions.keys(), (at) => image.getPartition(questions[at]![0], questions[at]![1])?.ownerNodeId ?? -1);
+    byOwner.delete(-1);
+    const work = Array.from(byOwner, async ([owner, indexes]) => {
+      for (let from = 0; from < indexes.length; from += QUESTIONS_MAX) {
+        if (from > 0) await clock.sleep(0);
+        const part = indexes.slice(from, from + QUESTIONS_MAX);
+        const asked = part.map((at) => questions[at]!);
+        const replies = await ask(owner, asked).catch(ignoreTrouble);
+        if (replies === undefined) return;
+        for (let at = 0; at < part.length; at++) answers[part[at]!] = replies[at] ?? null;
+      }
+    });
+    await Promise.all(work);
+    return answers;
+  }
+
+  /** A log that is not open ends where its objects end. */
+  #getBounds([topicId, partition]: Place): Bounds | null {
+    const log = this.#options.partitions.find(topicId, partition);
+    if (typeof log === "object") return [log.logStartOffset, log.lastStableOffset, log.highWatermark];
+    const view = log === undefined ? this.#options.metadata.image.getPartition(topicId, partition) : undefined;
+    if (view === undefined) return null;
+    const end = Math.max(view.logStartOffset, view.committedEndOffset);
+    return [view.logStartOffset, end, end];
+  }
+
+  async #search(searches: readonly Search[]): Promise<readonly (Unread | null)[]> {
+    const { clock } = this.#options;
+    const answers = searches.map((search) => this.#estimate(search));
+    const wanted = [...searches.keys()].filter((at) => searches[at]![4] || answers[at] === null);
+    if (wanted.length === 0) return answers;
+    // Groups often stand at the same offset.
+    const queue = Map.groupBy(wanted, (at) => searches[at]!.slice(0, 4).join()).values();
+    const budget = { coldReads: COLD_READS_MAX, isOver: false };
+    let turnEndMs = clock.monotonicMs() + TURN_MS;
+    const work = async (): Promise<void> => {
+      for (const indexes of queue) {
+        if (budget.isOver) return;
+        const found = await this.#read(searches[indexes[0]!]!, budget).catch(ignoreTrouble);
+        if (found !== undefined) for (const at of indexes) answers[at] = found;
+        if (clock.monotonicMs() < turnEndMs) continue;
+        await clock.sleep(0);
+        turnEndMs = clock.monotonicMs() + TURN_MS;
+      }
+    };
+    await withDeadline(clock, SEARCH_MS, Promise.all(Array.from({ length: PARALLEL_SEARCHES }, work)));
+    budget.isOver = true;
+    return [...answers];
+  }
+
+  #estimate([topicId, partition, from, end]: Search): Unread | null {
+    const { partitions, ranges } = this.#options;
+    const log = partitions.find(topicId, partition);
+    if (typeof log === "string") return null;
+    const mayBeMarkers = log === undefined || log.producerCount > 0;
+    if (mayBeMarkers && (end - from <= NEAR_END || (log !== undefined && log.listAborted(from, from + NEAR_END).length > 0))) return null;
+    const timestampMs = log === undefined ? ranges.findRange({ topicId, partition }, from)?.maxTimestampMs : log.stream.estimateTime(from);
+    return timestampMs === undefined ? null : ["estimate", from, timestampMs];
+  }
+
+  /** Undefined: the search has made no progress. */
+  async #read([topicId, partition, from, end]: Search, budget: { coldReads: number }): Promise<Unread | undefined> {
+    const { partitions, decompress } = this.#options;
+    const takeColdRead = (): boolean => --budget.coldReads >= 0;
+    const found = partitions.find(topicId, partition) ?? (takeColdRead() ? await partitions.open(topicId, partition) : undefined);
+    if (typeof found !== "object") return undefined;
+    const log: PartitionLog = found;
+    const mayRead = (offset: number): boolean => log.getReadiness(offset) === "ready" || takeColdRead();
+    const unread = await findUnread(log, Math.max(from, log.logStartOffset), Math.min(end, log.highWatermark), decompress, mayRead);
+    return unread[0] === "none" && unread[1] === from ? undefined : unread;
+  }
+}

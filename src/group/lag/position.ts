@@ -1,0 +1,114 @@
+/**
+ * Where one group stands in one partition, and what waits there. No IO. What was found for an offset is kept until the group moves, so a
+ * group that stands still causes no reads.
+ */
+import type { Search } from "./partition-probes.ts";
+import type { Unread } from "./unread-record.ts";
+import type { WatchedPartition } from "./watched-partition.ts";
+
+/** Offsets that were deleted before the group had committed them. */
+export interface Loss {
+  readonly from: number;
+  to: number;
+  /** Monotonic. When the group has committed an offset beyond them. */
+  passedMs: number | undefined;
+}
+
+export class Position {
+  readonly partition: WatchedPartition;
+  offset = -1;
+  /** Wall time. Undefined in a share group. */
+  committedAtMs: number | undefined;
+  /** In a share group: offsets above `offset` that are finished. */
+  finishedCount = 0;
+  /** The offset differs from that of the measurement before. */
+  hasMoved = false;
+  /** Monotonic. Since when a record that members could read has waited here. */
+  stuckSinceMs: number | undefined;
+  loss: Loss | undefined;
+  /** No unread record lies below it. Unless `#kind` is "none", the first one is here. */
+  #cursor = 0;
+  #kind: Unread[0] = "none";
+  #arrivedMs = 0;
+  /** Of the partition, when the record was found. */
+  #stableEnd = 0;
+  #compactedEnd = 0;
+
+  constructor(partition: WatchedPartition) {
+    this.partition = partition;
+  }
+
+  /** Undefined: the partition's end is not known. */
+  get lag(): number | undefined {
+    const { start, end } = this.partition;
+    return end < 0 ? undefined : Math.max(0, end - Math.max(start, this.offset + this.finishedCount));
+  }
+
+  /** The offset of the oldest unread record. */
+  get next(): number | undefined {
+    return this.#kind === "none" ? undefined : this.#cursor;
+  }
+
+  /** A consumer with read_committed cannot go on. */
+  get isBehindTransaction(): boolean {
+    const { stableEnd, end } = this.partition;
+    return stableEnd < end && this.offset <= stableEnd && this.#cursor >= stableEnd;
+  }
+
+  /** `nowMs` is the wall time. Undefined: it is not known. */
+  getLagMs(nowMs: number): number | undefined {
+    if (this.#kind !== "none") return Math.max(0, nowMs - this.#arrivedMs);
+    const { end } = this.partition;
+    return end >= 0 && this.#cursor >= end ? 0 : undefined;
+  }
+
+  /** Called after the partition's bounds were noted, with an offset that is not older than those. `nowMs` is monotonic. */
+  update(offset: number, canLoseRecords: boolean, nowMs: number): void {
+    this.hasMoved = offset !== this.offset && this.offset >= 0;
+    if (offset !== this.offset) {
+      this.offset = offset;
+      this.#forgetFrom(offset);
+      this.stuckSinceMs = undefined;
+      if (this.loss !== undefined && offset >= this.loss.to) this.loss.passedMs ??= nowMs;
+    }
+    const { start } = this.partition;
+    if (this.#cursor >= start) return;
+    // A consumer that has read everything commits the offset of the last marker. So one offset that was never looked at proves nothing.
+    const hadRecords = this.#kind !== "none" || start - this.#cursor > 1;
+    if (this.loss !== undefined && this.loss.passedMs === undefined) this.loss.to = start;
+    else if (hadRecords && canLoseRecords) this.loss = { from: offset, to: start, passedMs: undefined };
+    this.#forgetFrom(start);
+  }
+
+  /**
+   * Undefined: enough is known. A group that moves needs only an estimate, and so does one that retention pushes along.
+   * `compactedEnd`: log compaction has been below this offset.
+   */
+  planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
+    const { place, start, stableEnd, end } = this.partition;
+    if (this.#cursor >= end) return undefined;
+    const isExact = isWatched || (!this.hasMoved && this.offset >= start);
+    if (this.#kind === "estimate" && !isExact) return undefined;
+    if (this.#kind === "exact") {
+      const mayBeAborted = this.#cursor >= this.#stableEnd && stableEnd !== this.#stableEnd;
+      const mayBeCompacted = isWatched && this.#cursor < compactedEnd && compactedEnd !== this.#compactedEnd;
+      if (!mayBeAborted && !mayBeCompacted) return undefined;
+    }
+    return [place[0], place[1], this.#cursor, end, isExact];
+  }
+
+  /** `stableEnd` and `compactedEnd` are those of the moment of `planSearch`. */
+  noteFound(search: Search, [kind, offset, timestampMs]: Unread, stableEnd: number, compactedEnd: number): void {
+    if (search[2] !== this.#cursor || (kind === "estimate" && this.#kind === "exact")) return;
+    this.#kind = kind;
+    this.#cursor = offset;
+    this.#arrivedMs = kind === "none" ? 0 : this.partition.findArrival(offset, timestampMs);
+    this.#stableEnd = stableEnd;
+    this.#compactedEnd = compactedEnd;
+  }
+
+  #forgetFrom(offset: number): void {
+    this.#cursor = offset;
+    this.#kind = "none";
+  }
+}

@@ -1,0 +1,64 @@
+/** Finds the first record from an offset on that a consumer would receive. Markers, aborted records and emptied batches are passed over. */
+import { type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import type { Decompress } from "../../partition/batch/record-content.ts";
+import { forEachBatch } from "../../partition/batch/stored-batches.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { findInBatch } from "../../partition/record-search.ts";
+import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
+
+/**
+ * - exact: the record at `offset` has this timestamp.
+ * - estimate: the timestamp is the greatest of the batch, block or range around `offset`.
+ * - none: there is no such record below `offset`.
+ */
+export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: number, timestampMs: number];
+
+const FIRST_READ_BYTES = 1024;
+const LATER_READ_BYTES = 256 * 1024;
+/** A longer run of aborted records is searched in several calls. */
+const READS_MAX = 16;
+/** A batch whose records are so close in time is not decompressed. */
+const SHORT_SPAN_MS = 1_000;
+
+/** `mayRead` is asked before each read. Rejects with a Trouble. */
+export async function findUnread(
+  log: PartitionLog,
+  fromOffset: number,
+  endOffset: number,
+  decompress: Decompress,
+  mayRead: (offset: number) => boolean,
+): Promise<Unread> {
+  let offset = fromOffset;
+  for (let reads = 0; reads < READS_MAX && offset < endOffset && log.isServing && mayRead(offset); reads++) {
+    const maxBytes = reads === 0 ? FIRST_READ_BYTES : LATER_READ_BYTES;
+    const { bytes, nextOffset } = await log.stream.glance(offset, { endOffset, maxBytes, atLeastOneBatch: true });
+    let found: Unread | undefined;
+    forEachBatch(bytes, viewOf(bytes), (batch) => {
+      if (found === undefined && isDelivered(log, batch)) found = findFirst(bytes, batch, offset, decompress);
+    });
+    if (found !== undefined) return found;
+    if (nextOffset <= offset) break;
+    offset = nextOffset;
+  }
+  return ["none", offset, -1];
+}
+
+function isDelivered(log: PartitionLog, { attributes, recordCount, producerId, baseOffset, lastOffset }: StoredBatch): boolean {
+  if (recordCount === 0 || (attributes & CONTROL_BIT) !== 0) return false;
+  if ((attributes & TRANSACTIONAL_BIT) === 0) return true;
+  return !log.listAborted(baseOffset, lastOffset + 1).some((aborted) => aborted.producerId === producerId);
+}
+
+function findFirst(bytes: Uint8Array, batch: StoredBatch, fromOffset: number, decompress: Decompress): Unread | undefined {
+  const { baseOffset, lastOffset, recordCount, baseTimestampMs, maxTimestampMs } = batch;
+  const isWhole = recordCount === lastOffset - baseOffset + 1;
+  if (isWhole && Math.abs(maxTimestampMs - baseTimestampMs) <= SHORT_SPAN_MS)
+    return ["exact", Math.max(baseOffset, fromOffset), fromOffset <= baseOffset ? baseTimestampMs : maxTimestampMs];
+  try {
+    const record = findInBatch(bytes, batch, Number.NEGATIVE_INFINITY, fromOffset, decompress);
+    return record && ["exact", record.offset, record.timestampMs];
+  } catch {
+    // A link copies batches without opening them. One that cannot be decompressed is likely the very record that a group is stuck at.
+    return ["exact", Math.max(baseOffset, fromOffset), maxTimestampMs];
+  }
+}

@@ -1,0 +1,143 @@
+/** The positions of one group, and what is wrong with it. No IO. */
+import { type GroupFindingFields, STUCK_MS } from "../../protocol/lag/lag-report.ts";
+import type { AnyGroup } from "../any-group.ts";
+import { readGroupTopics } from "../classic/subscription.ts";
+import type { Position } from "./position.ts";
+
+export interface WatchedTopic {
+  readonly topicId: string;
+  readonly positions: Map<number, Position>;
+}
+
+/** The lag of a group in one topic. */
+export interface TopicLag {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly topicId: string;
+  /** Records, summed over the partitions with an offset. */
+  readonly lag: number;
+  /** For how long the oldest unread record has waited. Undefined: it is not known yet. */
+  readonly lagMs: number | undefined;
+}
+
+/** Without members, a group has abandoned a topic so long after its last commit. */
+const ABANDONED_MS = 86_400_000;
+/** A loss is reported for so long after the group has gone on. */
+const LOSS_KEPT_MS = 3_600_000;
+/** A group that has not rebalanced for so long has settled. One that has moved within this time works in spite of its rebalances. */
+const CALM_MS = 60_000;
+const REBALANCING: ReadonlySet<string> = new Set(["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"]);
+
+/** The greatest. Undefined if there is none, or if a lag that is not known could be the only one. */
+export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number | undefined {
+  let [greatest, hasUnknown] = [-1, false];
+  for (const lagMs of lagsMs) {
+    if (lagMs === undefined) hasUnknown = true;
+    else greatest = Math.max(greatest, lagMs);
+  }
+  return greatest < 0 || (greatest === 0 && hasUnknown) ? undefined : greatest;
+}
+
+export class WatchedGroup {
+  readonly groupId: string;
+  /** By name. */
+  readonly topics = new Map<string, WatchedTopic>();
+  findings: readonly GroupFindingFields[] = [];
+  #epoch: number | undefined;
+  /** Monotonic, as the two below. */
+  #movedMs = Number.NEGATIVE_INFINITY;
+  #firstRebalanceMs = 0;
+  #lastRebalanceMs = Number.NEGATIVE_INFINITY;
+
+  constructor(groupId: string) {
+    this.groupId = groupId;
+  }
+
+  /** A topic is left out while the end of one of its partitions is not known. */
+  sumTopics(wallMs: number): TopicLag[] {
+    const sums: TopicLag[] = [];
+    for (const [topic, { topicId, positions }] of this.topics) {
+      let lag = 0;
+      const lagsMs: (number | undefined)[] = [];
+      for (const position of positions.values()) {
+        lag += position.lag ?? Number.NaN;
+        lagsMs.push(position.getLagMs(wallMs));
+      }
+      if (!Number.isNaN(lag)) sums.push({ groupId: this.groupId, topic, topicId, lag, lagMs: findGreatestLagMs(lagsMs) });
+    }
+    return sums;
+  }
+
+  /** After each measurement. `nowMs` is monotonic. */
+  judge(group: AnyGroup, nowMs: number, wallMs: number): void {
+    const findings: GroupFindingFields[] = [];
+    let subscribed: ReadonlySet<string> | undefined;
+    const isRead = (topic: string): boolean => {
+      if (group.kind !== "classic") return group.isSubscribedTo(topic);
+      subscribed ??= readGroupTopics(group) ?? new Set();
+      return subscribed.has(topic);
+    };
+    for (const [topic, { positions }] of this.topics) {
+      // The start offset of a share group stands still while a record is delayed or locked.
+      if (group.kind !== "share") this.#findStuck(topic, positions, isRead, nowMs, findings);
+      this.#findLoss(topic, positions, isRead, nowMs, wallMs, findings);
+    }
+    const forMs = this.#measureRebalances(group, nowMs);
+    const isEndless = forMs >= STUCK_MS && nowMs - this.#movedMs >= CALM_MS;
+    this.findings = isEndless
+      ? [{ kind: "rebalancing", group: this.groupId, forMs }, ...findings.filter(({ kind }) => kind !== "stuck")]
+      : findings;
+  }
+
+  #findStuck(topic: string, positions: WatchedTopic["positions"], isRead: IsRead, nowMs: number, findings: GroupFindingFields[]): void {
+    let [partitions, partition, offset, forMs] = [0, 0, 0, 0];
+    for (const position of positions.values()) {
+      if (position.hasMoved) this.#movedMs = nowMs;
+      const { next } = position;
+      if (next === undefined || position.hasMoved || position.isBehindTransaction || !isRead(topic)) {
+        position.stuckSinceMs = undefined;
+        continue;
+      }
+      position.stuckSinceMs ??= nowMs;
+      const stuckMs = nowMs - position.stuckSinceMs;
+      if (stuckMs < STUCK_MS) continue;
+      partitions += 1;
+      if (stuckMs > forMs) [partition, offset, forMs] = [position.partition.place[1], next, stuckMs];
+    }
+    if (partitions > 0) findings.push({ kind: "stuck", group: this.groupId, topic, partition, partitions, offset, forMs });
+  }
+
+  #findLoss(
+    topic: string,
+    positions: WatchedTopic["positions"],
+    isRead: IsRead,
+    nowMs: number,
+    wallMs: number,
+    findings: GroupFindingFields[],
+  ): void {
+    let [records, hasGoneOn, lastCommitMs] = [0, true, 0];
+    for (const position of positions.values()) {
+      lastCommitMs = Math.max(lastCommitMs, position.committedAtMs ?? 0);
+      if (nowMs - (position.loss?.passedMs ?? nowMs) > LOSS_KEPT_MS) position.loss = undefined;
+      if (position.loss === undefined) continue;
+      records += position.loss.to - position.loss.from;
+      hasGoneOn &&= position.loss.passedMs !== undefined;
+    }
+    if (records > 0 && (wallMs - lastCommitMs < ABANDONED_MS || isRead(topic)))
+      findings.push({ kind: "deleted", group: this.groupId, topic, records, hasGoneOn });
+  }
+
+  /** For how long the group has not settled. */
+  #measureRebalances(group: AnyGroup, nowMs: number): number {
+    const epoch = group.kind === "classic" ? group.generation : group.epoch;
+    const isRebalancing = REBALANCING.has(group.state) || (epoch !== (this.#epoch ?? epoch) && group.state !== "Empty");
+    this.#epoch = epoch;
+    if (isRebalancing && group.kind !== "share") {
+      if (nowMs - this.#lastRebalanceMs > CALM_MS) this.#firstRebalanceMs = nowMs;
+      this.#lastRebalanceMs = nowMs;
+    }
+    return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : nowMs - this.#firstRebalanceMs;
+  }
+}
+
+type IsRead = (topic: string) => boolean;

@@ -1,0 +1,45 @@
+/**
+ * Looks at a stream for somebody who is no consumer. It begins no read-ahead, and a block that it fetches is kept only as one that a
+ * reader has passed. So it takes nothing from the consumers.
+ */
+import type { Glance, ReadLimits } from "../types.ts";
+import { type CatchUpReader, copySelection, selectTail } from "./catch-up-reader.ts";
+import { type ObjectReader, releasePieces } from "./object-reader.ts";
+import { findCachedRange } from "./paged-ranges.ts";
+import type { StreamLog } from "./stream-log.ts";
+
+/** On the WAL device, each batch may be a read of its own. */
+const TAIL_BATCHES = 64;
+
+/** As `Stream.glance`. */
+export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: number, limits: ReadLimits): Promise<Glance> {
+  const sequence = log.index.find(fromOffset);
+  if (!reader.needsObjects(log, fromOffset) && log.index.holds(sequence)) {
+    const { endSequence, sizeBytes, nextOffset } = selectTail(log, sequence, fromOffset, limits, TAIL_BATCHES);
+    const bytes = new Uint8Array(sizeBytes);
+    if (await reader.copyTail(log, sequence, endSequence, bytes)) return { bytes, nextOffset };
+  }
+  const { objects } = reader;
+  const isWanted = objects.getReadiness(log.id, fromOffset) !== "absent";
+  const endOffset = Math.min(limits.endOffset, log.committedEndOffset);
+  const selection = await objects.select(log.id, fromOffset, { ...limits, endOffset, windowBytes: 0 });
+  const bytes = new Uint8Array(selection.sizeBytes);
+  copySelection(selection, bytes);
+  const [first] = selection.pieces;
+  if (first !== undefined && !isWanted) objects.cache.notePassed(first.range.objectKey, first.blockNumber);
+  releasePieces(selection.pieces);
+  return { bytes, nextOffset: selection.nextOffset };
+}
+
+/** As `Stream.estimateTime`. */
+export function estimateTime({ ranges, cache }: ObjectReader, log: StreamLog, offset: number): number | undefined {
+  if (offset >= log.tailStartOffset) {
+    const sequence = log.index.find(offset);
+    return log.index.holds(sequence) ? log.index.maxTimestampMs(sequence) : undefined;
+  }
+  const range = findCachedRange(ranges, log.id, offset);
+  if (range === undefined) return undefined;
+  const from = Math.max(offset, range.baseOffset);
+  const block = cache.peekIndex(range.objectKey)?.listBlocks(range.storedAs ?? log.id, from, from + 1)?.[0];
+  return (block ?? range).maxTimestampMs;
+}

@@ -1,0 +1,139 @@
+/**
+ * The transactions that are open in this broker's partitions, with what their coordinators know. A partition knows only the producer id, so
+ * all coordinators are asked. A transaction hangs if all of them have answered, and none has it.
+ */
+import type { Clock } from "../base/clock.ts";
+import { ignoreTrouble } from "../base/trouble.ts";
+import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
+import type { PartitionLog } from "../partition/partition-log.ts";
+import type { PartitionRegistry } from "../partition/partition-registry.ts";
+import type { OpenTransaction } from "../partition/transaction-ports.ts";
+import { peerCall } from "../peer/peer-call.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { OpenTransactionFields } from "../protocol/lag/lag-report.ts";
+import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import { NO_TIMEOUT_MS } from "./transaction-entry.ts";
+
+interface Known {
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly isEnding: boolean;
+  readonly ageMs: number;
+  readonly timeoutMs: number;
+  readonly partitions: readonly TopicPartition[];
+}
+
+interface Reply {
+  readonly known: readonly Known[];
+  /** The partitions of __transaction_state that were searched. */
+  readonly searched: readonly number[];
+}
+
+export const FIND_TRANSACTIONS = peerCall<{ readonly producerIds: readonly number[] }, Reply>("find-transactions");
+
+export interface OpenTransactionsOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly partitions: Pick<PartitionRegistry, "listOpen">;
+  readonly peers: Pick<PeerNetwork, "request" | "handle">;
+  readonly transactions: Pick<TransactionCoordinator, "listShards">;
+}
+
+const PEER_DEADLINE_MS = 1_000;
+/** A coordinator that is asked just after a restart or a move may not have begun to load. */
+const HANGS_FROM_MS = 2_000;
+
+export class OpenTransactions {
+  readonly #options: OpenTransactionsOptions;
+
+  constructor(options: OpenTransactionsOptions) {
+    this.#options = options;
+    options.peers.handle(FIND_TRANSACTIONS, async (_, { producerIds }) => this.#search(producerIds));
+  }
+
+  /** Of the open logs. It asks nobody unless a transaction has been open in its partition for `leastAgeMs`. Nothing is hidden yet. */
+  async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
+    const { partitions, metadata, clock } = this.#options;
+    const found: { log: PartitionLog; topic: string; open: OpenTransaction; ageMs: number }[] = [];
+    for (const log of partitions.listOpen()) {
+      if (!log.isServing || log.lastStableOffset === log.highWatermark) continue;
+      const topic = metadata.image.getTopicById(log.topicId)?.name;
+      if (topic === undefined || !isWanted(topic)) continue;
+      for (const open of log.listOpenTransactions()) {
+        const ageMs = Math.max(0, clock.wallMs() - (log.getTransactionStartMs(open) ?? 0));
+        if (ageMs >= leastAgeMs) found.push({ log, topic, open, ageMs });
+      }
+    }
+    if (found.length === 0) return [];
+    const { byProducer, isComplete } = await this.#askCoordinators([...new Set(found.map(({ open }) => open.producerId))]);
+    // One that has ended meanwhile is unknown to its coordinator too.
+    const stillOpen = found.filter(({ log, open }) => log.isServing && log.getTransactionStartMs(open) !== undefined);
+    return stillOpen.map(({ log, topic, open, ageMs }): OpenTransactionFields => {
+      const { partition, highWatermark: endOffset } = log;
+      const producer = { id: open.producerId, epoch: open.producerEpoch, coordinatorEpoch: open.coordinatorEpoch };
+      const fields = { topic, partition, firstOffset: open.firstOffset, endOffset, producer };
+      const known = log.isCopy ? undefined : byProducer.get(open.producerId);
+      if (!known?.partitions.some((each) => each.topic === topic && each.partition === partition)) {
+        const state = log.isCopy ? "copied" : isComplete && ageMs >= HANGS_FROM_MS ? "hanging" : "unknown";
+        return { ...fields, ageMs, state, transactionalId: null, coordinator: null, timesOutInMs: null };
+      }
+      const { transactionalId, coordinator, isEnding, timeoutMs } = known;
+      const timesOutInMs = isEnding || timeoutMs === NO_TIMEOUT_MS ? null : Math.max(0, timeoutMs - known.ageMs);
+      const state = isEnding ? "ending" : "ongoing";
+      return { ...fields, ageMs: Math.max(ageMs, known.ageMs), state, transactionalId, coordinator, timesOutInMs };
+    });
+  }
+
+  async #askCoordinators(producerIds: readonly number[]) {
+    const { metadata, nodeId, peers } = this.#options;
+    const { image } = metadata;
+    const topic = image.getTopic(TRANSACTIONS_TOPIC);
+    const length = topic?.partitionCount ?? 0;
+    const owners = new Set(Array.from({ length }, (_, partition) => image.getPartition(topic!.topicId, partition)?.ownerNodeId ?? -1));
+    owners.delete(-1);
+    const byProducer = new Map<number, Known & { readonly coordinator: number }>();
+    const searched = new Set<number>();
+    const work = Array.from(owners, async (owner) => {
+      const reply =
+        owner === nodeId
+          ? this.#search(producerIds)
+          : await peers.request(owner, FIND_TRANSACTIONS, { producerIds }, PEER_DEADLINE_MS).catch(ignoreTrouble);
+      for (const partition of reply?.searched ?? []) searched.add(partition);
+      for (const known of reply?.known ?? []) byProducer.set(known.producerId, { ...known, coordinator: owner });
+    });
+    await Promise.all(work);
+    return { byProducer, isComplete: searched.size === length };
+  }
+
+  #search(producerIds: readonly number[]): Reply {
+    const { transactions, metadata, nodeId, clock } = this.#options;
+    const { shards, isLoading } = transactions.listShards();
+    const wanted = new Set(producerIds);
+    const known: Known[] = [];
+    for (const shard of shards) {
+      for (const { transactionalId, fields } of shard.entries()) {
+        const { producerId, state, timeoutMs } = fields;
+        if (!wanted.has(producerId) || fields.partitions.size === 0) continue;
+        const ageMs = Math.max(0, clock.wallMs() - fields.startTimestampMs);
+        known.push({
+          transactionalId,
+          producerId,
+          isEnding: state !== "Ongoing",
+          ageMs,
+          timeoutMs,
+          partitions: [...fields.partitions.values()],
+        });
+      }
+    }
+    const topic = metadata.image.getTopic(TRANSACTIONS_TOPIC);
+    if (topic === undefined || isLoading) return { known, searched: [] };
+    // A partition that nobody has written to is never loaded.
+    const searched = [...Array(topic.partitionCount).keys()].filter((partition) => {
+      const view = metadata.image.getPartition(topic.topicId, partition);
+      return view?.ownerNodeId === nodeId && (view.committedEndOffset === 0 || shards.some((shard) => shard.partition === partition));
+    });
+    return { known, searched };
+  }
+}
