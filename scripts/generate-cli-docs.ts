@@ -24,7 +24,10 @@ invalid usage or configuration, and 70 for a fenced broker. A command also fails
 | time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds |
 | offset | \`1000\` | A number that looks like a time is refused, unless a partition has reached it |
 
-Units work for the settings that these commands, the [HTTP API](http-api.md) and the console send. Kafka's own tools take only numbers, and so do Kafka's settings in a broker's file.
+Units work in these commands, a broker's settings, the [HTTP API](http-api.md) and the console. Kafka's own tools take only numbers.
+
+Names are used as they are given. A warning names a space at the end, an invisible character, a list where one name belongs, and a star that is no wildcard.
+On a terminal, work that lasts more than a second shows its progress, and so does the wait for a broker.
 
 ## Records as lines
 

@@ -230,6 +230,7 @@ const GROUPS: KafkaTool = {
 const ENTITY_KINDS: Readonly<Record<string, string>> = { topics: "topic", brokers: "broker", groups: "group" };
 const entity = (kind: string): Flag => withValue((name) => [asArgument(1, kind), asArgument(2, name)]);
 const NO_ENTITY = "Weir has settings of topics, brokers and groups only";
+const NO_USERS = "`weir user` manages passwords, and the console manages quotas";
 
 /** "a=1,b=[2,3]" is two settings. */
 function splitSettings(text: string): readonly string[] {
@@ -247,7 +248,7 @@ const CONFIGS: KafkaTool = {
     "--delete-config": { takes: "a value", verb: "unset", become: (keys) => [asArgument(3, ...keys.split(",").map((key) => key.trim()))] },
     "--entity-type": withValue((plural) => {
       const kind = Object.hasOwn(ENTITY_KINDS, plural) ? ENTITY_KINDS[plural] : undefined;
-      if (kind === undefined) throw usage(`Weir does not support --entity-type ${plural}`, NO_ENTITY);
+      if (kind === undefined) throw usage(`Weir does not support --entity-type ${plural}`, plural === "users" ? NO_USERS : NO_ENTITY);
       return [asArgument(1, kind)];
     }),
     "--entity-name": withValue((name) => [asArgument(2, name)]),
@@ -260,7 +261,7 @@ const CONFIGS: KafkaTool = {
     "--add-config-file": unserved("use `weir config set KIND NAME KEY=VALUE...`", "a value"),
     "--client": unserved(NO_ENTITY, "a value"),
     "--client-metrics": unserved(NO_ENTITY, "a value"),
-    "--user": unserved(NO_ENTITY, "a value"),
+    "--user": unserved(NO_USERS, "a value"),
     "--ip": unserved(NO_ENTITY, "a value"),
     "--broker-logger": unserved(NO_ENTITY, "a value"),
     "--client-defaults": unserved(NO_ENTITY),

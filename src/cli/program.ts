@@ -10,6 +10,7 @@ import { usage } from "../base/trouble.ts";
 import { describeVersion } from "../broker/version.ts";
 import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
 import { deferCompiling } from "../machine/compiler.ts";
+import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import type { WalCommandArguments } from "./offline/wal-command.ts";
 import { parseOutput } from "./output.ts";
@@ -255,7 +256,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     .description("measure durable writes to a device or a temporary file")
     .option("--sizes <bytes,...>", "sizes of a write", "4KiB,64KiB,256KiB,1MiB")
     .option("--depths <n,...>", "concurrent writes", "1,4")
-    .option("--seconds <s>", "duration of each measurement", "2")
+    .option("--seconds <duration>", "duration of each measurement", "2")
     .option("--file-size <bytes>", "size of the temporary file", "256MiB")
     .option("--write-method <method>", "auto, aio or threads, as the setting wal.write.method", "auto")
     .option("--read-only", "measure reads instead", false)
@@ -369,6 +370,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       finish(0);
     });
   warnOfRepeatedOptions(program);
+  program.hook("preAction", (_, command) => warnOfDoubtfulNames(command));
   return program;
 }
 

@@ -1,7 +1,9 @@
 /** Reads a broker's configuration from the command line, its file, the environment and the limits of the machine. */
+
 import { availableParallelism, hostname } from "node:os";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
+import { toShellWord } from "../base/text/shell-word.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { type ConfigInput, type LoadedConfig, loadConfig, overrideConfig, readCommandLine } from "../config/load-config.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
@@ -60,8 +62,9 @@ export function listBrokers(config: BrokerConfig, owners?: DeviceOwners): readon
 
 /** The command that restores this cluster. It has no overrides that it does not need, because they may hold secrets and it is logged. */
 export function describeRestore({ configFile, overrides }: StartOptions): string {
-  const quote = (value: string): string => (/^[\w./:=,@%+-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`);
-  const file = configFile === undefined ? [] : [`--config ${quote(configFile)}`];
-  const store = overrides.filter((override) => override.startsWith("object.store=")).map((override) => `--override ${quote(override)}`);
+  const file = configFile === undefined ? [] : [`--config ${toShellWord(configFile)}`];
+  const store = overrides
+    .filter((override) => override.startsWith("object.store="))
+    .map((override) => `--override ${toShellWord(override)}`);
   return ["weir restore", ...file, ...store].join(" ");
 }

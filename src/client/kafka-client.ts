@@ -30,6 +30,8 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly retryBackoffMs: number;
   /** When it aborts, the connections are closed and nothing is tried again. */
   readonly signal?: AbortSignal;
+  /** Called at the first retry of a call, with a function that gives its newest trouble. The result is disposed when the call ends. */
+  readonly onRetrying?: (getTrouble: () => Trouble) => Disposable;
   /** Replaces `ClientConnection.open` with these options. */
   readonly openConnection?: (place: Place) => Promise<ClientConnection>;
 }
@@ -77,6 +79,8 @@ export class KafkaClient {
     const { clock, random, retries, retryBackoffMs, takeoverWaitMs = 0, silenceMs = Number.POSITIVE_INFINITY } = this.options;
     const backoff: Backoff = { firstPauseMs: retryBackoffMs, maxPauseMs: MAX_PAUSE_MS, shares: [0.8, 1.2] };
     let firstFailureMs: number | undefined;
+    let newest: Trouble;
+    using shown = new DisposableStack();
     for (let tries = 1; ; tries++) {
       try {
         return await body();
@@ -86,6 +90,8 @@ export class KafkaClient {
         const awaitsTakeover = isEndedByTakeover(error) && clock.monotonicMs() - firstFailureMs < takeoverWaitMs;
         if (error.code === "broker-unreachable" && clock.monotonicMs() - firstFailureMs >= silenceMs) throw error;
         if (tries > retries && !awaitsTakeover) throw error;
+        newest = error;
+        if (tries === 1) shown.use(this.options.onRetrying?.(() => newest));
         await clock.sleep(drawPauseMs(backoff, tries, random));
       }
     }

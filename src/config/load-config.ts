@@ -23,7 +23,7 @@ import { ConfigProviders, isProviderKey, LITERAL_WARNING, type ProviderWorld } f
 import { deriveListeners, findSetting, type SortedVariables, sortVariables } from "./sources/sort-variables.ts";
 import { type GivenValue, type PropertiesFile, readArgumentSettings, readFileSettings } from "./sources/sources.ts";
 import { refuseMistypedKey, refuseUnknownSecurityKey, type UnknownKey } from "./sources/unknown-keys.ts";
-import { badValue, normaliseValue, type SetValue } from "./values.ts";
+import { badValue, normaliseValue, resolveUnit, type SetValue } from "./values.ts";
 
 export interface ConfigInput {
   readonly file?: PropertiesFile;
@@ -187,7 +187,7 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
     if (setting.type !== "password" && raw.includes("PRIVATE KEY-----")) {
       throw badValue(key, raw, "a path or a name, not PEM text; the text of a key belongs in ssl.keystore.key", source);
     }
-    values.set(key, { value: normaliseValue(setting, raw, source), source, isIndirect });
+    values.set(key, { value: normaliseValue(setting, resolveUnit(setting, raw, source), source), source, isIndirect });
     if (setting.meaning !== "used") withoutEffect.push(key);
   }
   return { values, withoutEffect };

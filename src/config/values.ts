@@ -1,7 +1,7 @@
 /** One value of one setting: checked against its type and limits as Kafka's ConfigDef does, or refused with what would be right. */
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
-import { parseAmount } from "../base/units.ts";
+import { parseAmount, parseSettingValue } from "../base/units.ts";
 import type { Setting } from "./setting.ts";
 
 const INTEGER_RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
@@ -32,6 +32,15 @@ export function parseSize(text: string): number | undefined {
 export function splitList(value: string): readonly string[] {
   const trimmed = value.trim();
   return trimmed === "" ? [] : trimmed.split(/\s*,\s*/);
+}
+
+/** "3d" as the number that Kafka's setting takes. Only for what a person has written: the protocol has no units. Throws as `normaliseValue`. */
+export function resolveUnit(setting: Setting, raw: string, source: string): string {
+  if (setting.type !== "int" && setting.type !== "long") return raw;
+  const parsed = parseSettingValue(setting.name, raw);
+  if ("text" in parsed) return parsed.text;
+  const { code, message, remedy } = badValue(setting.name, raw, describeExpected(setting), source);
+  throw mistake(code, message, `${remedy}; ${parsed.problem}`);
 }
 
 /** The value as DescribeConfigs answers it (trimmed; a size in bytes; booleans in lower case). Throws Trouble "config-bad-value". */

@@ -18,6 +18,7 @@ import { loadAddon } from "../../native/load-addon.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { type OutputForm, renderJson, renderTable } from "../output.ts";
+import { showWait } from "../progress.ts";
 import { buildConfig, listBrokers, readBrokerConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { renderEnd, writeLine } from "../terminal.ts";
@@ -51,7 +52,10 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const rows: Check[] = warnings.map(({ message, names }) =>
     warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
   );
+  let step = "the object store";
+  const wait = showWait(clock, () => `checking ${step}`);
   const store = await tryStore(config, world);
+  step = "devices and addresses";
   const others: Check[] = [];
   const ownNodeIds = new Set<number>();
   for (const [broker, own] of listConfigs(config, await readDeviceOwners(config, () => world))) {
@@ -62,15 +66,18 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
     if (found.nodeId !== undefined) ownNodeIds.add(found.nodeId);
   }
   rows.push(...store.rows);
+  step = "buckets and zones";
   if (store.clusterId !== undefined) rows.push(...(await checkSideBucket(config, world, store.clusterId)));
   rows.push(...(await checkBucketRules(config, (rules) => rules.open(clock), asksForRelaying(config, store.image))));
   if (store.clusterId !== undefined) rows.push(...(await checkZoneBuckets(config, world, store.clusterId)));
   rows.push(...(await checkZoneBucketRules(config, (rules) => rules.open(clock))));
   rows.push(...(await checkZones(config, world)));
   rows.push(...others);
+  step = "the cloud and other brokers";
   rows.push(...(await checkCloud(config, world)));
   if (store.image !== undefined && isShared(config)) rows.push(...(await checkPeers(config, store.image, ownNodeIds, world)));
   hold.cancel();
+  wait[Symbol.dispose]();
   const hasSeveral = rows.some(({ broker }) => broker !== undefined);
   const table = (): string =>
     renderTable(

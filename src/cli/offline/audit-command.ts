@@ -27,7 +27,7 @@ export interface AuditCommandOptions extends StartOptions {
 
 /** Gives the exit code. Rejects with a Trouble. */
 export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
-  const bytesPerSecond = parseSize(rate) ?? 0;
+  const bytesPerSecond = parseSize(rate.replace(/\/s$/, "")) ?? 0;
   if (bytesPerSecond < 1) throw invalidValue("--rate", rate, "use bytes a second, 50MiB for example");
   return withBucket(options, async ({ cluster, world, openSideStore }) => {
     const { clock } = world;

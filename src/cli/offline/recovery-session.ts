@@ -8,6 +8,7 @@ import type { TransactionAtGap } from "../../recovery/open-transactions.ts";
 import type { RecoverableWal } from "../../recovery/remote-remains.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { type OutputForm, renderTable } from "../output.ts";
+import { showWait } from "../progress.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
 import { renderEnd, writeLine } from "../terminal.ts";
 
@@ -28,6 +29,7 @@ export async function withRecoveryWorld(options: StartOptions, body: (config: Co
     process.exit(1);
   });
   try {
+    using _ = showWait(clock, "working on the cluster's bucket");
     await body(config, { ...world, clock });
   } finally {
     logger.flush();

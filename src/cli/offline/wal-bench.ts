@@ -6,10 +6,13 @@
  * short. With --force that MiB is zeroed first: what is left can never be taken for a whole WAL. A file that this makes has no name any more once it is open.
  * Neighbours: `wal-command.ts` (what is there, refusals), `storage/wal/` (the device).
  */
+
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
 import { invalidValue, mistake, type Trouble } from "../../base/trouble.ts";
+import { parseAmount } from "../../base/units.ts";
+import { parseSize } from "../../config/values.ts";
 import type { DeviceInspection, WriteMethod } from "../../native/addon.ts";
 import { countFlushes, type DeviceQueue, describeQueue } from "../../storage/wal/device-queue.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
@@ -130,8 +133,10 @@ function parsePlan(args: WalBenchArguments): Plan {
     if (!Number.isInteger(depth) || depth < 1 || depth > MAX_DEPTH) throw invalidValue("--depths", text, `use 1 to ${MAX_DEPTH}`);
     return depth;
   });
-  const seconds = Number(args.seconds);
-  if (!(seconds > 0 && seconds <= 3600)) throw invalidValue("--seconds", args.seconds, "use a number above 0 and at most 3600");
+  const duration = /[a-z]$/i.test(args.seconds) ? parseAmount(args.seconds, "ms") : undefined;
+  const seconds = duration !== undefined && "value" in duration ? Number(duration.value) / 1000 : Number(args.seconds);
+  if (!(seconds > 0 && seconds <= 3600))
+    throw invalidValue("--seconds", args.seconds, "use a number above 0 and at most 3600, or a duration such as 500ms");
   const writeMethod = WRITE_METHODS.find((method) => method === args.writeMethod) as WriteMethod | undefined;
   if (writeMethod === undefined) throw invalidValue("--write-method", args.writeMethod, "use auto, aio or threads");
   const fileBytes = parseBytes("--file-size", args.fileSize, MAX_FILE_BYTES);
@@ -141,9 +146,7 @@ function parsePlan(args: WalBenchArguments): Plan {
 }
 
 function parseBytes(option: string, text: string, most: number): number {
-  const match = /^(\d{1,12})(KiB|MiB|GiB)?$/.exec(text.trim());
-  const unit = { KiB: KIBIBYTE, MiB: MEBIBYTE, GiB: GIBIBYTE }[match?.[2] ?? ""] ?? 1;
-  const bytes = Number(match?.[1] ?? Number.NaN) * unit;
+  const bytes = parseSize(text) ?? 0;
   if (!(bytes > 0 && bytes <= most))
     throw invalidValue(option, text, `use a number of bytes, 4KiB or 1MiB for example, at most ${showBytes(most)}`);
   return bytes;

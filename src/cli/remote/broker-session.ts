@@ -15,6 +15,7 @@ import type { RegistryWish } from "../../client/settings/registry-settings.ts";
 import { SYSTEM_FILES } from "../../config/sources/config-files.ts";
 import { BunTransport } from "../../server/bun-transport.ts";
 import { type OutputForm, parseOutput } from "../output.ts";
+import { showWait } from "../progress.ts";
 import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
 import { renderEnd, warn, writeLine } from "../terminal.ts";
@@ -89,11 +90,13 @@ export async function withBroker(
 }
 
 export function makeClient({ registry: _, ...settings }: ClientSettings): KafkaClient {
+  // A pause between two tries must not be taken for the end of the program.
+  const clock = new SystemClock({ holdsProcess: true });
   return new KafkaClient({
     ...settings,
     transport: new BunTransport(endWithBug),
-    // A pause between two tries must not be taken for the end of the program.
-    clock: new SystemClock({ holdsProcess: true }),
+    clock,
+    onRetrying: (getTrouble) => showWait(clock, () => `retrying, because ${getTrouble().message}`),
     random: new SystemRandom(),
     softwareVersion: VERSION,
   });

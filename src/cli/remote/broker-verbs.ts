@@ -2,17 +2,16 @@
 
 import { type Command, Option } from "commander";
 import { usage } from "../../base/trouble.ts";
-import { ROLES } from "../../security/roles.ts";
-import type { AclWords } from "./acl-command.ts";
+import { addAclVerbs } from "./access/acl-verbs.ts";
+import { addTokenVerbs } from "./access/token-verbs.ts";
+import { addUserVerbs } from "./access/user-verbs.ts";
 import type { BrokerFlags } from "./broker-session.ts";
 import { addGroupVerbs } from "./groups/group-verbs.ts";
 import { addLinkVerbs } from "./links/link-verbs.ts";
 import { addRecordVerbs } from "./records/record-verbs.ts";
-import type { RoleWords } from "./role-command.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
-import type { TokenWish } from "./token-command.ts";
 import type { DeleteOptions } from "./topic-command.ts";
-import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "./verb-options.ts";
+import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./verb-options.ts";
 
 const TOPIC_EXAMPLES = `
 Examples:
@@ -301,134 +300,6 @@ function addClusterVerbs(program: Command, finish: Finish): void {
 }
 
 /** `finish` gets the exit code of the command that ran. */
-const ACL_EXAMPLES = `
-Examples:
-  weir acl grant consumer --user billing --topic orders --group billing
-  weir acl grant producer --user shop --topic-prefix orders-
-  weir acl grant operator --user carol
-  weir acl roles
-  weir acl revoke consumer --user billing
-  weir acl add --deny-principal User:bob --operation Read --topic salaries
-  weir acl list --topic orders --resource-pattern-type match   all that apply to the topic
-  weir acl remove --topic orders --allow-principal User:billing --operation Read
-
-The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
-
-/** Those of kafka-acls.sh. */
-function withResourceOptions(command: Command): Command {
-  return withBrokerOptions(command)
-    .option("--topic <name>", "a topic; this and the other resources can be repeated", collect, [])
-    .option("--group <name>", "a consumer group", collect, [])
-    .option("--cluster", "the cluster", false)
-    .option("--transactional-id <id>", "a transactional id", collect, [])
-    .option("--delegation-token <id>", "a delegation token", collect, [])
-    .option("--user-principal <principal>", "a user, for operations on tokens", collect, [])
-    .option("--resource-pattern-type <type>", "literal or prefixed; to list and remove also match and any", "literal");
-}
-
-function withRuleOptions(command: Command): Command {
-  return withResourceOptions(command)
-    .option("--allow-principal <principal>", "the user to allow, as User:NAME; User:* is everybody", collect, [])
-    .option("--deny-principal <principal>", "the user to deny; this overrides every ACL that allows", collect, [])
-    .option("--allow-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
-    .option("--deny-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
-    .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
-    .option("--producer", "what a producer needs, instead of --operation", false)
-    .option("--consumer", "what a consumer needs, instead of --operation", false)
-    .option("--idempotent", "with --producer: also for brokers before Kafka 2.8", false);
-}
-
-const ROLES_HELP = `
-Roles:
-${Object.entries(ROLES)
-  .reverse()
-  .map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
-  .join("\n")}
-
-viewer and operator are for the whole cluster, or for the topics and groups that are named.`;
-
-function withScopeOptions(command: Command): Command {
-  return withBrokerOptions(command)
-    .option("--user <name>", "the user; this and the other options can be repeated", collect, [])
-    .option("--topic <name>", "a topic; '*' is all", collect, [])
-    .option("--topic-prefix <prefix>", "all topics that begin with it", collect, [])
-    .option("--group <name>", "a consumer group; '*' is all", collect, [])
-    .option("--group-prefix <prefix>", "all groups that begin with it", collect, [])
-    .option("--transactional-id <id>", "a transactional id; '*' is all", collect, [])
-    .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
-}
-
-function addAclVerbs(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
-  const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
-  withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
-    .addHelpText("after", ROLES_HELP)
-    .action((role: string, flags: BrokerFlags & RoleWords) =>
-      run(flags, async (session) => (await import("./role-command.ts")).grantRole(session, role, flags)),
-    );
-  withScopeOptions(acl.command("revoke <role>").description("remove a role from a user, on the named resources or on all")).action(
-    (role: string, flags: BrokerFlags & RoleWords) =>
-      run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
-  );
-  withBrokerOptions(acl.command("roles").description("list the roles of users"))
-    .option("--user <name>", "only those of this user; can be repeated", collect, [])
-    .action((flags: BrokerFlags & RoleWords) =>
-      run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
-    );
-  withRuleOptions(acl.command("add").description("allow or deny operations on resources")).action((flags: BrokerFlags & AclWords) =>
-    run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
-  );
-  withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
-    .option("--principal <principal>", "only those of this user; can be repeated", collect, [])
-    .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
-      run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
-    );
-  withRuleOptions(acl.command("remove").description("remove the matching ACLs, or all ACLs of the named resources")).action(
-    (flags: BrokerFlags & AclWords) => run(flags, async (session) => (await import("./acl-command.ts")).removeAcls(session, flags)),
-  );
-}
-
-const TOKEN_EXAMPLES = `
-Examples:
-  weir token create --renewer-principal User:scheduler
-  weir token list --owner-principal User:billing
-  weir token renew ID
-  weir token remove ID
-
-A client logs in with the id as its name and the HMAC as its password. The brokers need delegation.token.secret.key.`;
-
-/** A duration, or Kafka's -1 for the broker's own. */
-const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
-
-function addTokenVerbs(program: Command, finish: Finish): void {
-  const run = makeRunner(finish);
-  const token = program.command("token").description("create, list, renew, remove delegation tokens").addHelpText("after", TOKEN_EXAMPLES);
-  withBrokerOptions(token.command("create").description("create a token, with which programs can log in as its owner"))
-    .option("--owner-principal <principal>", "whose token it is, as User:NAME (default: yours)", collect, [])
-    .option("--renewer-principal <principal>", "who can renew and remove it besides the owner; can be repeated", collect, [])
-    .option(
-      "--max-life-time-period <ms>",
-      "its maximum lifetime, including renewals (default: that of the broker)",
-      parsePeriod("--max-life-time-period"),
-    )
-    .action((flags: BrokerFlags & TokenWish) =>
-      run(flags, async (session) => (await import("./token-command.ts")).createToken(session, flags)),
-    );
-  withBrokerOptions(token.command("list").description("list tokens that you own, have requested, can renew, or may describe"))
-    .option("--owner-principal <principal>", "only those of this user; can be repeated", collect, [])
-    .action((flags: BrokerFlags & TokenWish) =>
-      run(flags, async (session) => (await import("./token-command.ts")).listTokens(session, flags.ownerPrincipal)),
-    );
-  withBrokerOptions(token.command("renew <id>").description("set a new expiry time for a token"))
-    .option("--renew-time-period <ms>", "how long from now (default: that of the broker)", parsePeriod("--renew-time-period"))
-    .action((id: string, flags: BrokerFlags & { readonly renewTimePeriod?: number }) =>
-      run(flags, async (session) => (await import("./token-command.ts")).renewToken(session, id, flags.renewTimePeriod)),
-    );
-  withBrokerOptions(token.command("remove <id>").description("remove a token and close its connections")).action(
-    (id: string, flags: BrokerFlags) => run(flags, async (session) => (await import("./token-command.ts")).removeToken(session, id)),
-  );
-}
-
 export function addBrokerVerbs(program: Command, finish: Finish): void {
   addTopicVerbs(program, finish);
   addRecordVerbs(program, finish);
@@ -438,6 +309,7 @@ export function addBrokerVerbs(program: Command, finish: Finish): void {
   addFeatureVerbs(program, finish);
   addClusterVerbs(program, finish);
   addLinkVerbs(program, finish);
+  addUserVerbs(program, finish);
   addAclVerbs(program, finish);
   addTokenVerbs(program, finish);
 }

@@ -51,7 +51,7 @@ describe("what Weir does not support names another way", () => {
     ["group --group g --reset-offsets --to-earliest --execute", "kafka-consumer-groups.sh"],
     ["consume --topic t --group g", "--from"],
     ["consume --topic t --property print.timestamp=true", "--format json"],
-    ["config --describe --entity-type users", "topics, brokers and groups"],
+    ["config --describe --entity-type users", "`weir user`"],
     ["config --alter --topic t --add-config a=1 --delete-config b", "once for each"],
     ["produce --topic t --property parse.key=yes", "true or false"],
     ["topic --create --topic", "--topic VALUE"],

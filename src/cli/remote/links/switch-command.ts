@@ -2,6 +2,7 @@
 import { Trouble } from "../../../base/trouble.ts";
 import type { TopicResult } from "../../../protocol/links/link-call.ts";
 import { type Cell, lossNotAccepted, renderTable } from "../../output.ts";
+import { showWait } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { askChange, type LinkChange } from "./ask-change.ts";
 import { renderLinkJson, renderNext, renderSeconds, reportFailure } from "./link-words.ts";
@@ -37,7 +38,8 @@ const LAYOUTS: Readonly<Record<Switch["verb"], Layout>> = {
 };
 
 export async function switchTopics({ client, output, print }: BrokerSession, question: Switch): Promise<number> {
-  const { topics } = await askChange(client, question);
+  const wait = showWait(client.options.clock, `waiting for the brokers to ${question.verb.replace("failover", "fail over")}`);
+  const { topics } = await askChange(client, question).finally(() => wait[Symbol.dispose]());
   if (output === "json") await print(renderLinkJson({ link: question.name, topics }));
   else if (topics.length > 0) await print(renderResults(LAYOUTS[question.verb], topics));
   const refused = topics.filter(({ outcome }) => outcome === "refused");

@@ -1,23 +1,23 @@
 /** `weir token`: delegation tokens, with which programs log in as a user without the user's password (CreateDelegationToken and the three APIs beside it). */
 
-import { usage } from "../../base/trouble.ts";
-import { expectNone } from "../../client/client-troubles.ts";
-import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { usage } from "../../../base/trouble.ts";
+import { expectNone } from "../../../client/client-troubles.ts";
+import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import {
   createDelegationTokenApi,
   newCreatableRenewers,
   newCreateDelegationTokenRequest,
-} from "../../protocol/messages/create-delegation-token.ts";
+} from "../../../protocol/messages/create-delegation-token.ts";
 import {
   type DescribedDelegationToken,
   describeDelegationTokenApi,
   newDescribeDelegationTokenOwner,
   newDescribeDelegationTokenRequest,
-} from "../../protocol/messages/describe-delegation-token.ts";
-import { expireDelegationTokenApi, newExpireDelegationTokenRequest } from "../../protocol/messages/expire-delegation-token.ts";
-import { newRenewDelegationTokenRequest, renewDelegationTokenApi } from "../../protocol/messages/renew-delegation-token.ts";
-import { renderJson, renderTable } from "../output.ts";
-import type { BrokerSession } from "./broker-session.ts";
+} from "../../../protocol/messages/describe-delegation-token.ts";
+import { expireDelegationTokenApi, newExpireDelegationTokenRequest } from "../../../protocol/messages/expire-delegation-token.ts";
+import { newRenewDelegationTokenRequest, renewDelegationTokenApi } from "../../../protocol/messages/renew-delegation-token.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
 
 /** The broker's longest. */
 const DEFAULT_PERIOD = -1n;

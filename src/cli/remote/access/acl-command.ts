@@ -1,13 +1,13 @@
 /** `weir acl`: what users may do, in the words of kafka-acls.sh (CreateAcls, DescribeAcls, DeleteAcls). */
 
-import { invalidValue, usage } from "../../base/trouble.ts";
-import { createAcls, deleteAcls, describe, findAcls, rowOf } from "../../client/admin/acl-requests.ts";
-import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../security/acl.ts";
-import { parseAclHost } from "../../security/acl-host.ts";
-import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
-import { ROLES } from "../../security/roles.ts";
-import { renderJson, renderTable } from "../output.ts";
-import type { BrokerSession } from "./broker-session.ts";
+import { invalidValue, usage } from "../../../base/trouble.ts";
+import { createAcls, deleteAcls, describe, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
+import { type Acl, type AclFilter, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
+import { parseAclHost } from "../../../security/acl-host.ts";
+import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../../security/authorizer.ts";
+import { ROLES } from "../../../security/roles.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
 
 /** As the command line has them. */
 export interface AclWords {

@@ -1,9 +1,9 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
 
-import { invalidValue, usage } from "../../base/trouble.ts";
-import { deleteAcls, describe, everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
-import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../security/acl.ts";
-import { AclResource } from "../../security/authorizer.ts";
+import { invalidValue, usage } from "../../../base/trouble.ts";
+import { deleteAcls, describe, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
+import { AclResource } from "../../../security/authorizer.ts";
 import {
   expandRole,
   findForeignType,
@@ -12,10 +12,10 @@ import {
   ROLE_NAMES,
   type RoleName,
   summarizeRoles,
-} from "../../security/roles.ts";
-import { renderJson, renderTable } from "../output.ts";
+} from "../../../security/roles.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
 import { addAndReport, renderAcls } from "./acl-command.ts";
-import type { BrokerSession } from "./broker-session.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
 

@@ -1,0 +1,94 @@
+/** `weir acl`: its options and help. What the verbs do is loaded when one is run. */
+import type { Command } from "commander";
+import { ROLES } from "../../../security/roles.ts";
+import type { BrokerFlags } from "../broker-session.ts";
+import { collect, type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import type { AclWords } from "./acl-command.ts";
+import type { RoleWords } from "./role-command.ts";
+
+const ACL_EXAMPLES = `
+Examples:
+  weir acl grant consumer --user billing --topic orders --group billing
+  weir acl grant producer --user shop --topic-prefix orders-
+  weir acl grant operator --user carol
+  weir acl roles
+  weir acl revoke consumer --user billing
+  weir acl add --deny-principal User:bob --operation Read --topic salaries
+  weir acl list --topic orders --resource-pattern-type match   all that apply to the topic
+  weir acl remove --topic orders --allow-principal User:billing --operation Read
+
+The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
+
+/** Those of kafka-acls.sh. */
+function withResourceOptions(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--topic <name>", "a topic; this and the other resources can be repeated", collect, [])
+    .option("--group <name>", "a consumer group", collect, [])
+    .option("--cluster", "the cluster", false)
+    .option("--transactional-id <id>", "a transactional id", collect, [])
+    .option("--delegation-token <id>", "a delegation token", collect, [])
+    .option("--user-principal <principal>", "a user, for operations on tokens", collect, [])
+    .option("--resource-pattern-type <type>", "literal or prefixed; to list and remove also match and any", "literal");
+}
+
+function withRuleOptions(command: Command): Command {
+  return withResourceOptions(command)
+    .option("--allow-principal <principal>", "the user to allow, as User:NAME; User:* is everybody", collect, [])
+    .option("--deny-principal <principal>", "the user to deny; this overrides every ACL that allows", collect, [])
+    .option("--allow-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
+    .option("--deny-host <address>", "only from this IP address or network (default: from everywhere)", collect, [])
+    .option("--operation <name>", "Read, Write, Describe, ...; can be repeated (default: All)", collect, [])
+    .option("--producer", "what a producer needs, instead of --operation", false)
+    .option("--consumer", "what a consumer needs, instead of --operation", false)
+    .option("--idempotent", "with --producer: also for brokers before Kafka 2.8", false);
+}
+
+const ROLES_HELP = `
+Roles:
+${Object.entries(ROLES)
+  .reverse()
+  .map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
+  .join("\n")}
+
+viewer and operator are for the whole cluster, or for the topics and groups that are named.`;
+
+function withScopeOptions(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--user <name>", "the user; this and the other options can be repeated", collect, [])
+    .option("--topic <name>", "a topic; '*' is all", collect, [])
+    .option("--topic-prefix <prefix>", "all topics that begin with it", collect, [])
+    .option("--group <name>", "a consumer group; '*' is all", collect, [])
+    .option("--group-prefix <prefix>", "all groups that begin with it", collect, [])
+    .option("--transactional-id <id>", "a transactional id; '*' is all", collect, [])
+    .option("--transactional-id-prefix <prefix>", "all transactional ids that begin with it", collect, []);
+}
+
+export function addAclVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const acl = program.command("acl").description("add, list, remove permissions of users (ACLs)").addHelpText("after", ACL_EXAMPLES);
+  withScopeOptions(acl.command("grant <role>").description("give a user the ACLs of a role"))
+    .addHelpText("after", ROLES_HELP)
+    .action((role: string, flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).grantRole(session, role, flags)),
+    );
+  withScopeOptions(acl.command("revoke <role>").description("remove a role from a user, on the named resources or on all")).action(
+    (role: string, flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).revokeRole(session, role, flags)),
+  );
+  withBrokerOptions(acl.command("roles").description("list the roles of users"))
+    .option("--user <name>", "only those of this user; can be repeated", collect, [])
+    .action((flags: BrokerFlags & RoleWords) =>
+      run(flags, async (session) => (await import("./role-command.ts")).showRoles(session, flags)),
+    );
+  withRuleOptions(acl.command("add").description("allow or deny operations on resources")).action((flags: BrokerFlags & AclWords) =>
+    run(flags, async (session) => (await import("./acl-command.ts")).addAcls(session, flags)),
+  );
+  withResourceOptions(acl.command("list").description("list ACLs (default: all)"))
+    .option("--principal <principal>", "only those of this user; can be repeated", collect, [])
+    .action((flags: BrokerFlags & AclWords & { readonly principal: readonly string[] }) =>
+      run(flags, async (session) => (await import("./acl-command.ts")).showAcls(session, flags, flags.principal)),
+    );
+  withRuleOptions(acl.command("remove").description("remove the matching ACLs, or all ACLs of the named resources")).action(
+    (flags: BrokerFlags & AclWords) => run(flags, async (session) => (await import("./acl-command.ts")).removeAcls(session, flags)),
+  );
+}

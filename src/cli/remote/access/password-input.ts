@@ -1,0 +1,47 @@
+/** A new password, from a file, a pipe or a terminal. No error repeats it. */
+import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { Writable } from "node:stream";
+import { usage } from "../../../base/trouble.ts";
+import { decodeSecret, describeFileError } from "../../../config/sources/config-files.ts";
+
+const LONGEST = 1000;
+
+/** `file` is undefined or "-" for stdin. Rejects with Trouble "usage". */
+export async function readNewPassword(file: string | undefined): Promise<string> {
+  const isStdin = file === undefined || file === "-";
+  const password = !isStdin ? readFile(file) : process.stdin.isTTY ? await askTwice() : decodeSecret(await Bun.stdin.bytes());
+  if (password === "") throw usage("the password is empty", "type one, name a file with --password-file, or use --generate");
+  if (/\p{Cc}/u.test(password)) throw usage("the password has several lines or a control character", "give only the password");
+  if (password.length > LONGEST) throw usage(`the password has more than ${LONGEST} characters`, "give only the password");
+  return password;
+}
+
+function readFile(file: string): string {
+  try {
+    return decodeSecret(readFileSync(file));
+  } catch (error) {
+    // People write the password itself there.
+    throw usage(`the file of --password-file cannot be read: ${describeFileError(error)}`, "name a file that this user can read");
+  }
+}
+
+async function askTwice(): Promise<string> {
+  const echo = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: process.stdin, output: echo, terminal: true, historySize: 0 });
+  const lines = terminal[Symbol.asyncIterator]();
+  const ask = async (question: string): Promise<string> => {
+    process.stderr.write(question);
+    const { value, done } = await lines.next();
+    process.stderr.write("\n");
+    if (done) throw usage("no password was typed", "nothing was changed");
+    return value;
+  };
+  try {
+    const password = await ask("Password: ");
+    if (password === "" || password === (await ask("The same again: "))) return password;
+    throw usage("the two passwords differ", "repeat the command");
+  } finally {
+    terminal.close();
+  }
+}

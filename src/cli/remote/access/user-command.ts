@@ -1,0 +1,139 @@
+/** `weir user list|create|set-password|delete`. */
+import { toShellWord } from "../../../base/text/shell-word.ts";
+import { escapeControls, ignoreTrouble, invalidValue, keepTrouble, Trouble, usage } from "../../../base/trouble.ts";
+import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { deleteUser, readUsers, type ScramUser, setPassword } from "../../../client/admin/users.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { summarizeRoles } from "../../../security/roles.ts";
+import { PasswordHasher } from "../../../security/sasl/password-hasher.ts";
+import { MAX_ITERATIONS, MIN_ITERATIONS, randomText, SCRAM_MECHANISMS, type ScramMechanism } from "../../../security/scram.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import { writeLine } from "../../terminal.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { reportDeletions } from "../outcomes.ts";
+import { readNewPassword } from "./password-input.ts";
+
+export interface PasswordWish {
+  readonly passwordFile?: string;
+  readonly generate: boolean;
+  readonly mechanism: readonly string[];
+  readonly iterations?: number;
+}
+export interface Creation extends PasswordWish {
+  readonly ifNotExists: boolean;
+}
+export interface Removal {
+  readonly ifExists: boolean;
+  readonly force: boolean;
+}
+
+/** Undefined: the cluster has no authorizer, or does not show its ACLs. */
+const tryReadAcls = (client: KafkaClient, principal: string | null) => findAcls(client, [everythingOf(principal)]).catch(ignoreTrouble);
+
+export async function listUsers({ client, output, print }: BrokerSession): Promise<number> {
+  const all = await readUsers(client, null);
+  const acls = await tryReadAcls(client, null);
+  const held = acls && Map.groupBy(acls, ({ principal }) => principal);
+  const rolesOf = (name: string) => held && summarizeRoles(held.get(`User:${name}`) ?? []).map(({ role }) => role ?? "other ACLs");
+  const users = all
+    .map((user) => ({ ...user, roles: rolesOf(user.name) ?? null }))
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+  const rows = users.map(({ name, credentials, roles }) => [
+    name,
+    credentials.map(({ mechanism }) => mechanism).join(","),
+    roles?.join(","),
+  ]);
+  await print(output === "json" ? renderJson({ users }) : renderTable(["user", "mechanisms", "roles"], rows));
+  return 0;
+}
+
+export async function createUser(session: BrokerSession, given: string, wish: Creation): Promise<number> {
+  const { client, output, print, warn } = session;
+  const name = parseName(given);
+  const credentials = chooseCredentials(wish, []);
+  const word = toShellWord(name);
+  if ((await readUsers(client, name)).length > 0) {
+    const message = `user ${escapeControls(name)} exists already`;
+    const remedy = `\`weir user set-password ${word}\` changes its password`;
+    if (!wish.ifNotExists) throw new Trouble({ code: "user-already-exists", message, remedy, retryable: false });
+    await print(output === "json" ? renderJson({ user: name, created: false }) : `${message}\n`);
+    return 0;
+  }
+  await store(session, { name, credentials }, wish, { created: true }, "created user");
+  const acls = await tryReadAcls(client, `User:${name}`);
+  if (acls !== undefined && acls.length > 0) warn(`the new user has ACLs already; \`weir acl roles --user ${word}\` shows them`);
+  else if (acls !== undefined && output === "table") writeLine(2, `next: weir acl grant ROLE --user ${word} --topic TOPIC`);
+  return 0;
+}
+
+export async function changePassword(session: BrokerSession, given: string, wish: PasswordWish): Promise<number> {
+  const user = await readUser(session.client, parseName(given));
+  await store(session, { name: user.name, credentials: chooseCredentials(wish, user.credentials) }, wish, {}, "set the password of user");
+  return 0;
+}
+
+export async function deleteUsers(session: BrokerSession, given: readonly string[], { ifExists, force }: Removal): Promise<number> {
+  const { client, warn } = session;
+  const own = client.options.login?.user;
+  // The command's own login must last until the end.
+  const names = [...new Set(given.map(parseName))].sort((left, right) => Number(left === own) - Number(right === own));
+  if (own !== undefined && names.includes(own) && !force)
+    throw usage(`this command logs in as ${escapeControls(own)}, and could not log in again`, "add --force to delete that user too");
+  const [deleted, failures] = [[] as string[], new Map<string, Trouble>()];
+  for (const name of names) {
+    try {
+      const user = await readUser(client, name);
+      const acls = await tryReadAcls(client, `User:${name}`);
+      await deleteUser(client, user);
+      deleted.push(name);
+      const remedy = `\`weir acl roles --user ${toShellWord(name)}\` shows them`;
+      if (acls?.length) warn(`the ACLs of ${escapeControls(name)} stay, and a new user of that name gets them; ${remedy}`);
+    } catch (error) {
+      const trouble = keepTrouble(error);
+      if (!ifExists || trouble.code !== "user-not-found") failures.set(name, trouble);
+    }
+  }
+  return reportDeletions(session, "user", deleted, failures);
+}
+
+async function store({ client, output, print, warn }: BrokerSession, user: ScramUser, wish: PasswordWish, fields: object, done: string) {
+  const password = wish.generate ? randomText(client.options.random) : await readNewPassword(wish.passwordFile);
+  if (password !== password.trim()) warn("the password begins or ends with a space, which is part of it");
+  await setPassword(client, new PasswordHasher(), user, password);
+  const { name, credentials } = user;
+  const shown = wish.generate ? password : undefined;
+  const text = `${done} ${escapeControls(name)}\n${shown === undefined ? "" : `password: ${shown}\n`}`;
+  await print(output === "json" ? renderJson({ user: name, ...fields, credentials, password: shown }) : text);
+}
+
+/** A mechanism that is left out would go on accepting the old password, so those of `present` are always among them. */
+function chooseCredentials({ mechanism, iterations }: PasswordWish, present: ScramUser["credentials"]): ScramUser["credentials"] {
+  if (iterations !== undefined && (iterations < MIN_ITERATIONS || iterations > MAX_ITERATIONS))
+    throw invalidValue("--iterations", String(iterations), `use ${MIN_ITERATIONS} to ${MAX_ITERATIONS}`);
+  const before = new Map(present.map((each) => [each.mechanism, each.iterations]));
+  const wanted = new Set([...before.keys(), ...mechanism.map(parseMechanism)]);
+  return SCRAM_MECHANISMS.filter((each) => wanted.size === 0 || wanted.has(each)).map((each) => ({
+    mechanism: each,
+    iterations: iterations ?? before.get(each) ?? MIN_ITERATIONS,
+  }));
+}
+
+function parseMechanism(text: string): ScramMechanism {
+  const found = SCRAM_MECHANISMS.find((each) => each === text.toUpperCase());
+  if (found === undefined) throw invalidValue("--mechanism", text, `use ${SCRAM_MECHANISMS.join(" or ")}; PLAIN works with either`);
+  return found;
+}
+
+/** `weir acl` shows a user as User:NAME, and takes both forms. */
+function parseName(given: string): string {
+  const name = given.replace(/^User:/, "");
+  if (name === "" || name === "*") throw invalidValue("<name>", given, "name one user");
+  return name;
+}
+
+async function readUser(client: KafkaClient, name: string): Promise<ScramUser> {
+  const [user] = await readUsers(client, name);
+  if (user !== undefined) return user;
+  const message = `there is no user ${JSON.stringify(name)}`;
+  throw new Trouble({ code: "user-not-found", message, remedy: "`weir user list` shows the users", retryable: false });
+}
