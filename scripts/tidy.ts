@@ -1,6 +1,6 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each room
- * has a short README, and that no path of somebody's machine is written down.
+ * has a short README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
  */
 import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
@@ -23,6 +23,11 @@ const isText = (path: string): boolean =>
 
 /** Home folders, temporary folders with a name in them, and the like: what works on one machine only. */
 const machinePath = /(?<![\w.$}~-])\/(?:root|home\/\w+|Users\/\w+|work)\/[\w.-]+/;
+
+/** Ways to give the browser an absolute path that lacks the prefix of `console.url`. A link and the kit's functions add it. */
+const unprefixedPath =
+  /(?:\b(?:fetch|EventSource|URL|Worker|open|assign|route|location\.replace)\(|State\(.*, |\.href = |\b(?:src|action)=\{?)(?:withQuery\(|["'`]\/|\w+(?<!api|Browser|Return|Object)Url\()|\burl\(["']?\/|location\.(?:origin|pathname)/;
+const isPage = (path: string): boolean => /^src\/console\/pages\/(?!kit\/(?:prefix|api|hooks)\.ts$).+\.(?:tsx?|css)$/.test(path);
 
 function lineCount(text: string): number {
   return text === "" ? 0 : text.split("\n").length - (text.endsWith("\n") ? 1 : 0);
@@ -64,6 +69,13 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
     }
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
+      if (isPage(file.path) && unprefixedPath.test(text)) {
+        findings.push({
+          path: file.path,
+          line: index + 1,
+          message: "an absolute path fails behind a proxy; use toBrowserUrl, apiUrl or usePath",
+        });
+      }
     });
   }
   const rooms = new Set([...paths].map((path) => /^src\/([^/]+)\//.exec(path)?.[1]).filter((room) => room !== undefined));

@@ -2,6 +2,7 @@
 
 import type { Config } from "../config/config.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
+import { readConsoleUrl } from "../config/security/console-url.ts";
 import { getHttpListener, type HttpListenerName, listHttpListeners } from "../config/security/http-listeners.ts";
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
@@ -62,7 +63,7 @@ export function startHttp(
     for (const { name, host, port, tls } of listHttpListeners(config)) {
       const loaded = tls && certificates.load(tls);
       const server = world.startHttpServer?.(
-        { name, host, port, tls: loaded?.tls },
+        { name, host, port, tls: loaded?.tls, prefix: name === "http" ? readConsoleUrl(config)?.prefix : undefined },
         {
           authenticator,
           getReadinessProblems: () => status.getReadinessProblems(),

@@ -20,6 +20,7 @@ import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } f
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { parseObjectStore, parseWal, parseWalSides, splitWal } from "./places.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
+import { readConsoleUrl } from "./security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "./security/http-listeners.ts";
 import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
@@ -83,6 +84,7 @@ export class BrokerConfig implements Config {
     this.httpListener = this.readHttpListener("http");
     this.registryListener = this.readHttpListener("registry");
     checkConsoleHosts(this.getList("console.hosts"), this.sourceOf("console.hosts"));
+    readConsoleUrl(this, this.sourceOf("console.url"));
     this.peerListener = parsePeerListener(this.find("peer.listener"), this.sourceOf("peer.listener"), this.listeners);
     const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1;
     const { local, remote } = parseWalSides(this.get("wal"), this.sourceOf("wal"));

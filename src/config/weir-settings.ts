@@ -107,6 +107,12 @@ export const WEIR_SETTINGS = [
     "high",
   ),
   ours(
+    "console.url",
+    "string",
+    "",
+    "The address at which browsers reach the console through a proxy, such as https://tools.example.com/weir/. The proxy may pass its path on, or remove it. The broker's own port keeps working. If its host is not loopback, `console.access=auto` asks for a login.",
+  ),
+  ours(
     "console.hosts",
     "list",
     "",

@@ -1,6 +1,7 @@
 /** The one HTTP application behind HTTP and HTTPS: the API and the pages. It is loaded for the first visitor. */
 
 import { Hono } from "hono";
+import { readConsoleUrl } from "../config/security/console-url.ts";
 import { admit } from "./access/admission.ts";
 import { ForeignPages } from "./access/foreign-pages.ts";
 import { type LoginParts, Logins } from "./access/logins.ts";
@@ -17,11 +18,12 @@ import { servePages } from "./page-files.ts";
 export function makeConsoleApp(services: ConsoleServices, parts: LoginParts, closed: AbortSignal): HttpHandler {
   const logins = new Logins(services, parts);
   const foreignPages = new ForeignPages(services.config);
+  const url = readConsoleUrl(services.config);
   const app = new Hono<ApiEnv>();
   app.onError((error) => answerProblem(error, services));
   app.route(API_PATH, makeApi(services, admit(services, logins, closed), logins));
-  app.use(nameRegistryUrl);
-  app.get("*", servePages());
+  app.use(nameRegistryUrl(url));
+  app.get("*", servePages(url?.prefix ?? ""));
   return async (request, caller) => {
     const refusal = foreignPages.check(request);
     return refusal === undefined ? protect(await app.fetch(request, { caller })) : answerRefusal(request, refusal);

@@ -21,6 +21,7 @@ import { answerRefusal, answerRegistryRefusal, type Refusal } from "./access/ref
 import type { Access, HttpCaller } from "./http-authenticator.ts";
 import { type HttpHandler, type HttpServer, IDLE_MS, isForRegistry, type ServeHttp } from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
+import { removePrefix } from "./path-prefix.ts";
 
 export interface HttpSources {
   /** Why clients should go elsewhere for now; empty when ready. */
@@ -42,6 +43,8 @@ export interface HttpPlace {
   readonly port: number;
   /** Undefined: http. */
   readonly tls?: TlsSettings | undefined;
+  /** Of `console.url`. All paths are served below it too. */
+  readonly prefix?: string | undefined;
 }
 
 /** Above every limit of `access/admission.ts`, whose refusal names the cause. */
@@ -107,8 +110,10 @@ function answer(request: Request, caller: HttpCaller, sources: HttpSources, name
   return (isForRegistry(request, name) ? answerRegistryRefusal : answerRefusal)(request, describeStart(sources));
 }
 
-function makeServe(sources: HttpSources, name: HttpListenerName): ServeHttp {
-  return async (request, peer) => {
+function makeServe(sources: HttpSources, name: HttpListenerName, prefix: string): ServeHttp {
+  return async (asked, peer) => {
+    const request = removePrefix(asked, prefix);
+    if (request instanceof Response) return request;
     const authorization = request.headers.get("authorization") ?? undefined;
     try {
       return await answer(request, { ...peer, authorization, isNamed: (authorization ?? peer.peerSubject) !== undefined }, sources, name);
@@ -122,7 +127,7 @@ function makeServe(sources: HttpSources, name: HttpListenerName): ServeHttp {
 export function startHttpServer(place: HttpPlace, sources: HttpSources, world: HttpWorld): HttpServer {
   const { name = "http" } = place;
   const setting = HTTP_LISTENER_SETTINGS[name];
-  const serve = makeServe(sources, name);
+  const serve = makeServe(sources, name, place.prefix ?? "");
   try {
     if (place.tls !== undefined) {
       const { serveHttps }: typeof import("./https-server.ts") = require("./https-server.ts");

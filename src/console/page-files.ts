@@ -1,6 +1,8 @@
-/** Serves the console's pages from the executable. They hold no data of the cluster, which comes only through the API. */
+/** Serves the console's pages from the executable. They hold no data of the cluster, which comes only through the API. `protect` adds the other headers. */
 import { readFileSync } from "node:fs";
 import type { Context } from "hono";
+import { VIEW_NAMES } from "../config/security/console-url.ts";
+import { toStyleSource } from "./access/refusal.ts";
 
 export interface PageFile {
   /** "/" is the page of every view. The other paths are under /assets/ and contain a hash of their content. */
@@ -9,18 +11,26 @@ export interface PageFile {
   readonly gzipBase64: string;
 }
 
-/** The first segment of every view's URL. pages/frame/routes.tsx has the views. */
-const VIEWS = /^\/(?:$|(?:topics|schemas|groups|brokers|links|access|login)(?:\/|$))/;
+const VIEWS = new RegExp(`^/(?:$|(?:${VIEW_NAMES.join("|")})(?:/|$))`);
 
-const SECURITY_HEADERS = {
-  "content-security-policy":
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-    "base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-  "cross-origin-resource-policy": "same-origin",
-  "referrer-policy": "same-origin",
-  "x-content-type-options": "nosniff",
-  "x-frame-options": "DENY",
-} as const;
+const unpack = ({ gzipBase64 }: PageFile): string => Buffer.from(Bun.gunzipSync(Buffer.from(gzipBase64, "base64"))).toString();
+
+function makePolicy(page: PageFile): string {
+  const [, style = ""] = /<style>(.*?)<\/style>/s.exec(unpack(page)) ?? [];
+  return (
+    `default-src 'none'; script-src 'self'; style-src 'self' ${toStyleSource(style)}; img-src 'self'; connect-src 'self'; ` +
+    "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+  );
+}
+
+/** The page names its assets with the prefix of `console.url`. That works with and without the proxy. */
+export function addPrefix(files: readonly PageFile[], prefix: string): readonly PageFile[] {
+  return files.map((file) => {
+    if (file.path !== "/" || prefix === "") return file;
+    const page = unpack(file).replaceAll('="/assets/', `="${prefix}/assets/`).replace('content=""', `content="${prefix}"`);
+    return { ...file, gzipBase64: Buffer.from(Bun.gzipSync(page)).toString("base64") };
+  });
+}
 
 async function readBundle(): Promise<readonly PageFile[]> {
   const bundle = await import("./pages-bundle.ts").catch(() => undefined);
@@ -28,7 +38,7 @@ async function readBundle(): Promise<readonly PageFile[]> {
 }
 
 function answerText(status: number, text: string): Response {
-  return new Response(`${text}\n`, { status, headers: { ...SECURITY_HEADERS, "content-type": "text/plain; charset=utf-8" } });
+  return new Response(`${text}\n`, { status, headers: { "content-type": "text/plain; charset=utf-8" } });
 }
 
 export function answerPage(files: readonly PageFile[], { url, headers }: Request): Response {
@@ -48,7 +58,7 @@ export function answerPage(files: readonly PageFile[], { url, headers }: Request
   return new Response(takesGzip ? gzip : Bun.gunzipSync(gzip), {
     status: isView || asset !== undefined ? 200 : 404,
     headers: {
-      ...SECURITY_HEADERS,
+      ...(asset === undefined ? { "content-security-policy": makePolicy(file) } : {}),
       ...(takesGzip ? { "content-encoding": "gzip" } : {}),
       "cache-control": asset === undefined ? "no-cache" : "public, max-age=31536000, immutable",
       "content-type": file.type,
@@ -57,7 +67,7 @@ export function answerPage(files: readonly PageFile[], { url, headers }: Request
   });
 }
 
-export function servePages(): (context: Context) => Promise<Response> {
-  const files = readBundle();
+export function servePages(prefix: string): (context: Context) => Promise<Response> {
+  const files = readBundle().then((bundle) => addPrefix(bundle, prefix));
   return async (context) => answerPage(await files, context.req.raw);
 }

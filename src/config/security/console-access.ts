@@ -3,6 +3,7 @@ import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { Config, ListenerConfig } from "../config.ts";
 import { badValue, isLoopbackHost } from "../values.ts";
 import { readAuthorizerSettings } from "./authorizer-settings.ts";
+import { readConsoleUrl } from "./console-url.ts";
 import { getHttpListener, HTTP_LISTENER_SETTINGS, type HttpListenerName } from "./http-listeners.ts";
 
 export interface ConsoleAccess {
@@ -27,6 +28,8 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
   if (readAuthorizerSettings(config) !== undefined) return login("the broker has an authorizer");
   if (config.listeners.some(needsLogin)) return login("Kafka's clients must log in");
   if (!isLoopbackHost(listener.host)) return login(`${setting} is not on loopback`);
+  const url = name === "http" ? readConsoleUrl(config) : undefined;
+  if (url !== undefined && !isLoopbackHost(new URL(url.origin).hostname)) return login("console.url is not on loopback");
   return { mode: "open", reason: `${given}, and ${setting} is on loopback` };
 }
 

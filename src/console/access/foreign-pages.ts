@@ -2,6 +2,7 @@
 import { tryParseAddress } from "../../base/ip-address.ts";
 import type { Config } from "../../config/config.ts";
 import { parseHost, readAccessSetting, readConsoleAccess } from "../../config/security/console-access.ts";
+import { readConsoleUrl } from "../../config/security/console-url.ts";
 import { getHttpListener, type HttpListenerName } from "../../config/security/http-listeners.ts";
 import type { Refusal } from "./refusal.ts";
 
@@ -11,6 +12,8 @@ const quote = (text: string): string => JSON.stringify(text.slice(0, 200));
 
 export class ForeignPages {
   /** Of `console.hosts`. */
+  readonly #listed: readonly string[];
+  /** With that of `console.url`. */
   readonly #hosts: readonly string[];
   readonly #names: ReadonlySet<string | undefined>;
   readonly #isOpen: boolean;
@@ -21,7 +24,9 @@ export class ForeignPages {
   /** `what`: for the refusals. */
   constructor(config: Config, listener: HttpListenerName = "http", what = "the console") {
     this.#what = what;
-    this.#hosts = config.getList("console.hosts").map((host) => host.toLowerCase());
+    this.#listed = config.getList("console.hosts").map((host) => host.toLowerCase());
+    const url = listener === "http" ? readConsoleUrl(config) : undefined;
+    this.#hosts = url === undefined ? this.#listed : [...this.#listed, new URL(url.origin).host];
     const own = [getHttpListener(config, listener), ...config.advertisedListeners].map((each) => each?.host.toLowerCase());
     this.#names = new Set(["localhost", ...own, ...this.#hosts.map((host) => parseHost(host)?.hostname)]);
     this.#isOpen = readConsoleAccess(config, listener).mode === "open";
@@ -31,6 +36,11 @@ export class ForeignPages {
   /** Undefined: the request may pass. */
   check(request: Request): Refusal | undefined {
     return (this.#isOpen ? this.#checkHost(request) : undefined) ?? this.#checkOrigin(request);
+  }
+
+  #describeSetting(host: string): string {
+    if (host.length > 260 || parseHost(host) === null) return "add it to console.hosts";
+    return `set console.hosts=${[...this.#listed, host.toLowerCase()].join()} and restart the broker`;
   }
 
   /** A foreign name can be made to resolve to this broker (DNS rebinding). An address cannot, and a login is not sent to a foreign name. */
@@ -43,7 +53,7 @@ export class ForeignPages {
         code: "unknown-host",
         title: "This name is not known",
         message: `${this.#what} is open without a login (console.access), so it does not answer under the name ${quote(host)}`,
-        remedy: "use localhost or the broker's IP address, or add the name to console.hosts",
+        remedy: `use localhost or the broker's IP address. If the name is yours, ${this.#describeSetting(host)}`,
       };
     }
     if (!this.#refusesProxies || !PROXY_HEADERS.some((header) => headers.has(header))) return undefined;
@@ -59,16 +69,18 @@ export class ForeignPages {
   #checkOrigin({ method, headers }: Request): Refusal | undefined {
     const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
     const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";
-    const isOwnSite = site === null || site === "same-origin" || site === "none" || isLink;
+    const isOwnSite = site === null || site === "same-origin" || site === "none";
     const host = URL.parse(origin ?? "")?.host;
     const isOwnOrigin = origin === null || (!!host && (host === headers.get("host")?.toLowerCase() || this.#hosts.includes(host)));
-    if (isOwnSite && isOwnOrigin) return undefined;
+    if (isLink || (isOwnSite && isOwnOrigin)) return undefined;
+    // No setting is offered for a page that the browser knows to be foreign.
+    const setting = this.#describeSetting(isOwnSite ? (host ?? "") : "");
     return {
       status: 403,
       code: "foreign-origin",
       title: "Another site sent this request",
       message: `${this.#what} takes no requests from other web pages${origin === null ? "" : `, such as ${quote(origin)}`}`,
-      remedy: "if that is the console's own address behind a proxy, add its HOST or HOST:PORT to console.hosts",
+      remedy: `if that is the console's own address behind a proxy, ${setting}`,
     };
   }
 }

@@ -1,6 +1,7 @@
 /** Who a request comes from: by its cookie, its Authorization header or its client certificate, in that order. */
 import { parse, serialize } from "hono/utils/cookie";
 import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../config/security/console-access.ts";
+import { type ConsoleUrl, readConsoleUrl } from "../../config/security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../../config/security/http-listeners.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
@@ -38,11 +39,13 @@ export class Logins {
   readonly #parts: LoginParts;
   readonly #cookies: SessionCookies;
   readonly #takesCertificates: boolean;
+  readonly #url: ConsoleUrl | undefined;
 
   constructor(services: ConsoleServices, parts: LoginParts) {
     const { config, clock, random, authorizer, metadata } = services;
     this.#services = services;
     this.#parts = parts;
+    this.#url = readConsoleUrl(config);
     this.access = readConsoleAccess(config, parts.listener);
     this.takesLogins = this.access.mode === "login" || authorizer.isEnabled;
     this.takesPasswords = config.getBoolean("http.passwords.enable");
@@ -107,9 +110,11 @@ export class Logins {
   }
 
   formatCookie({ headers }: Request, value: string, lastsMs: number): string {
-    // A proxy may have ended TLS.
-    const secure = this.#services.config.httpListener?.tls !== undefined || headers.get("origin")?.startsWith("https:") === true;
-    return serialize(this.cookieName, value, { httpOnly: true, sameSite: "Strict", secure, path: "/", maxAge: Math.ceil(lastsMs / 1000) });
+    // Only the origin shows what the browser sees. A proxy may have ended TLS, or begun it, and removed the prefix.
+    const origin = headers.get("origin");
+    const secure = origin === null ? this.#services.config.httpListener?.tls !== undefined : origin.startsWith("https:");
+    const path = origin === this.#url?.origin ? `${this.#url.prefix}/` : "/";
+    return serialize(this.cookieName, value, { httpOnly: true, sameSite: "Strict", secure, path, maxAge: Math.ceil(lastsMs / 1000) });
   }
 
   #toProblem(request: Request, { status, message }: Refused): ApiProblem {

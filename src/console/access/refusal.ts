@@ -32,16 +32,23 @@ export const STOPPING: Refusal = {
 };
 
 const STYLE = `:root{color-scheme:light dark;font:16px/1.55 system-ui,sans-serif;background:light-dark(#f6f7f9,#101418);color:light-dark(#1a2129,#e6eaee)}
-main{max-width:32rem;margin:16vh auto 0;padding:1.5rem 2rem;border:1px solid light-dark(#dde2e8,#2b333c);border-radius:12px;background:light-dark(#fff,#171c22);overflow-wrap:anywhere}
-h1{font-size:1.35rem;margin:.25rem 0 1rem}b{color:light-dark(#0b6b78,#62c6d4)}p::first-letter{text-transform:uppercase}`;
+main{box-sizing:border-box;max-width:36rem;margin:16vh auto 0;padding:1.5rem 2rem;border:1px solid light-dark(#dde2e8,#2b333c);border-radius:12px;background:light-dark(#fff,#171c22);overflow-wrap:anywhere}
+h1{font-size:1.35rem;margin:.25rem 0 1rem}b{color:light-dark(#0b6b78,#62c6d4)}p::first-letter{text-transform:uppercase}
+code{display:inline-block;font-size:.875em;padding:0 .3em;border-radius:4px;background:light-dark(#eef1f4,#242c35)}`;
+
+/** Lets a Content-Security-Policy allow exactly this inline style. */
+export const toStyleSource = (style: string): string => `'sha256-${createHash("sha256").update(style).digest("base64")}'`;
+
+const toParagraph = (text: string): string =>
+  `<p>${Bun.escapeHTML(text).replace(/\bconsole\.[a-z.]+=\S*[\w\]/]/g, "<code>$&</code>")}.</p>`;
 
 export function answerRefusal({ headers: asked }: Request, { status, code, title, message, remedy }: Refusal): Response {
   const headers = status === 503 ? { "retry-after": "2" } : {};
   if (asked.get("accept")?.includes("text/html") !== true) return protect(Response.json({ code, message, remedy }, { status, headers }));
   const page = `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${title} · Weir</title><style>${STYLE}</style>
-<main><b>Weir</b><h1>${title}</h1><p>${Bun.escapeHTML(message)}.</p><p>${Bun.escapeHTML(remedy)}.</p></main></html>`;
-  const policy = `default-src 'none'; style-src 'sha256-${createHash("sha256").update(STYLE).digest("base64")}'; frame-ancestors 'none'`;
+<main><b>Weir</b><h1>${title}</h1>${toParagraph(message)}${toParagraph(remedy)}</main></html>`;
+  const policy = `default-src 'none'; style-src ${toStyleSource(STYLE)}; frame-ancestors 'none'`;
   return protect(
     new Response(page, { status, headers: { ...headers, "content-type": "text/html; charset=utf-8", "content-security-policy": policy } }),
   );

@@ -1,5 +1,6 @@
 /** The JSON API under /api/v1. Its routes give its OpenAPI document. */
 import type { MiddlewareHandler } from "hono";
+import { readConsoleUrl } from "../../config/security/console-url.ts";
 import type { Logins } from "../access/logins.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { Visits } from "../visits/visits.ts";
@@ -52,7 +53,7 @@ export function makeApi(services: ConsoleServices, identify: MiddlewareHandler<A
       version: services.version,
       description: "Topics, records, schemas, groups, brokers, links and rights of a Weir cluster.",
     },
-    servers: [{ url: API_PATH }],
+    servers: [{ url: (readConsoleUrl(services.config)?.prefix ?? "") + API_PATH }],
     security: addSecuritySchemes(api, logins),
   });
   api.all("*", (context) => {

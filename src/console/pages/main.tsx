@@ -8,10 +8,12 @@ import "./styles/content.css";
 import { render } from "preact";
 import { LocationProvider } from "preact-iso/router";
 import { Frame } from "./frame/frame.tsx";
+import { toBrowserUrl } from "./kit/prefix.ts";
 
-/** Links to these paths leave the console. */
-const VIEWS = /^\/(?!api\/|metrics|readyz|healthz)/;
+/** Links to other addresses leave the console. */
+const VIEWS = new RegExp(`^(?:${toBrowserUrl("").replace(/[.[\]]/g, "\\$&")})?/(?!api/|metrics|readyz|healthz)`);
 
+document.getElementById("unloaded")?.remove();
 render(
   <LocationProvider scope={VIEWS}>
     <Frame />

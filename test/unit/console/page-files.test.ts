@@ -14,7 +14,9 @@ test("every view gets the page, which is not cached and may run only its own scr
   for (const path of ["/", "/topics/a.b/messages?from=1", "/groups/a%2Fb", "/brokers", "/links/old", "/access/acls", "/login"]) {
     const answer = get(path);
     expect([path, answer.status, answer.headers.get("cache-control"), await answer.text()]).toEqual([path, 200, "no-cache", page]);
-    expect(answer.headers.get("content-security-policy")).toStartWith("default-src 'none'; script-src 'self'; style-src 'self';");
+    expect(answer.headers.get("content-security-policy")).toMatch(
+      /^default-src 'none'; script-src 'self'; style-src 'self' 'sha256-[^' ]+';/,
+    );
   }
 });
 

@@ -53,3 +53,19 @@ test("a folder of src/ has at most 26 files, apart from generated code and numbe
   expect(findCrowded(["src/protocol/messages/a", 27], ["src/api/handlers/", 27], ["test/unit/a", 27])).toEqual([]);
   expect(findCrowded(["src/api/handlers/a", 27], ["src/api/", 27])).toEqual(["src/api/handlers", "src/api"]);
 });
+
+test.each([
+  ['fetch("/api/v1/topics")', 1],
+  ["new EventSource(`/api/v1/events`)", 1],
+  ['location.assign(withQuery("/login"))', 1],
+  ["location.replace(topicUrl(name))", 1],
+  ['link.href = "/topics"', 1],
+  ['<img src="/assets/a.png" />', 1],
+  ['location.pathname === "/login"', 1],
+  ['location.assign(toBrowserUrl("/login"))', 0],
+  ['new EventSource(apiUrl("/events"))', 0],
+  ['<a href="/topics">', 0],
+])("in a page, %s has %d paths that fail behind a proxy", (line, count) => {
+  const page = { path: "src/console/pages/topics/a.tsx", text: `/** Header. */\n${line}\n` };
+  expect(messages([{ ...readme, path: "src/console/README.md" }, page])).toHaveLength(count);
+});

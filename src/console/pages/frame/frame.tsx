@@ -1,7 +1,6 @@
 /** What surrounds every view: the navigation, the skip link and the toasts. */
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { useLocation } from "preact-iso/router";
-import { Card, ErrorState, Icon, Logo, PageHeader } from "../kit/kit.ts";
+import { Card, ErrorState, Icon, Logo, PageHeader, usePath } from "../kit/kit.ts";
 import { Toasts } from "../kit/toast.tsx";
 import { UserMenu } from "../login/user-menu.tsx";
 import { Routes } from "./routes.tsx";
@@ -58,7 +57,7 @@ function View() {
 }
 
 export function Frame() {
-  const { path } = useLocation();
+  const path = usePath();
   const main = useRef<HTMLElement>(null);
   const shownPath = useRef(path);
   useEffect(() => {

@@ -1,10 +1,11 @@
-/** The URL of every view. src/console/page-files.ts knows their first segments. */
+/** The URL of every view. src/config/security/console-url.ts knows their first segments. */
 import { Route, Router } from "preact-iso/router";
 import { AccessPage } from "../access/access-page.tsx";
 import { BrokersPage } from "../brokers/brokers-page.tsx";
 import { GroupPage } from "../groups/group-page.tsx";
 import { GroupsPage } from "../groups/groups-page.tsx";
 import { Card, Empty, LinkButton, PageHeader } from "../kit/kit.ts";
+import { PREFIX } from "../kit/prefix.ts";
 import { LinkGroupsPage, LinkPage, LinkProblemsPage } from "../links/link-page.tsx";
 import { LinksPage } from "../links/links-page.tsx";
 import { LoginPage } from "../login/login-page.tsx";
@@ -32,25 +33,25 @@ function NotFoundPage() {
 export function Routes() {
   return (
     <Router>
-      <Route path="/" component={OverviewPage} />
-      <Route path="/topics" component={TopicsPage} />
+      <Route path={`${PREFIX}/`} component={OverviewPage} />
+      <Route path={`${PREFIX}/topics`} component={TopicsPage} />
       {/* No topic has a tilde in its name. */}
-      <Route path="/topics/~deleted" component={DeletedTopicsPage} />
-      <Route path="/topics/:topic" component={TopicPage} />
-      <Route path="/topics/:topic/settings" component={TopicSettingsPage} />
-      <Route path="/topics/:topic/messages" component={MessagesPage} />
-      <Route path="/schemas" component={SubjectsPage} />
-      <Route path="/schemas/:subject" component={SubjectPage} />
-      <Route path="/schemas/ids/:id" component={SchemaIdPage} />
-      <Route path="/groups" component={GroupsPage} />
-      <Route path="/groups/:group" component={GroupPage} />
-      <Route path="/brokers" component={BrokersPage} />
-      <Route path="/links" component={LinksPage} />
-      <Route path="/links/:link" component={LinkPage} />
-      <Route path="/links/:link/groups" component={LinkGroupsPage} />
-      <Route path="/links/:link/problems" component={LinkProblemsPage} />
-      <Route path="/access/:section?" component={AccessPage} />
-      <Route path="/login" component={LoginPage} />
+      <Route path={`${PREFIX}/topics/~deleted`} component={DeletedTopicsPage} />
+      <Route path={`${PREFIX}/topics/:topic`} component={TopicPage} />
+      <Route path={`${PREFIX}/topics/:topic/settings`} component={TopicSettingsPage} />
+      <Route path={`${PREFIX}/topics/:topic/messages`} component={MessagesPage} />
+      <Route path={`${PREFIX}/schemas`} component={SubjectsPage} />
+      <Route path={`${PREFIX}/schemas/:subject`} component={SubjectPage} />
+      <Route path={`${PREFIX}/schemas/ids/:id`} component={SchemaIdPage} />
+      <Route path={`${PREFIX}/groups`} component={GroupsPage} />
+      <Route path={`${PREFIX}/groups/:group`} component={GroupPage} />
+      <Route path={`${PREFIX}/brokers`} component={BrokersPage} />
+      <Route path={`${PREFIX}/links`} component={LinksPage} />
+      <Route path={`${PREFIX}/links/:link`} component={LinkPage} />
+      <Route path={`${PREFIX}/links/:link/groups`} component={LinkGroupsPage} />
+      <Route path={`${PREFIX}/links/:link/problems`} component={LinkProblemsPage} />
+      <Route path={`${PREFIX}/access/:section?`} component={AccessPage} />
+      <Route path={`${PREFIX}/login`} component={LoginPage} />
       <Route default component={NotFoundPage} />
     </Router>
   );

@@ -1,4 +1,5 @@
 /** Calls the API. Every failure is thrown as an ApiError. */
+import { PREFIX, toBrowserUrl, withoutPrefix } from "./prefix.ts";
 import { type Query, withQuery } from "./urls.ts";
 
 export class ApiError extends Error {
@@ -35,7 +36,13 @@ export interface ApiOptions {
 }
 
 export function apiUrl(path: string, query?: Query): string {
-  return withQuery(`/api/v1${path}`, query);
+  return toBrowserUrl(withQuery(`/api/v1${path}`, query));
+}
+
+/** Loads the login page, which leads back to the present view. */
+export function goToLogin(): void {
+  const path = withoutPrefix(location.pathname);
+  if (path !== "/login") location.replace(toBrowserUrl(withQuery("/login", { next: path + location.search })));
 }
 
 async function toError(response: Response): Promise<ApiError> {
@@ -47,18 +54,19 @@ async function toError(response: Response): Promise<ApiError> {
 /** `path` is below /api/v1. Status 401 leads to the login page. */
 export async function fetchApi(path: string, options: ApiOptions = {}): Promise<Response> {
   const { ofRegistry, method, query, body, rawBody, headers, signal } = options;
-  const response = await fetch(ofRegistry ? withQuery(`/registry${path}`, query) : apiUrl(path, query), {
+  // A proxy that removes the prefix may decode a slash in a name. ../../path-prefix.ts undoes this.
+  const sent = PREFIX === "" ? path : path.replace(/^[^?]*/, (start) => start.replace(/%(2F|25)/g, "%25$1"));
+  const marked = sent === path ? {} : { "weir-escaped-twice": "1" };
+  const response = await fetch(ofRegistry ? toBrowserUrl(withQuery(`/registry${sent}`, query)) : apiUrl(sent, query), {
     method: method ?? ((body ?? rawBody) === undefined ? "GET" : "POST"),
-    headers: { ...(body === undefined ? {} : { "content-type": "application/json" }), ...headers },
+    headers: { ...(body === undefined ? {} : { "content-type": "application/json" }), ...marked, ...headers },
     body: body === undefined ? (rawBody ?? null) : JSON.stringify(body),
     signal: signal ?? null,
   }).catch(() => {
     throw new ApiError(0, { code: "unreachable", message: "the broker does not answer", remedy: "check that it is running" });
   });
   if (response.ok) return response;
-  if (response.status === 401 && location.pathname !== "/login") {
-    location.replace(withQuery("/login", { next: location.pathname + location.search }));
-  }
+  if (response.status === 401) goToLogin();
   throw await toError(response);
 }
 

@@ -2,6 +2,7 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { useLocation } from "preact-iso/router";
 import { ApiError, api } from "./api.ts";
+import { PREFIX, withoutPrefix } from "./prefix.ts";
 import { type Query, withQuery } from "./urls.ts";
 
 export interface Loaded<T> {
@@ -95,5 +96,11 @@ export function useQuery<State extends Record<string, string>>(
 
 /** Goes to another view. */
 export function useNavigate(): (url: string, replace?: boolean) => void {
-  return useLocation().route;
+  const { route } = useLocation();
+  return (url, replace) => route(PREFIX + url, replace);
+}
+
+/** Of the present view, such as "/topics". */
+export function usePath(): string {
+  return withoutPrefix(useLocation().path);
 }

@@ -10,6 +10,7 @@ export * from "./format.ts";
 export * from "./hooks.ts";
 export * from "./icons.tsx";
 export * from "./page-header.tsx";
+export { toBrowserUrl } from "./prefix.ts";
 export * from "./schema-types.ts";
 export * from "./states.tsx";
 export * from "./table.tsx";

@@ -1,7 +1,7 @@
 /** The top of a page. It also sets the title of the browser's tab. */
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { useLocation } from "preact-iso/router";
+import { usePath } from "./hooks.ts";
 import { Icon } from "./icons.tsx";
 import { toVisibleText, UserText } from "./user-text.tsx";
 
@@ -29,7 +29,7 @@ export function useTitle(title: string): void {
 }
 
 export function PageHeader({ title, description, crumbs, badges, actions, tabs }: PageHeaderProps) {
-  const { path } = useLocation();
+  const path = usePath();
   const current = tabs?.find((tab) => tab.isCurrent ?? tab.href === path);
   useTitle(current === undefined ? title : `${title} · ${current.label}`);
   return (

@@ -1,13 +1,26 @@
 /** The page "Log in". It also says why a login is needed, and what to do if the cluster has no users. */
 import { useEffect, useState } from "preact/hooks";
 import type { Session } from "../../api/session/session-schemas.ts";
-import { api, Button, Card, Command, ErrorNotice, Loading, Logo, TextField, useAction, useApi, useTitle } from "../kit/kit.ts";
+import {
+  api,
+  Button,
+  Card,
+  Command,
+  ErrorNotice,
+  Loading,
+  Logo,
+  TextField,
+  toBrowserUrl,
+  useAction,
+  useApi,
+  useTitle,
+} from "../kit/kit.ts";
+import { findReturnUrl } from "./return-url.ts";
 import "./login.css";
 
-/** Loads the next page anew, so that nothing of the former visitor stays. `next` cannot lead to another site. */
+/** Loads the next page anew, so that nothing of the former visitor stays. */
 function goOn(): void {
-  const next = URL.parse(new URLSearchParams(location.search).get("next") ?? "/", location.origin);
-  location.replace(next?.origin === location.origin && next.pathname !== "/login" ? next.href : "/");
+  location.replace(findReturnUrl(toBrowserUrl("/"), new URLSearchParams(location.search).get("next")));
 }
 
 function LoginForm() {

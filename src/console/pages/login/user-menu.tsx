@@ -1,25 +1,23 @@
 /** The user who is logged in, at the end of the navigation. */
 import type { Session } from "../../api/session/session-schemas.ts";
-import { api, Icon, toast, toSentence, UserText, useApi, withQuery } from "../kit/kit.ts";
+import { api, goToLogin, Icon, toast, toBrowserUrl, toSentence, UserText, useApi } from "../kit/kit.ts";
 import "./login.css";
 
 async function logOut(): Promise<void> {
   try {
     await api("/session", { method: "DELETE" });
-    location.assign("/login");
+    location.assign(toBrowserUrl("/login"));
   } catch (error) {
     toast(`You are still logged in. ${toSentence((error as Error).message)}`, "danger");
   }
 }
-
-const loginUrl = (): string => withQuery("/login", { next: location.pathname + location.search });
 
 export function UserMenu() {
   const session = useApi<Session>("/session").data;
   if (session?.takesLogins !== true) return null;
   if (session.principal === null) {
     return (
-      <button type="button" class="nav-item" onClick={() => location.assign(loginUrl())}>
+      <button type="button" class="nav-item" onClick={goToLogin}>
         <Icon name="user" />
         <span class="nav-wide">Log in</span>
       </button>

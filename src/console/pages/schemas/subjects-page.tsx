@@ -16,6 +16,7 @@ import {
   SearchField,
   subjectUrl,
   Table,
+  toBrowserUrl,
   UNKNOWN,
   UserText,
   useApi,
@@ -65,7 +66,7 @@ export function SubjectsPage() {
     return (
       <Empty icon="schemas" title={topic === "" ? "No subjects to show" : "This topic has no subjects"} action={first}>
         A subject holds the versions of one schema. Serializers register theirs by themselves, with <code>schema.registry.url</code> set to{" "}
-        <UserText text={`${location.origin}/registry`} mono />
+        <UserText text={toBrowserUrl("/registry")} mono />
       </Empty>
     );
   };

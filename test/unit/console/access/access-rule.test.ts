@@ -36,6 +36,8 @@ test.each([
   [`${ACLS} allow.everyone.if.no.acl.found=true`, "login"],
   [`${ACLS} http.listener=:8080 console.access=open`, "open"],
   ["console.access=login", "login"],
+  ["console.url=https://tools.example/weir/", "login"],
+  ["console.url=http://localhost:8000/weir/", "open"],
   ["console.access=off", "off"],
   ["http.listener= console.access=open", "off"],
 ] as const)("with %j the console is %s", (settings, mode) => {
@@ -95,11 +97,28 @@ test.each<[string, string, Record<string, string>, string | undefined]>([
   ["console.hosts=Weir.example", "GET", { host: "weir.example:8080", "x-forwarded-for": "10.0.0.9" }, undefined],
   ["console.hosts=weir.example", "POST", { origin: "https://weir.example" }, undefined],
   ["console.hosts=weir.example", "POST", { origin: "https://weir.example:444" }, "foreign-origin"],
+  ["console.url=https://tools.example/weir", "POST", { origin: "https://tools.example" }, undefined],
+  ["console.url=https://tools.example/weir console.access=open", "GET", { host: "tools.example" }, undefined],
   ["console.access=login", "GET", { host: "other.example" }, undefined],
   ["console.access=login", "POST", { origin: "http://other.example" }, "foreign-origin"],
 ])("with %j, %s %j is refused as %p", (settings, method, headers, code) => {
   expect(new ForeignPages(load(settings)).check(ask(method, headers))?.code).toBe(code);
 });
+
+test("a refusal gives the whole setting for a host or an origin, but not for a page that is known to be foreign", async () => {
+  const pages = new ForeignPages(load("console.hosts=a.example"));
+  const show = (request: Request) => answerRefusal(request, pages.check(request)!).text();
+  const html = { accept: "text/html" };
+  expect(await show(ask("GET", { ...html, host: "B.example:81" }))).toContain("<code>console.hosts=a.example,b.example:81</code>");
+  const origin = { ...html, origin: "https://b.example" };
+  expect(await show(ask("POST", { ...origin, "sec-fetch-site": "same-origin" }))).toContain("console.hosts=a.example,b.example<");
+  expect(await show(ask("POST", { ...origin, "sec-fetch-site": "cross-site" }))).not.toContain("console.hosts=");
+});
+
+test.each(["/weir", "ftp://a/weir", "https://a/weir?x", "https://u:p@a/", "https://a/%22", "https://a//b", "https://a/api/weir"])(
+  "console.url=%s is refused",
+  (url) => expect(() => load(`console.url=${url}`)).toThrow("console.url"),
+);
 
 test("the page of a refusal escapes what the request has said", async () => {
   const request = ask("GET", { host: "<img src=x>", accept: "text/html" });

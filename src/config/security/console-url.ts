@@ -1,0 +1,33 @@
+/** `console.url`: where browsers reach the console, if that is not the broker's own port. */
+import type { Config } from "../config.ts";
+import { badValue } from "../values.ts";
+
+export interface ConsoleUrl {
+  /** "https://tools.example.com" */
+  readonly origin: string;
+  /** "/weir", or "" for none. */
+  readonly prefix: string;
+}
+
+const KEY = "console.url";
+
+/** The first segment of every view's path. console/pages/frame/routes.tsx has the views. */
+export const VIEW_NAMES: readonly string[] = ["topics", "schemas", "groups", "brokers", "links", "access", "login"];
+/** Paths are served with and without the prefix, so a prefix cannot begin like one of them. */
+const OWN_NAMES = [...VIEW_NAMES, "api", "assets", "registry", "healthz", "readyz", "metrics"];
+
+/** Undefined: not set. Throws Trouble "config-bad-value". */
+export function readConsoleUrl(config: Pick<Config, "get">, source = "configuration"): ConsoleUrl | undefined {
+  const text = config.get(KEY);
+  if (text === "") return undefined;
+  const refuse = (expected: string) => badValue(KEY, text, expected, source);
+  const url = URL.parse(text);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname) {
+    throw refuse("the address of the console's first page, such as https://tools.example.com/weir/");
+  }
+  const prefix = url.pathname.replace(/\/$/, "");
+  if (!/^(?:\/[\w.~-]+)*$/.test(prefix)) throw refuse("a path of letters, digits, '.', '_', '~' and '-'");
+  const [, first = ""] = prefix.split("/");
+  if (OWN_NAMES.includes(first)) throw refuse(`a path that does not begin with /${first}, which the console uses itself`);
+  return { origin: url.origin, prefix };
+}

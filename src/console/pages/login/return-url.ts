@@ -1,0 +1,9 @@
+/** Where a login leads. Anybody can write a link with `next`, so it must not lead to another site, or to another application of this one. */
+
+/** `root`: the URL of the console's first page. `next`: a path from there, such as "/topics". */
+export function findReturnUrl(root: string, next: string | null): string {
+  const url = next !== null && /^\/(?![/\\])/.test(next) ? URL.parse(`.${next}`, root) : null;
+  if (url === null || !url.href.startsWith(root) || url.href.startsWith(`${root}login`)) return root;
+  // A proxy may decode "..%2F" before it chooses the application.
+  return /(?:\/|%2f|%5c)(?:\.|%2e){2}(?:$|\/|%2f|%5c)/i.test(url.pathname) ? root : url.href;
+}

@@ -1,0 +1,19 @@
+/** A proxy may pass the path of `console.url` on, or remove it. All code after this file sees paths without it. */
+
+/** nginx turns %2F into a slash when it removes a prefix, and names of groups and subjects have slashes. pages/kit/api.ts sends this header. */
+const ESCAPED_TWICE = "weir-escaped-twice";
+
+/** Returns the request without the prefix, or the redirect from "/weir" to "/weir/". */
+export function removePrefix(request: Request, prefix: string): Request | Response {
+  const url = prefix === "" ? null : URL.parse(request.url);
+  if (url === null) return request;
+  if (url.pathname === prefix) return new Response(null, { status: 307, headers: { location: `${prefix}/${url.search}` } });
+  // With "location /weir" and "proxy_pass http://broker/", nginx leaves two slashes.
+  const removed = [prefix, "/"].find((start) => url.pathname.startsWith(`${start}/`));
+  const { method, headers, body, signal } = request;
+  const path = url.pathname.slice(removed?.length);
+  const restored = headers.has(ESCAPED_TWICE) ? path.replace(/%25(2F|25)/g, "%$1") : path;
+  if (restored === url.pathname) return request;
+  url.pathname = restored;
+  return new Request(url.href, { method, headers, body, signal });
+}
