@@ -37,11 +37,12 @@ export class LocalBrokers {
     more: Readonly<Record<string, string>> = {},
     executable = weirExecutable,
     environment: Readonly<Record<string, string>> = {},
+    args: readonly string[] = [],
   ): Promise<void> {
     const folder = this.#folder.path;
     const wal = `file:${join(folder, `wal-${id}`)}?size=64MiB`;
     const settings = { "node.id": String(id), "broker.rack": `zone-${id}`, "cluster.brokers": "many", wal, ...more };
-    this.#brokers.set(id, await WeirProcess.start({ folder, settings, executable, environment }));
+    this.#brokers.set(id, await WeirProcess.start({ folder, settings, executable, environment, args }));
   }
 
   get(id: number): WeirProcess {

@@ -30,7 +30,15 @@ test("a login returns to a view of the console", () => {
   expect(findReturnUrl(ROOT, "/groups/a%2Fb?search=x")).toBe(`${ROOT}groups/a%2Fb?search=x`);
 });
 
-test.each([null, "", "//other.example", "/\\other.example", "https://other.example", "javascript:1", "/../app", "/%2e%2e/app", "/..%2Fapp", "/login"])(
-  "a login does not return to %p",
-  (next) => expect(findReturnUrl(ROOT, next)).toBe(ROOT),
-);
+test.each([
+  null,
+  "",
+  "//other.example",
+  "/\\other.example",
+  "https://other.example",
+  "javascript:1",
+  "/../app",
+  "/%2e%2e/app",
+  "/..%2Fapp",
+  "/login",
+])("a login does not return to %p", (next) => expect(findReturnUrl(ROOT, next)).toBe(ROOT));
