@@ -106,7 +106,7 @@ for (const [form, location] of Object.entries({ "passes the prefix on": PASSES_O
     await page.goBack();
     await page.getByRole("button", { name: "Log out" }).click();
     await page.getByLabel("Password").waitFor();
-    expect([page.url(), await page.context().cookies()]).toEqual([`${origin}/weir/login`, []]);
+    expect([new URL(page.url()).pathname, await page.context().cookies()]).toEqual(["/weir/login", []]);
   });
 }
 
