@@ -11,3 +11,5 @@ export const MAX_DEPTH = 100;
 export const MAX_DECODED_BYTES = 16 * 1024 ** 2;
 /** Of one comparison. */
 export const MAX_INCOMPATIBILITIES = 20;
+/** Of an example of a record. Types that use each other can make a complete one far larger than its schema. */
+export const MAX_EXAMPLE_VALUES = 2000;

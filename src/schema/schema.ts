@@ -122,6 +122,8 @@ export interface SchemaFormat<Parsed> {
   openTags(schema: Parsed): TaggedSchema;
   /** JSON text on one line. No number is rounded. */
   decode(schema: Parsed, payload: Uint8Array): string;
-  /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages. The default is the first one. */
+  /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
   encode(schema: Parsed, json: string, messageName?: string): Uint8Array;
+  /** JSON text for `encode`, for a person to fill in. */
+  makeExample?(schema: Parsed, messageName?: string): string;
 }

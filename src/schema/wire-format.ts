@@ -56,3 +56,17 @@ export function prefixSchemaId(id: number, payload: Uint8Array): Uint8Array {
   data.set(payload, ID_BYTES);
   return data;
 }
+
+/** The indexes that a Protobuf payload begins with, such as "1.0". `protobuf/records/message-indexes.ts` has their format. */
+export function readMessagePath(payload: Uint8Array): string {
+  let at = 0;
+  const readIndex = (): number => {
+    let zigzag = 0;
+    for (let shift = 0; at < payload.length; shift += 7) {
+      zigzag |= (payload[at]! & 0x7f) << shift;
+      if (payload[at++]! < 0x80) break;
+    }
+    return zigzag >>> 1;
+  };
+  return Array.from({ length: Math.min(readIndex(), payload.length) }, readIndex).join(".") || "0";
+}

@@ -1,9 +1,11 @@
 /** Apache Avro as a `SchemaFormat`. docs/schema-avro.md says what it accepts, and how records look. */
+import { printExactJson } from "../exact-json.ts";
 import { MAX_SCHEMA_BYTES } from "../limits.ts";
 import { SchemaError, type SchemaFormat } from "../schema.ts";
 import { compareSchemas } from "./compare.ts";
 import { decodeRecord } from "./decode.ts";
 import { encodeRecord } from "./encode.ts";
+import { makeExample } from "./example.ts";
 import { type AvroSchema, getBranches, isNamed } from "./model.ts";
 import { parseSchema } from "./parse.ts";
 import { printSchema } from "./print.ts";
@@ -24,4 +26,5 @@ export const avroFormat: SchemaFormat<AvroSchema> = {
   openTags,
   decode: ({ root }, payload) => decodeRecord(root, payload),
   encode: ({ root }, json) => encodeRecord(root, json),
+  makeExample: ({ root }) => printExactJson(makeExample(root)),
 };

@@ -105,6 +105,8 @@ function perform(task: Task, parsed: readonly Parsed[], record: Buffer): Uint8Ar
       const { counted, uncounted, isEarlier } = format.locateMaps?.(schema) ?? NO_MAPS;
       return limit(JSON.stringify([counted, uncounted, isEarlier]), MAX_LIST_BYTES);
     }
+    case "makeExample":
+      return limit(format.makeExample?.(schema, task.messageName) ?? "null", MAX_LIST_BYTES);
     case "decode":
       // A copy, so that a format cannot read into the next record.
       return limit(format.decode(schema, new Uint8Array(record)), MAX_VALUE_BYTES);

@@ -163,6 +163,7 @@ export class Job<Value = unknown> {
       locateMaps: "Listing the maps of the schema",
       decode: "Decoding the record",
       encode: "Encoding the record",
+      makeExample: "Making an example of the schema",
     }[verb];
   }
 

@@ -83,6 +83,10 @@ export class ProcessDecoder implements SchemaDecoder {
     return this.#run({ verb: "encode", messageName }, [schema], texts, (body) => new Uint8Array(body));
   }
 
+  makeExample(schema: SchemaSource, messageName?: string): Promise<string> {
+    return this.#ask({ verb: "makeExample", messageName }, [schema], String);
+  }
+
   close(): void {
     this.#dispatcher.close();
   }

@@ -5,6 +5,7 @@ import { SchemaError, type SchemaFormat } from "../schema.ts";
 import { buildGraph, type SchemaGraph } from "./build-graph.ts";
 import { compareSchemas } from "./compare/compare-schemas.ts";
 import { Documents } from "./documents.ts";
+import { makeExample } from "./example.ts";
 import { RecordValidator } from "./record-validator.ts";
 import { openTags } from "./tags.ts";
 
@@ -41,6 +42,8 @@ export const jsonFormat: SchemaFormat<ParsedJsonSchema> = {
   },
 
   openTags: ({ json }) => openTags(json),
+
+  makeExample: ({ graph }) => printExactJson(makeExample(graph.root)),
 
   decode(_schema, payload) {
     checkSize("The record", payload.length, MAX_DECODED_BYTES);

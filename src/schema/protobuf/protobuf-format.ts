@@ -7,7 +7,7 @@ import { type LinkedSchema, link } from "./link/link.ts";
 import { hasLeadingEntries, INDEX_COMMENT, locateMaps, toCountedDescriptor } from "./map-entries.ts";
 import { isMapEntry, listMessages, refuse, type Scope } from "./model.ts";
 import { type Layout, printText } from "./print-text.ts";
-import { decodeRecord, encodeRecord } from "./records/records.ts";
+import { decodeRecord, encodeRecord, printExample } from "./records/records.ts";
 import { isBase64 } from "./syntax/read-descriptor.ts";
 import { openTags } from "./tags.ts";
 
@@ -42,6 +42,7 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
   openTags,
   decode: decodeRecord,
   encode: encodeRecord,
+  makeExample: printExample,
 };
 
 /** Such a release stored the canonical text with `map<K, V>` for every map, and without the comment. */

@@ -17,6 +17,10 @@ export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): {
   const reader = new BinaryReader(payload);
   const indexes = tryReadIndexes(reader);
   if (indexes === undefined) throw new SchemaError("The record does not begin with the indexes of a Protobuf message.");
+  return { messages: followIndexes(schema, indexes), rest: payload.subarray(reader.pos) };
+}
+
+export function followIndexes(schema: LinkedSchema, indexes: readonly number[]): MessageType[] {
   // Go's serializers count the entry of every map, and JavaScript's counts none.
   const ways: ((scope: Scope) => readonly MessageType[])[] = [
     (scope) => listCounted(schema, scope),
@@ -25,7 +29,7 @@ export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): {
   ];
   const messages = [...new Set(ways.flatMap((list) => tryFollow(schema.file, indexes, list) ?? []))];
   if (messages.length === 0) throw new SchemaError(`The schema has no message with the indexes [${indexes.join(", ")}] of the record.`);
-  return { messages, rest: payload.subarray(reader.pos) };
+  return messages;
 }
 
 export function writeMessageIndexes(schema: LinkedSchema, message: MessageType, writer: BinaryWriter): BinaryWriter {

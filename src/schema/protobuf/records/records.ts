@@ -21,8 +21,9 @@ import type { LinkedSchema } from "../link/link.ts";
 import { getLocalName, listMessages, type MessageType } from "../model.ts";
 import { clip, show } from "../origin.ts";
 import { checkWire, refuseSize } from "./check-wire.ts";
+import { makeExample } from "./example.ts";
 import { fromLibrary, toLibrary } from "./json-numbers.ts";
-import { readMessageIndexes, writeMessageIndexes } from "./message-indexes.ts";
+import { followIndexes, readMessageIndexes, writeMessageIndexes } from "./message-indexes.ts";
 
 /** An Any may hold these without an import. */
 const WELL_KNOWN = createRegistry(
@@ -61,6 +62,10 @@ export function encodeRecord(schema: LinkedSchema, text: string, messageName: st
   });
 }
 
+export function printExample(schema: LinkedSchema, messageName: string | undefined): string {
+  return useLibrary(schema, findMessage(schema, messageName), (type) => printExactJson(makeExample(type)));
+}
+
 function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): boolean {
   try {
     return useLibrary(schema, message, (type, registry) => checkWire(type, bytes, registry).unknownFields === 0);
@@ -70,9 +75,11 @@ function fitsExactly(schema: LinkedSchema, message: MessageType, bytes: Uint8Arr
   }
 }
 
-function findMessage({ file }: LinkedSchema, name: string | undefined): MessageType {
+function findMessage(schema: LinkedSchema, name: string | undefined): MessageType {
+  const { file } = schema;
   if (file.messages.length === 0) throw new SchemaError("The schema has no message.");
   if (name === undefined) return file.messages[0]!;
+  if (/^\d+(?:\.\d+)*$/.test(name)) return followIndexes(schema, name.split(".").map(Number))[0]!;
   const messages = listMessages(file);
   const found = messages.find(({ fullName }) => fullName === name) ?? messages.find((message) => getLocalName(message) === name);
   if (found !== undefined) return found;
