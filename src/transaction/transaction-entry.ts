@@ -14,8 +14,10 @@
  *
  * Invariants: at most one change is pending; an epoch of a producer id never falls; 32,767 is given to no client, so that one can always be fenced.
  */
+
 import { assert } from "../base/assert.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
+import type { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 
 /** 0: classic; 1: classic, records in the newer format; 2: the epoch rises with each transaction (KIP-890). Feature "transaction.version". */
 export type TransactionVersion = 0 | 1 | 2;
@@ -26,17 +28,6 @@ export const MAX_EPOCH = 32_767;
 /** The timeout of a transaction that another coordinator ends (KIP-939): none. */
 export const NO_TIMEOUT_MS = 0x7fff_ffff;
 
-/** By id, as in __transaction_state. */
-export const TRANSACTION_STATES = [
-  "Empty",
-  "Ongoing",
-  "PrepareCommit",
-  "PrepareAbort",
-  "CompleteCommit",
-  "CompleteAbort",
-  "Dead",
-  "PrepareEpochFence",
-] as const;
 export type TransactionState = (typeof TRANSACTION_STATES)[number];
 
 const PREVIOUS: Readonly<Record<TransactionState, readonly TransactionState[]>> = {

@@ -23,8 +23,9 @@ import {
 } from "../protocol/messages/records/transaction-log.ts";
 import { CONTROL_BIT } from "../protocol/record-batch.ts";
 import type { DecodedRecord } from "../protocol/records.ts";
+import { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
-import { NO_EPOCH, NO_PRODUCER_ID, partitionKey, TRANSACTION_STATES, type TransactionFields } from "./transaction-entry.ts";
+import { NO_EPOCH, NO_PRODUCER_ID, partitionKey, type TransactionFields } from "./transaction-entry.ts";
 
 export interface TransactionRecord {
   readonly key: Uint8Array;

@@ -6,6 +6,7 @@ import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
 import type { Converted, SchemaDecoder } from "../../schema/schema-decoder.ts";
 import { type Header, prefixSchemaId, type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, splitSchemaId } from "../../schema/wire-format.ts";
+import { decodeInternal, hasInternalFormat } from "../records/internal-decoders.ts";
 import { RegistryRefusal } from "./answers.ts";
 import type { RegistryClient, VersionName } from "./registry-client.ts";
 import { type LoadedSchema, makeCache, SchemaCache } from "./schema-cache.ts";
@@ -17,8 +18,8 @@ export interface CodedRecord {
 }
 
 export type Decoded =
-  /** `json` is valid JSON on one line. `id` is the GUID if the registry names no id for it. */
-  | { readonly kind: "decoded"; readonly json: string; readonly id: SchemaId; readonly type: SchemaType }
+  /** `json` is valid JSON on one line. `id` is the GUID if the registry names no id for it. INTERNAL is a coordinator's record, and has no id. */
+  | { readonly kind: "decoded"; readonly json: string; readonly id: SchemaId | undefined; readonly type: SchemaType | "INTERNAL" }
   /** It is null, or names no schema. */
   | { readonly kind: "plain" }
   /** `outage`: the registry or the decoder has failed, and the record may be sound. */
@@ -65,6 +66,13 @@ function toProblem(id: SchemaId, trouble: Trouble): Decoded {
   return { kind: "problem", id, problem: `schema ${id}: ${trouble.message}`, ...(isOutage(trouble) ? { outage: trouble } : {}) };
 }
 
+function fromInternal(result: Converted<string> | undefined): Decoded {
+  if (result === undefined) return PLAIN;
+  return "value" in result
+    ? { kind: "decoded", json: result.value, id: undefined, type: "INTERNAL" }
+    : { kind: "problem", id: undefined, ...result };
+}
+
 async function convertInSlices<Input extends { readonly length: number }, Output>(
   inputs: readonly Input[],
   convert: (slice: readonly Input[]) => Promise<readonly Output[]>,
@@ -96,6 +104,7 @@ export class RecordCodec {
 
   /** A result for each record. It does not reject. The records' memory must stay untouched until it settles. */
   async decode(topic: string, part: RecordPart, records: readonly CodedRecord[]): Promise<Decoded[]> {
+    if (hasInternalFormat(topic)) return records.map((record) => fromInternal(decodeInternal(topic, part, record)));
     const groups = new Map<SchemaId, Group>();
     const results = records.map((record, index): Decoded => {
       const data = record[part];
@@ -135,6 +144,11 @@ export class RecordCodec {
       return results.map((result) => ("value" in result ? { value: prefixSchemaId(id, result.value) } : result));
     };
     return { id, type: source.type, encode };
+  }
+
+  /** JSON text for the encoder, for a person to fill in. Rejects with a Trouble. */
+  async makeExample(choice: SchemaChoice, messageName?: string): Promise<string> {
+    return this.#getDecoder().makeExample((await this.#readChosen(choice)).source, messageName);
   }
 
   async #readChosen(choice: SchemaChoice): Promise<{ readonly id: number; readonly source: SchemaSource }> {

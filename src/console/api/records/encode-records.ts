@@ -12,6 +12,11 @@ import type { ProduceQuery } from "./record-schemas.ts";
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;
 
+export function openCodec(visit: Visit): RecordCodec {
+  const { services } = visit;
+  return new RecordCodec(new RegistryClient(askAsVisitor(visit)), () => services.getSchemaDecoder(), services.clock);
+}
+
 /** `sharedKey`: of the records that name none. */
 export async function encodeRecords(
   visit: Visit,
@@ -38,13 +43,16 @@ export async function encodeRecords(
 /** Undefined: the query names no subject for this part. A null stays null. */
 async function encodePart(visit: Visit, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
   const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
+  const id = query[`${part}SchemaId`];
   if (subject === undefined) {
-    if ((version ?? messageName) === undefined) return undefined;
-    throw new ApiProblem(400, "invalid-subject", `${part}Version and ${part}Message need ${part}Subject`, { field: `${part}Subject` });
+    if ((version ?? id ?? messageName) === undefined) return undefined;
+    const message = `${part}Version, ${part}SchemaId and ${part}Message need ${part}Subject`;
+    throw new ApiProblem(400, "invalid-subject", message, { field: `${part}Subject` });
   }
-  const { services } = visit;
-  const codec = new RecordCodec(new RegistryClient(askAsVisitor(visit)), () => services.getSchemaDecoder(), services.clock);
-  const encoder = await codec.openEncoder({ subject, version: version ?? "latest" }, messageName);
+  if (id !== undefined && version !== undefined)
+    throw new ApiProblem(400, "invalid-subject", `${part}Version and ${part}SchemaId exclude each other`, { field: `${part}SchemaId` });
+  const choice = id === undefined ? { subject, version: version ?? ("latest" as const) } : { subject, id };
+  const encoder = await openCodec(visit).openEncoder(choice, messageName);
   if (messageName !== undefined && encoder.type !== "PROTOBUF") {
     const message = `${part}Message is for Protobuf, and schema ${encoder.id} has the type ${encoder.type}`;
     throw new ApiProblem(400, "invalid-subject", message, { field: `${part}Message` });

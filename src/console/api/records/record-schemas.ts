@@ -31,7 +31,8 @@ const BytesOrNull = z.union([Bytes, z.null()]);
 export const DecodedPart = z
   .object({
     id: z.union([z.number().int(), z.string()]).optional().openapi({ description: "Of the schema, or its GUID." }),
-    type: z.string().optional().openapi({ description: "AVRO, PROTOBUF or JSON." }),
+    type: z.string().optional().openapi({ description: "AVRO, PROTOBUF or JSON. INTERNAL in the topics of the coordinators." }),
+    message: z.string().optional().openapi({ description: "The indexes of a Protobuf message, for `keyMessage` and `valueMessage`." }),
     json: z.string().optional().openapi({ description: "JSON as text, so that no number is rounded. Absent if there is a problem." }),
     isCut: z.boolean().optional(),
     problem: z.string().optional().openapi({ description: "Why it was not decoded." }),
@@ -144,7 +145,15 @@ const Subject = z
   .optional()
   .openapi({ description: "This part of each record is JSON, and the subject's schema encodes it." });
 const Version = wholeNumber(1, INT32_MAX).optional().openapi({ description: "Of the subject. The default is the latest." });
-const MessageName = z.string().min(1).max(1000).optional().openapi({ description: "Of a Protobuf message. The default is the first." });
+const MessageName = z
+  .string()
+  .min(1)
+  .max(1000)
+  .optional()
+  .openapi({ description: "The name of a Protobuf message, or its indexes. The default is the first." });
+const SchemaId = wholeNumber(1, INT32_MAX)
+  .optional()
+  .openapi({ description: "Instead of a version. The subject then only names the context." });
 
 export const ProduceQuery = z.object({
   key: z.string().max(8000).optional().openapi({ description: "For records that name none." }),
@@ -156,9 +165,11 @@ export const ProduceQuery = z.object({
   tombstone: Flag.default("false").openapi({ description: "With an empty body, the value is null." }),
   keySubject: Subject,
   keyVersion: Version,
+  keySchemaId: SchemaId,
   keyMessage: MessageName,
   valueSubject: Subject,
   valueVersion: Version,
+  valueSchemaId: SchemaId,
   valueMessage: MessageName,
 });
 export type ProduceQuery = z.infer<typeof ProduceQuery>;

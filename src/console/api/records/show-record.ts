@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import type { Decoded } from "../../../client/registry/record-codec.ts";
+import { type RecordPart, readMessagePath, splitSchemaId } from "../../../schema/wire-format.ts";
 import type { DecodedParts } from "./decode-records.ts";
 import type { Bytes, DecodedPart, TopicRecord } from "./record-schemas.ts";
 
@@ -25,20 +26,30 @@ export function showRecord(record: ConsumedRecord, isCut: boolean, decoded?: Dec
     timestamp: `${record.timestamp}`,
     key: showBytes(record.key, maxBytes),
     value: showBytes(record.value, maxBytes),
-    ...(decoded && { decodedKey: showDecoded(decoded.key, maxBytes), decodedValue: showDecoded(decoded.value, maxBytes) }),
+    ...(decoded && {
+      decodedKey: showDecoded(record, "key", decoded.key, maxBytes),
+      decodedValue: showDecoded(record, "value", decoded.value, maxBytes),
+    }),
     headers,
     headerCount: record.headers.length,
   };
 }
 
-function showDecoded(decoded: Decoded, maxBytes: number): DecodedPart | undefined {
+function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded, maxBytes: number): DecodedPart | undefined {
   if (decoded.kind === "plain") return undefined;
   // A small 64-bit number begins with five zeros too.
   if (decoded.kind === "problem" && decoded.id === 0) return undefined;
   // The registry's own sentence names the schema already.
   if (decoded.kind === "problem") return { id: decoded.id, problem: decoded.problem.replace(/^schema \S+: (?=Schema )/, "") };
   const { data, isCut } = showBytes(Buffer.from(decoded.json.slice(0, maxBytes + 1)), maxBytes)!;
-  return { id: decoded.id, type: decoded.type, json: data, isCut };
+  const split = decoded.type === "PROTOBUF" ? splitSchemaId(part, record[part]!, record.headers) : undefined;
+  return {
+    id: decoded.id,
+    type: decoded.type,
+    ...(typeof split === "object" && { message: readMessagePath(split.payload) }),
+    json: data,
+    isCut,
+  };
 }
 
 function showBytes(bytes: Uint8Array | null, maxBytes: number): Bytes | null {

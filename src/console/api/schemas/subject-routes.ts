@@ -10,10 +10,13 @@ import { toResourceName } from "../../../registry/registry-rights.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
+import { openCodec } from "../records/encode-records.ts";
 import { quietRights } from "../topics/topic-list.ts";
 import { listSubjects, readLevel } from "./subject-list.ts";
 import {
   DiffQuery,
+  ExampleQuery,
+  RecordExample,
   type RegistryState,
   SchemaDiff,
   SchemaVersion,
@@ -70,6 +73,16 @@ const DIFF = createRoute({
   responses: { 200: answers(SchemaDiff, "All lines of both schemas, and then their references."), ...PROBLEMS },
 });
 
+const EXAMPLE = createRoute({
+  method: "get",
+  path: "/subjects/{subject}/example",
+  operationId: "getRecordExample",
+  summary: "Get a record of a subject to fill in",
+  tags,
+  request: { params: SubjectPath, query: ExampleQuery },
+  responses: { 200: answers(RecordExample, "JSON as text, with a placeholder in each field."), ...PROBLEMS },
+});
+
 const openRegistry = (visit: Visit): RegistryClient => new RegistryClient(askAsVisitor(visit));
 
 export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices): void {
@@ -110,6 +123,12 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
       { subject, version, id, type, text: prettySchema(found), references, ...(await readReferrers(registry, found)) },
       200,
     );
+  });
+
+  api.openapi(EXAMPLE, async (context) => {
+    const { subject } = context.req.valid("param");
+    const { version = "latest", message } = context.req.valid("query");
+    return context.json({ json: await openCodec(context.var).makeExample({ subject, version }, message) }, 200);
   });
 
   api.openapi(DIFF, async (context) => {

@@ -9,6 +9,13 @@ export const SubjectPath = z.object({ subject: SubjectName });
 export const VersionPath = SubjectPath.extend({ version: VersionNumber });
 export const DiffQuery = z.object({ from: VersionNumber, to: VersionNumber });
 
+export const ExampleQuery = z.object({
+  version: VersionNumber.optional().openapi({ description: "The default is the latest." }),
+  message: z.string().min(1).max(1000).optional().openapi({ description: "Of Protobuf. The default is the first." }),
+});
+export const RecordExample = z.object({ json: z.string() }).openapi("RecordExample");
+export type RecordExample = z.infer<typeof RecordExample>;
+
 export const SubjectQuery = PageQuery.extend({
   limit: wholeNumber(1, 200).default(50),
   topic: TopicName.optional().openapi({ description: "Only TOPIC-key and TOPIC-value." }),

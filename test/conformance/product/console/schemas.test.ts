@@ -1,9 +1,10 @@
 /** Subjects in the HTTP API, and records that it encodes and decodes by their schemas. */
 import { afterAll, beforeAll, expect } from "bun:test";
+import { Kafka, logLevel } from "kafkajs";
 import type { TopicRecord } from "../../../../src/console/api/records/record-schemas.ts";
-import type { SchemaDiff, SubjectDetail, SubjectList } from "../../../../src/console/api/schemas/subject-schemas.ts";
+import type { RecordExample, SchemaDiff, SubjectDetail, SubjectList } from "../../../../src/console/api/schemas/subject-schemas.ts";
 import { HttpRecords, readAllPages } from "../../../support/http-records.ts";
-import { basicLogin, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
+import { basicLogin, passwordOf, ROOT, SecuredBroker } from "../../../support/secured-broker.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
 
@@ -15,7 +16,7 @@ let http: HttpRecords;
 
 beforeAll(async () => {
   if (!hasWeir) return;
-  broker = await SecuredBroker.start(["reader"]);
+  broker = await SecuredBroker.start(["reader"], { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1" });
   http = new HttpRecords(broker.weir, basicLogin(ROOT));
   for (const name of ["orders", "many", "open"]) await broker.must("POST", "/topics", { name, partitions: 1 });
   await broker.register("orders-value", order());
@@ -98,4 +99,37 @@ check("a visitor decodes only by schemas that it may read", async () => {
   expect((await http.read("open", "decode=true")).records[0]?.decodedValue?.json).toContain('"id":1');
   const { records } = await new HttpRecords(broker.weir, basicLogin("reader")).read("open", "decode=true");
   expect(records[0]?.decodedValue).toEqual({ id: 2, problem: expect.stringContaining("may not read") });
+});
+
+check("an example is encoded by the id of an earlier schema", async () => {
+  const { json } = await broker.must<RecordExample>("GET", "/subjects/orders-value/example?version=1");
+  expect(json).toBe('{"id":0}');
+  const [stored] = (await http.post("many", json, "valueSubject=many-value&valueSchemaId=1")).records;
+  expect((await broker.must<TopicRecord>("GET", `/topics/many/records/0/${stored?.offset}`)).value?.data).toBe("\0\0\0\0\x01\0");
+  expect((await http.post("many", json, "valueSubject=orders-value&valueSchemaId=1&valueVersion=1")).status).toBe(400);
+  expect((await new HttpRecords(broker.weir, basicLogin("reader")).fetch("/subjects/orders-value/example")).status).toBe(403);
+});
+
+check("__consumer_offsets is decoded for those who may read it", async () => {
+  const sasl = { mechanism: "scram-sha-512", username: ROOT, password: passwordOf(ROOT) } as const;
+  const kafka = new Kafka({ brokers: [broker.weir.bootstrap], sasl, logLevel: logLevel.NOTHING });
+  const consumer = kafka.consumer({ groupId: "billing", maxWaitTimeInMs: 10 });
+  await consumer.subscribe({ topic: "orders" });
+  await consumer.run({ autoCommit: false });
+  await consumer.commitOffsets([{ topic: "orders", partition: 0, offset: "2" }]);
+  await consumer.disconnect();
+  await broker.must("DELETE", "/groups/billing");
+  const { records } = await http.read("__consumer_offsets", "decode=true&filter=OffsetCommit");
+  const key = { type: "INTERNAL", json: '{"type":"OffsetCommit","group":"billing","topic":"orders","partition":0}' };
+  expect(records).toMatchObject([
+    { decodedKey: key, decodedValue: { json: expect.stringContaining('{"offset":2,') } },
+    { decodedKey: key, value: null },
+  ]);
+  const groups = await http.read("__consumer_offsets", "decode=true&filter=GroupMetadata");
+  expect(groups.records.map(({ decodedValue }) => decodedValue?.json).join()).toContain(
+    '"subscription":["orders"],"assignment":{"orders":[0]}',
+  );
+  const printed = await broker.run(["consume", "__consumer_offsets", "--from", "beginning", "--until-end", "--decode"]);
+  expect(printed).toContain('{"offset":2,');
+  expect((await new HttpRecords(broker.weir, basicLogin("reader")).read("__consumer_offsets", "decode=true")).status).toBe(403);
 });

@@ -1,0 +1,11 @@
+/** By id, as in __transaction_state. */
+export const TRANSACTION_STATES = [
+  "Empty",
+  "Ongoing",
+  "PrepareCommit",
+  "PrepareAbort",
+  "CompleteCommit",
+  "CompleteAbort",
+  "Dead",
+  "PrepareEpochFence",
+] as const;
