@@ -21,6 +21,27 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+/** Runs in the page. It compares the box of each such text with those of the elements that clip it. */
+const FIND_CUT_OFF = String.raw`(() => {
+  const found = [];
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const { data, parentElement } = texts.currentNode;
+    const isWanted = parentElement.closest("th, .messages-titles") || /\b\d\d:\d\d\b|\b\d+ \w+ ago\b/.test(data);
+    if (!isWanted || parentElement.closest(".visually-hidden, .user-text, pre, textarea") || !parentElement.checkVisibility()) continue;
+    const range = document.createRange();
+    range.selectNode(texts.currentNode);
+    const { left, right } = range.getBoundingClientRect();
+    let isCut = right > innerWidth;
+    for (let box = parentElement; box !== null && !isCut; box = box.matches("dialog") ? null : box.parentElement) {
+      const edges = box.getBoundingClientRect();
+      isCut = getComputedStyle(box).overflowX !== "visible" && (left < edges.left - 0.1 || right > edges.right + 0.1);
+    }
+    if (isCut) found.push(data);
+  }
+  return [...new Set(found)];
+})()`;
+
 export interface TabOptions {
   readonly width?: number;
   readonly height?: number;
@@ -84,6 +105,18 @@ export class Tab {
   /** Whether the page is wider than the window. */
   overflows(): Promise<boolean> {
     return this.page.evaluate("document.documentElement.scrollWidth > innerWidth");
+  }
+
+  /** The column titles and times that a desktop or a phone does not show whole: clipped, or beyond the edge of a table that scrolls. */
+  async findCutOff(): Promise<string[]> {
+    const size = this.page.viewportSize()!;
+    const found: string[] = [];
+    for (const width of [1440, 390]) {
+      await this.page.setViewportSize({ ...size, width });
+      for (const text of await this.page.evaluate<string[]>(FIND_CUT_OFF)) found.push(`"${text}" at ${width} px in ${this.page.url()}`);
+    }
+    await this.page.setViewportSize(size);
+    return found;
   }
 
   /** Writes build/screenshots/NAME.png. */

@@ -22,6 +22,7 @@ beforeAll(async () => {
   using connection = await KafkaConnection.open(weir.kafkaPort);
   await createTopicRaw(connection, "orders", { partitions: 3 });
   await createTopicRaw(connection, "odd", { configs: { "max.message.bytes": "10100000" } });
+  for (const name of ["numbers", "invoices"]) await createTopicRaw(connection, name);
   http = new HttpRecords(weir);
   origin = new URL(http.url).origin;
   browser = await launchBrowser();
@@ -63,6 +64,7 @@ check("a user produces a record, follows new ones live, pauses, sees what was sk
   await page.getByLabel("Filter records").fill("CUSTOMER-7");
   await page.getByText("12 matches in 302 records").waitFor();
   await rows.last().getByRole("button").click();
+  expect(await tab.findCutOff()).toEqual([]);
   await tab.screenshot("messages");
   await page.getByRole("link", { name: "Link to this record" }).click();
   await page.getByRole("link", { name: "List the partition from here" }).waitFor();
@@ -75,7 +77,7 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   const large = `{"id":18446744073709551615,"text":"${"x".repeat(10_000_000)}"}`;
   await http.post("odd", large);
   await http.postLines("odd", [
-    { valueBase64: "AP8QgA==" },
+    { valueBase64: "/wAQgAE=" },
     { key: markup, value: "\u202eשלום\0\x1b[31m", headers: [{ key: markup, value: markup }] },
   ]);
   await using tab = await Tab.open(browser, origin, { width: 390, scheme: "dark" });
@@ -84,7 +86,7 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   for (const index of [2, 1, 0]) await page.locator("button.messages-row").nth(index).click();
   const [control, key, binary, json] = await page.locator(".messages-bytes").allTextContents();
   expect([control, key]).toEqual(["‹U+202E›שלום␀␛[31m", markup]);
-  expect(binary).toStartWith("0000  00 ff 10 80 ");
+  expect(binary).toStartWith("0000  ff 00 10 80 01 ");
   expect(json).toStartWith('{\n  "id": 18446744073709551615,');
   await page.getByText("The download has all 10 MB").waitFor();
   expect([await page.locator("main img, main script").count(), await tab.overflows()]).toEqual([0, false]);
@@ -95,4 +97,77 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   expect((await save(() => page.getByRole("link", { name: "Download the value" }).last().click())) === large).toBe(true);
   const lines = (await save(() => page.getByRole("button", { name: "Download list" }).click())).split("\n");
   expect(JSON.parse(lines[2]!).value.data === large).toBe(true);
+});
+
+check("numbers and UUIDs are shown as such, and the user's decoder is remembered for the topic", async () => {
+  const base64 = (hex: string) => Buffer.from(hex, "hex").toBase64();
+  const headers = [{ key: "trace", valueBase64: base64("123e4567e89b12d3a456426614174000") }];
+  // One key reads as "abcd", and each value begins as the id of a schema does.
+  const keys = ["00000007", "000003e8", "61626364"];
+  await http.postLines(
+    "numbers",
+    keys.map((key) => ({ keyBase64: base64(key), valueBase64: base64("0000018bcfe56800"), headers })),
+  );
+  await using tab = await Tab.open(browser, origin);
+  const { page } = tab;
+  await page.goto("/topics/numbers/messages");
+  await page.getByRole("button", { name: "int32 1633837924 int64 1700000000000" }).click();
+  await page.getByText("int32 is a guess").waitFor();
+  await page.getByText("UUID 123e4567-e89b-12d3-a456-426614174000").waitFor();
+  expect(await page.getByLabel("Keys as").locator(":checked").textContent()).toBe("auto: int32");
+  expect(await tab.findAxeViolations()).toEqual([]);
+  await tab.screenshot("messages-decoders");
+  await page.getByLabel("Keys as").selectOption("hex");
+  await page.reload();
+  await page.getByRole("button", { name: "hex 61 62 63 64 int64" }).waitFor();
+  await page.goto("/topics/orders/messages");
+  expect(await page.getByLabel("Keys as").inputValue()).toBe("auto");
+});
+
+check("a topic's schemas encode what the user produces, and an edited record keeps its schema", async () => {
+  const register = (subject: string, schemaType: string, schema: string) =>
+    fetch(`${origin}/registry/subjects/${subject}/versions`, { method: "POST", body: JSON.stringify({ schemaType, schema }) });
+  const messages = 'syntax = "proto3"; message Invoice { int64 total = 1; } message Refund { int64 total = 2; }';
+  await register("invoices-key", "AVRO", '"string"');
+  await register("invoices-value", "PROTOBUF", messages);
+  await http.post("invoices", '{"total": 5}', "valueSubject=invoices-value&valueMessage=Refund");
+  await register("invoices-value", "PROTOBUF", `${messages} message Later {}`);
+  await using tab = await Tab.open(browser, origin, { expectedStatuses: [400] });
+  const { page } = tab;
+  const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const value = page.getByLabel("Value", { exact: true });
+  const awaitStored = (offset: number) => page.getByText(`at offset ${offset}`).waitFor();
+  await page.goto("/topics/invoices/messages");
+  await page.getByRole("button", { name: '{"total":' }).click();
+  await click("Edit and resend");
+  await value.fill('{"total": 6}');
+  await tab.screenshot("messages-resend-schema");
+  await click("Send");
+  await awaitStored(1);
+
+  await click("Produce a record");
+  await page.getByText("Encoded as Protobuf by version 2 of invoices-value").waitFor();
+  await click("Insert an example value");
+  await page.getByRole("button", { name: "Insert an example value" }).waitFor({ state: "detached" });
+  await value.fill((await value.inputValue()).replace("0", '"many"'));
+  await page.getByLabel("Key", { exact: true }).fill('"k"');
+  await click("Produce");
+  await page.getByText(/The value does not fit schema 3.*total/).waitFor();
+  expect(await tab.findAxeViolations()).toEqual([]);
+  await tab.screenshot("messages-produce-schema");
+  await value.fill('{"total": 7}');
+  await click("Produce");
+  await awaitStored(2);
+
+  await click("Produce a record");
+  await page.getByLabel("Kind of value").selectOption("text");
+  await value.fill("raw");
+  await click("Produce");
+  await awaitStored(3);
+  const { records } = await http.read("invoices");
+  expect(records.slice(1).map(({ key, value }) => [key?.data, value?.data])).toEqual([
+    [undefined, "\0\0\0\0\x02\x02\x02\x10\x06"],
+    ["\0\0\0\0\x01\x02k", "\0\0\0\0\x03\0\x08\x07"],
+    [undefined, "raw"],
+  ]);
 });

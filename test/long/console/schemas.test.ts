@@ -75,7 +75,6 @@ check("a user registers, checks, compares, produces by, and deletes schemas", as
 
   await page.getByRole("link", { name: "Its topic" }).click();
   await click("Produce a record");
-  await page.getByLabel("Kind of value").selectOption("schema");
   await page.getByLabel("Value", { exact: true }).fill('{"id": 9007199254740995,\n"to": {"city": "Oslo"}}');
   await inspect(tab, "schemas-produce");
   await click("Produce");

@@ -1,19 +1,11 @@
 /** Chooses light or dark colours, or those of the system. The browser remembers the choice. */
 import { effect } from "@preact/signals";
 import { Icon } from "../kit/icons.tsx";
+import { tryStorage } from "../kit/storage.ts";
 import { theme } from "../kit/theme.ts";
 
 const KEY = "weir-theme";
 const NEXT = { system: "light", light: "dark", dark: "system" } as const;
-
-/** A browser that blocks storage throws. The choice then lasts until the next reload. */
-function tryStorage<T>(use: (storage: Storage) => T): T | undefined {
-  try {
-    return use(localStorage);
-  } catch {
-    return undefined;
-  }
-}
 
 const stored = tryStorage((storage) => storage.getItem(KEY));
 if (stored === "light" || stored === "dark") theme.value = stored;

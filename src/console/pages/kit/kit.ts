@@ -13,6 +13,7 @@ export * from "./page-header.tsx";
 export { toBrowserUrl } from "./prefix.ts";
 export * from "./schema-types.ts";
 export * from "./states.tsx";
+export * from "./storage.ts";
 export * from "./table.tsx";
 export { toast } from "./toast.tsx";
 export * from "./urls.ts";

@@ -1,7 +1,8 @@
 /** A key or a value, in the format that the user picks. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { Bytes, DecodedPart } from "../../api/records/record-schemas.ts";
+import { decodePlain } from "../../../client/records/plain-decoders.ts";
+import type { Bytes } from "../../api/records/record-schemas.ts";
 import {
   CopyButton,
   formatBytes,
@@ -14,6 +15,8 @@ import {
   toVisibleText,
   UserText,
 } from "../kit/kit.ts";
+import { nameDecoder } from "./decoder-bar.tsx";
+import { type Decoder, hasFixedSize, type Part, type PartName } from "./pick-decoder.ts";
 import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
 
 /** The browser lays out only the blocks in view. */
@@ -23,27 +26,10 @@ const DECODED = "Decoded";
 
 interface Format {
   readonly name: string;
-  fits(bytes: Bytes): boolean;
-  /** It is the first choice if it fits, unless an earlier format is. */
-  isPreferred(bytes: Bytes): boolean;
-  show(bytes: Bytes): ComponentChildren;
+  /** To copy. */
+  readonly text?: string | undefined;
+  show(): ComponentChildren;
 }
-
-const FORMATS: readonly Format[] = [
-  { name: "JSON", fits: isJson, isPreferred: () => true, show: ({ data }) => <Json text={data} /> },
-  {
-    name: "Text",
-    fits: () => true,
-    isPreferred: ({ encoding }) => encoding === "text",
-    show: (bytes) => <UserText text={toText(bytes)} multiline />,
-  },
-  {
-    name: "Hex",
-    fits: () => true,
-    isPreferred: () => true,
-    show: (bytes) => <span class="messages-hex">{toHexDump(toBytes(bytes))}</span>,
-  },
-];
 
 function colour({ kind, text }: JsonToken) {
   if (kind === "layout") return text;
@@ -76,34 +62,44 @@ function Json({ text }: { text: string }) {
   );
 }
 
-/** What the broker has decoded by a schema is one more format, and the first choice. */
-function listFormats(bytes: Bytes, json: string | undefined): readonly Format[] {
-  const raw = FORMATS.filter(({ fits }) => fits(bytes));
-  if (json === undefined) return raw;
-  return [{ name: DECODED, fits: () => true, isPreferred: () => true, show: () => <Json text={json} /> }, ...raw];
+/** The first one fits the decoder. */
+function listFormats(bytes: Bytes, json: string | undefined, decoder: Decoder): readonly Format[] {
+  const text = bytes.encoding === "text" ? bytes.data : undefined;
+  const decoded: Format[] = json === undefined ? [] : [{ name: DECODED, text: json, show: () => <Json text={json} /> }];
+  const texts: Format[] = [
+    ...(isJson(bytes) ? [{ name: "JSON", text, show: () => <Json text={bytes.data} /> }] : []),
+    { name: "Text", text, show: () => <UserText text={toText(bytes)} multiline /> },
+  ];
+  const hex: Format = { name: "Hex", show: () => <span class="messages-hex">{toHexDump(toBytes(bytes))}</span> };
+  if (decoder === "text") return [...texts, hex, ...decoded];
+  if (decoder === "schema" && json !== undefined) return [...decoded, ...texts, hex];
+  if (decoder === "hex" || decoder === "schema") return [hex, ...texts, ...decoded];
+  const plain = decodePlain(toBytes(bytes), decoder).text;
+  return [{ name: nameDecoder(decoder), text: plain, show: () => <UserText text={plain} /> }, ...texts, hex, ...decoded];
 }
 
-interface BytesViewProps {
-  title: string;
+interface BytesViewProps extends Part {
+  name: PartName;
   topic: string;
-  bytes: Bytes;
-  decoded: DecodedPart | undefined;
+  decoder: Decoder;
+  isGuess: boolean;
   downloadUrl: string;
 }
 
-export function BytesView({ title, topic, bytes, decoded, downloadUrl }: BytesViewProps) {
-  const formats = useMemo(() => listFormats(bytes, decoded?.json), [bytes, decoded]);
+export function BytesView({ name: part, topic, bytes, decoded, decoder, isGuess, downloadUrl }: BytesViewProps) {
+  const formats = useMemo(() => listFormats(bytes, decoded?.json, decoder), [bytes, decoded, decoder]);
   const [chosen, setChosen] = useState<string>();
-  const format = formats.find(({ name, isPreferred }) => (chosen === undefined ? isPreferred(bytes) : name === chosen))!;
-  const content = useMemo(() => format.show(bytes), [format, bytes]);
-  const part = title.toLowerCase();
+  const format = formats.find(({ name }) => name === chosen) ?? formats[0]!;
+  const content = useMemo(format.show, [format]);
   const isDecoded = format.name === DECODED;
   const isCut = isDecoded ? decoded?.isCut : bytes.isCut;
-  const copied = isDecoded ? decoded?.json : bytes.encoding === "text" ? bytes.data : undefined;
+  const copied = format.text;
+  const problem = decoded?.problem === undefined ? undefined : <UserText text={toSentence(decoded.problem)} />;
+  const problemTitle = `The ${part} ${decoded?.id === undefined ? "" : "seems to name a schema, and "}was not decoded`;
   return (
     <div class="messages-part">
       <div class="row">
-        <span class="strong">{title}</span>
+        <span class="strong">{part === "key" ? "Key" : "Value"}</span>
         {decoded?.type !== undefined && typeof decoded.id === "number" && (
           <a class="badge tone-info" href={schemaIdUrl(decoded.id, `${topic}-${part}`)}>
             {formatSchemaType(decoded.type)}, id {decoded.id}
@@ -114,15 +110,20 @@ export function BytesView({ title, topic, bytes, decoded, downloadUrl }: BytesVi
         {copied !== undefined && !isCut && <CopyButton text={copied} label={`Copy the ${part}`} />}
         <LinkButton kind="quiet" small icon="download" label={`Download the ${part}`} href={downloadUrl} download="" />
       </div>
-      {decoded?.problem !== undefined && (
-        <Notice tone="warning" title={`The ${part} seems to name a schema, and was not decoded`}>
-          <UserText text={toSentence(decoded.problem)} />
+      {problem && decoder === "schema" && (
+        <Notice tone="warning" title={problemTitle}>
+          {problem}
         </Notice>
       )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long value */}
       <pre class="messages-bytes" tabIndex={0}>
         {content}
       </pre>
+      {isGuess && hasFixedSize(decoder) && format === formats[0] && (
+        <p class="muted small">
+          {format.name} is a guess from the bytes. {problem && <>They could also name a schema. {problem}</>}
+        </p>
+      )}
       {isCut && (
         <p class="muted small">
           Only the first 64 KiB are shown. {isDecoded ? '"Record as JSON" has all.' : `The download has all ${formatBytes(bytes.bytes)}.`}

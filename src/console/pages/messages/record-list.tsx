@@ -1,62 +1,95 @@
 /** Records as rows that open. */
 import { useMemo, useState } from "preact/hooks";
-import type { Bytes, DecodedPart, TopicRecord } from "../../api/records/record-schemas.ts";
-import {
-  apiUrl,
-  Badge,
-  formatBytes,
-  formatCount,
-  formatInteger,
-  formatSchemaType,
-  formatTime,
-  Icon,
-  LinkButton,
-  UserText,
-} from "../kit/kit.ts";
+import { decodePlain } from "../../../client/records/plain-decoders.ts";
+import type { Bytes, TopicRecord } from "../../api/records/record-schemas.ts";
+import { apiUrl, Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, LinkButton, UserText } from "../kit/kit.ts";
 import { BytesView } from "./bytes-view.tsx";
-import { toPreview } from "./record-text.ts";
+import { type Columns, DecoderBar, nameDecoder, useColumns } from "./decoder-bar.tsx";
+import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
+import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordPath, recordUrl } from "./record-urls.ts";
+import { ResendDialog } from "./resend-dialog.tsx";
+
+/** Such as a UUID, or the key of a committed offset. */
+const LONG_KEY_BYTES = 16;
 
 export function RecordList({ topic, records, isOpen = false }: { topic: string; records: readonly TopicRecord[]; isOpen?: boolean }) {
+  const [columns, choose] = useColumns(topic, records);
+  // The dialog outlives its row, which a live list soon drops.
+  const [resent, setResent] = useState<TopicRecord>();
+  const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
+  const hasLongKeys = records.some(({ key, decodedKey }) => (decodedKey?.json?.length ?? key?.bytes ?? 0) >= LONG_KEY_BYTES);
   return (
     <>
-      <div class="messages-row messages-titles" aria-hidden="true">
-        <span />
-        <span>Time</span>
-        <span class="messages-number">Partition</span>
-        <span class="messages-number">Offset</span>
-        <span>Key</span>
-        <span>Value</span>
-        <span class="messages-number">Size</span>
+      <DecoderBar records={records} columns={columns} onChoose={choose} />
+      <div style={{ "--offset-digits": `${offsetDigits}`, "--key-share": hasLongKeys ? "2.6fr" : "1fr" }}>
+        <div class="messages-row messages-titles" aria-hidden="true">
+          <span />
+          <span>Time</span>
+          <span class="messages-number">Partition</span>
+          <span class="messages-number">Offset</span>
+          <span>Key</span>
+          <span>Value</span>
+          <span class="messages-number">Size</span>
+        </div>
+        <ul class="messages-list" aria-label="Records">
+          {records.map((record) => (
+            <RecordRow
+              key={`${record.partition}-${record.offset}`}
+              {...{ topic, record, columns }}
+              onResend={setResent}
+              isOpenAtFirst={isOpen}
+            />
+          ))}
+        </ul>
       </div>
-      <ul class="messages-list" aria-label="Records">
-        {records.map((record) => (
-          <RecordRow key={`${record.partition}-${record.offset}`} topic={topic} record={record} isOpenAtFirst={isOpen} />
-        ))}
-      </ul>
+      {resent && <ResendDialog topic={topic} record={resent} columns={columns} onClose={() => setResent(undefined)} />}
     </>
   );
 }
 
-function Preview({ bytes, decoded }: { bytes: Bytes | null; decoded?: DecodedPart | undefined }) {
-  if (bytes === null) return <span class="muted">null</span>;
-  if (decoded !== undefined) {
-    const { type, json } = decoded;
-    return (
-      <>
-        {type === undefined ? <Badge tone="warning">not decoded</Badge> : <Badge tone="info">{formatSchemaType(type)}</Badge>}{" "}
-        <UserText text={toPreview(json === undefined ? bytes : { ...bytes, encoding: "text", data: json })} mono />
-      </>
-    );
-  }
+function toPreviewText({ bytes, decoded }: Part, decoder: Decoder): string {
+  if (decoder === "schema") return toPreview(decoded?.json === undefined ? bytes : { ...bytes, encoding: "text", data: decoded.json });
+  const start = { ...bytes, data: bytes.data.slice(0, 200) };
+  if (decoder === "text") return toPreview({ ...start, encoding: "text", data: toText(start) });
+  const { text } = decodePlain(toBytes(start), decoder);
+  return decoder === "hex" ? text.replace(/..(?!$)/g, "$& ") : text;
+}
+
+function Preview({ part, column }: { part: Part | undefined; column: Column }) {
+  if (part === undefined) return <span class="muted">null</span>;
+  const decoder = pickDecoder(part, column);
+  const schemaTone = part.decoded?.type === undefined ? "warning" : "info";
+  const hasBadge = decoder !== "text" && !(decoder === "schema" && part.decoded?.type === "INTERNAL");
   return (
     <>
-      {bytes.encoding === "base64" && <Badge>binary</Badge>} <UserText text={toPreview(bytes)} mono />
+      {hasBadge && <Badge tone={decoder === "schema" ? schemaTone : "neutral"}>{nameDecoder(decoder, part.decoded)}</Badge>}{" "}
+      <UserText text={toPreviewText(part, decoder)} mono />
     </>
   );
 }
 
-function RecordRow({ topic, record, isOpenAtFirst }: { topic: string; record: TopicRecord; isOpenAtFirst: boolean }) {
+function HeaderValue({ bytes, column }: { bytes: Bytes | null; column: Column }) {
+  if (bytes === null) return <span class="muted">null</span>;
+  const decoder = pickDecoder({ bytes }, column);
+  const isCut = bytes.isCut || (decoder !== "text" && !hasFixedSize(decoder) && bytes.data.length > 200);
+  return (
+    <>
+      {decoder === "text" ? <UserText text={toText(bytes)} multiline mono /> : <Preview part={{ bytes }} column={column} />}
+      {isCut && " …"}
+    </>
+  );
+}
+
+interface RecordProps {
+  topic: string;
+  record: TopicRecord;
+  columns: Columns;
+  onResend: (record: TopicRecord) => void;
+}
+
+function RecordRow({ isOpenAtFirst, ...props }: RecordProps & { isOpenAtFirst: boolean }) {
+  const { record, columns } = props;
   const [isOpen, setOpen] = useState(isOpenAtFirst);
   // A live list renders four times a second, and most of its rows stay.
   return useMemo(
@@ -74,32 +107,35 @@ function RecordRow({ topic, record, isOpenAtFirst }: { topic: string; record: To
             {formatInteger(record.offset)}
           </span>
           <span class="messages-key">
-            <Preview bytes={record.key} decoded={record.decodedKey} />
+            <Preview part={tryGetPart(record, "key")} column={columns.key} />
           </span>
           <span class="messages-value">
-            <Preview bytes={record.value} decoded={record.decodedValue} />
+            <Preview part={tryGetPart(record, "value")} column={columns.value} />
           </span>
           <span class="messages-number messages-size muted">{formatBytes(record.value?.bytes)}</span>
         </button>
-        {isOpen && <RecordDetail topic={topic} record={record} />}
+        {isOpen && <RecordDetail {...props} />}
       </li>
     ),
-    [record, isOpen],
+    [record, isOpen, JSON.stringify(columns)],
   );
 }
 
-function RecordDetail({ topic, record }: { topic: string; record: TopicRecord }) {
-  const { key, value, headers, headerCount } = record;
+function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
+  const { value, headers, headerCount } = record;
   const url = apiUrl(recordPath(topic, record));
+  const view = (name: PartName) => {
+    const part = tryGetPart(record, name);
+    if (part === undefined) return null;
+    const decoder = pickDecoder(part, columns[name]);
+    const isGuess = decoder !== columns[name].choice;
+    return <BytesView key={decoder} {...{ name, topic, decoder, isGuess }} {...part} downloadUrl={`${url}/${name}`} />;
+  };
   return (
     <div class="messages-detail">
-      {value === null ? (
-        <p class="muted">The value is null. In a compacted topic, this record deletes its key.</p>
-      ) : (
-        <BytesView title="Value" topic={topic} bytes={value} decoded={record.decodedValue} downloadUrl={`${url}/value`} />
-      )}
+      {value === null ? <p class="muted">The value is null. In a compacted topic, this record deletes its key.</p> : view("value")}
       <div class="stack">
-        {key !== null && <BytesView title="Key" topic={topic} bytes={key} decoded={record.decodedKey} downloadUrl={`${url}/key`} />}
+        {view("key")}
         <div class="messages-part">
           <span class={headerCount === 0 ? "muted" : "strong"}>{headerCount === 0 ? "No headers" : "Headers"}</span>
           {headers.length > 0 && (
@@ -110,8 +146,7 @@ function RecordDetail({ topic, record }: { topic: string; record: TopicRecord })
                     <UserText text={header.key} mono />
                   </dt>
                   <dd>
-                    {header.value?.encoding === "text" ? <UserText text={header.value.data} mono /> : <Preview bytes={header.value} />}
-                    {header.value?.isCut && " …"}
+                    <HeaderValue bytes={header.value} column={columns.headers} />
                   </dd>
                 </>
               ))}
@@ -122,6 +157,9 @@ function RecordDetail({ topic, record }: { topic: string; record: TopicRecord })
           )}
         </div>
         <div class="row">
+          <Button small icon="send" onClick={() => onResend(record)}>
+            Edit and resend
+          </Button>
           <LinkButton small icon="message" href={recordUrl(topic, record)}>
             Link to this record
           </LinkButton>

@@ -1,0 +1,49 @@
+/** Where a dead letter came from, by the headers of the frameworks that write such letters, or by the name of its topic. */
+import { decodePlain } from "../../../client/records/plain-decoders.ts";
+import type { TopicRecord } from "../../api/records/record-schemas.ts";
+import { toBytes, toText } from "./record-text.ts";
+
+/** `origin` and "topic", "partition" or "offset" make the name of a header. `others` begin the names of more error headers. */
+const WRITERS = [
+  { name: "Kafka Connect", origin: "__connect.errors.", others: [] },
+  { name: "Kafka Streams", origin: "__streams.errors.", others: [] },
+  { name: "Spring Kafka", origin: "kafka_original-", others: ["kafka_exception-", "kafka_key-exception-", "retry_topic-"] },
+  { name: "Spring Kafka", origin: "kafka_dlt-original-", others: ["kafka_dlt-"] },
+  { name: "Spring Cloud Stream", origin: "x-original-", others: ["x-exception-"] },
+  { name: "a share group", origin: "__dlq.errors.", others: [] },
+] as const;
+const ERROR_PREFIXES = WRITERS.flatMap(({ origin, others }) => [origin, ...others]);
+
+const DEAD_LETTER_TOPIC = /^(.+?)[._-](?:dlt|dlq|dead[._-]?letters?(?:[._-]queue)?)$|^(?:dlt|dlq)[._-](.+)$/i;
+
+export interface Origin {
+  readonly writer: (typeof WRITERS)[number]["name"];
+  readonly topic: string;
+  readonly partition: string | undefined;
+  readonly offset: string | undefined;
+}
+
+export const isTopicName = (name: string): boolean => /^(?!\.\.?$)[\w.-]{1,249}$/.test(name);
+
+export const isErrorHeader = (name: string): boolean => ERROR_PREFIXES.some((prefix) => name.startsWith(prefix));
+
+/** A record that has failed again has these headers several times. The first ones name the topic in which it began. */
+export function tryReadOrigin(headers: TopicRecord["headers"]): Origin | undefined {
+  for (const { key, value } of headers) {
+    const writer = WRITERS.find(({ origin }) => key === `${origin}topic`);
+    if (writer === undefined || value === null || !isTopicName(toText(value))) continue;
+    const readNumber = (name: string) => {
+      const bytes = headers.find((header) => header.key === writer.origin + name)?.value;
+      // Spring writes binary integers, and the others write digits.
+      const { decoder, text } = bytes ? decodePlain(toBytes(bytes)) : {};
+      return decoder !== "hex" && /^\d{1,19}$/.test(text ?? "") ? text : undefined;
+    };
+    return { writer: writer.name, topic: toText(value), partition: readNumber("partition"), offset: readNumber("offset") };
+  }
+  return undefined;
+}
+
+export function tryGuessOriginalTopic(topic: string): string | undefined {
+  const [, before, after] = DEAD_LETTER_TOPIC.exec(topic) ?? [];
+  return [before, after].find((name) => name !== undefined && isTopicName(name));
+}

@@ -1,0 +1,58 @@
+/** Which decoder shows a key, a value or a header. A guess also looks at the other records of the list. */
+import {
+  type DecoderChoice,
+  guessDecoder,
+  type PlainDecoder,
+  tryDecodePlain,
+  tryGuessCommonDecoder,
+} from "../../../client/records/plain-decoders.ts";
+import type { Bytes, DecodedPart, TopicRecord } from "../../api/records/record-schemas.ts";
+import { toBytes } from "./record-text.ts";
+
+export type PartName = "key" | "value";
+/** "schema": what the broker has decoded, or has failed to decode. */
+export type Decoder = PlainDecoder | "schema";
+
+export interface Part {
+  readonly bytes: Bytes;
+  readonly decoded?: DecodedPart | undefined;
+}
+
+/** What holds for all keys or all values of a list. */
+export interface Column {
+  readonly choice: DecoderChoice;
+  /** "hex": most are binary of any size. */
+  readonly usual?: Decoder | undefined;
+}
+
+/** Of a UUID. Nothing longer is a number. */
+const MAX_FIXED_BYTES = 16;
+
+export const hasFixedSize = (decoder: Decoder): boolean => !["schema", "text", "hex", "base64"].includes(decoder);
+const isShort = ({ bytes, isCut }: Bytes): boolean => bytes <= MAX_FIXED_BYTES && !isCut;
+const guessBySize = (bytes: Bytes): PlainDecoder => (isShort(bytes) ? guessDecoder(toBytes(bytes)) : guessByEncoding(bytes));
+const guessByEncoding = ({ encoding }: Bytes): PlainDecoder => (encoding === "text" ? "text" : "hex");
+
+export function tryGetPart(record: TopicRecord, name: PartName): Part | undefined {
+  const bytes = record[name];
+  return bytes === null ? undefined : { bytes, decoded: name === "key" ? record.decodedKey : record.decodedValue };
+}
+
+export function guessUsualDecoder(parts: readonly Part[]): Decoder | undefined {
+  const isUsual = (test: (part: Part) => boolean) => 2 * parts.filter(test).length > parts.length;
+  if (isUsual(({ decoded }) => decoded?.json !== undefined)) return "schema";
+  const common = parts.every(({ bytes }) => isShort(bytes)) ? tryGuessCommonDecoder(parts.map(({ bytes }) => toBytes(bytes))) : undefined;
+  // Nearly every int64 begins with a zero, as the id of a schema does. Few UUIDs do.
+  if (common !== "int64" && isUsual(({ bytes, decoded }) => decoded !== undefined && bytes.bytes !== 8)) return "schema";
+  return common ?? (isUsual(({ bytes }) => guessBySize(bytes) === "hex") ? "hex" : undefined);
+}
+
+/** Bytes that do not fit the chosen decoder get a guess. */
+export function pickDecoder({ bytes, decoded }: Part, { choice, usual }: Column): Decoder {
+  if (choice !== "auto" && (!hasFixedSize(choice) || (isShort(bytes) && tryDecodePlain(toBytes(bytes), choice) !== undefined)))
+    return choice;
+  if (usual !== undefined && hasFixedSize(usual)) return usual;
+  const mayBeNumber = usual !== "schema" && decoded?.json === undefined && bytes.bytes === 8;
+  if (decoded !== undefined && !mayBeNumber) return "schema";
+  return usual === "hex" ? guessByEncoding(bytes) : guessBySize(bytes);
+}

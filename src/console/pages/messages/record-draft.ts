@@ -1,0 +1,138 @@
+/** A record while the user writes or edits it. A part whose text was not changed is sent as the bytes that it was. */
+import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../client/records/plain-decoders.ts";
+import type { Bytes, NewRecord } from "../../api/records/record-schemas.ts";
+import type { Decoder, Part, PartName } from "./pick-decoder.ts";
+import { layOutJson, toBytes } from "./record-text.ts";
+
+export type Format = Decoder | "null";
+
+/** How JSON is encoded. `id` counts instead of `version`. */
+export interface Encoding {
+  readonly subject: string;
+  readonly version?: string;
+  readonly id?: number | undefined;
+  readonly message?: string | undefined;
+  /** Of the schema, if it is known. */
+  readonly type?: string | undefined;
+}
+
+export interface Draft {
+  readonly format: Format;
+  readonly text: string;
+  readonly encoding?: Encoding | undefined;
+  /** Of a record that is sent again. `text` is its text in this format, if it has one. */
+  readonly original?: { readonly part: Part | undefined; readonly text: string | undefined };
+}
+
+export interface HeaderDraft {
+  readonly name: string;
+  readonly value: Draft;
+}
+
+/** A mistake that is shown beside its field. */
+export class DraftError extends Error {
+  readonly field: string;
+
+  constructor(field: string, message: string) {
+    super(message);
+    this.field = field;
+  }
+}
+
+export const indentJson = (json: string): string =>
+  layOutJson(json)
+    .map(({ text }) => text)
+    .join("");
+
+function tryShow(part: Part | undefined, format: Format): string | undefined {
+  if (part === undefined || format === "null") return part === undefined && format === "null" ? "" : undefined;
+  if (format === "schema") return part.decoded?.json === undefined ? undefined : indentJson(part.decoded.json);
+  // A text field of a browser has only line feeds.
+  return tryDecodePlain(toBytes(part.bytes), format)?.replace(/\r\n?/g, "\n");
+}
+
+/** `part` is whole, and undefined for null. `subject` names the context of its schema. */
+export function openDraft(part: Part | undefined, decoder: Decoder, subject = ""): Draft {
+  const { id, type, message } = part?.decoded ?? {};
+  const encoding = typeof id === "number" && type !== undefined ? { subject, id, type, message } : undefined;
+  const formats: Format[] = [decoder === "schema" && encoding === undefined ? "hex" : decoder, "hex", "null"];
+  const format = formats.find((each) => tryShow(part, each) !== undefined)!;
+  const text = tryShow(part, format)!;
+  return { format, text, encoding, original: { part, text } };
+}
+
+export const isUnchanged = ({ text, original }: Draft): boolean => text === original?.text;
+
+/** Unchanged bytes are shown in the new format if they fit it. Otherwise the text stays, and is read in the new format. */
+export function changeFormat(draft: Draft, format: Format): Draft {
+  if (draft.original === undefined) return { ...draft, format };
+  const { part } = draft.original;
+  const text = format === "schema" && draft.encoding?.id === undefined ? undefined : tryShow(part, format);
+  return { ...draft, format, text: isUnchanged(draft) ? (text ?? draft.text) : draft.text, original: { part, text } };
+}
+
+export function changeEncoding(draft: Draft, encoding: Encoding): Draft {
+  return { ...draft, encoding, ...(draft.original && { original: { ...draft.original, text: undefined } }) };
+}
+
+/** Gives an edited text the carriage returns that the text field has removed. */
+function restoreLineEnds(text: string, original: Bytes | undefined): string {
+  const ends = (original?.encoding === "text" && original.data.match(/\r\n?|\n/g)) || [];
+  const hasSameLines = text.split("\n").length === ends.length + 1;
+  let line = 0;
+  return text.replaceAll("\n", () => ends[hasSameLines ? line++ : 0] ?? "\n");
+}
+
+export const isEncodedBySchema = (draft: Draft): boolean => draft.format === "schema" && !isUnchanged(draft);
+
+/** Not for a draft that a schema encodes. Undefined is null. */
+function toBase64(draft: Draft, field: string, subject: string): string | undefined {
+  const original = draft.original?.part?.bytes;
+  if (isUnchanged(draft)) return original && tryDecodePlain(toBytes(original), "base64");
+  if (draft.format === "null") return undefined;
+  const bytes = encodePlain(draft.format === "text" ? restoreLineEnds(draft.text, original) : draft.text, draft.format as PlainDecoder);
+  if ("problem" in bytes) throw new DraftError(field, `${subject} ${bytes.problem}`);
+  return tryDecodePlain(bytes, "base64");
+}
+
+/** The user's JSON becomes part of the line as it is, so that no number is rounded. */
+function toMember(name: PartName, draft: Draft): string {
+  if (!isEncodedBySchema(draft)) {
+    const base64 = toBase64(draft, name, `the ${name}`);
+    return base64 === undefined ? `"${name}":null` : `"${name}Base64":"${base64}"`;
+  }
+  if (!draft.encoding?.subject) throw new DraftError(name, `name the subject whose schema encodes the ${name}`);
+  try {
+    JSON.parse(draft.text);
+  } catch (error) {
+    throw new DraftError(name, `the schema needs the ${name} as JSON: ${(error as Error).message}`);
+  }
+  return `"${name}":${draft.text.replace(/[\r\n]/g, " ")}`;
+}
+
+function toQuery(name: PartName, draft: Draft) {
+  if (!isEncodedBySchema(draft)) return {};
+  const { subject, version, id, message } = draft.encoding!;
+  return { [`${name}Subject`]: subject, [`${name}Version`]: version, [`${name}SchemaId`]: id, [`${name}Message`]: message };
+}
+
+/** One on each line, as name: value. */
+export function parseHeaders(text: string): HeaderDraft[] {
+  const lines = text.split("\n").filter((line) => line.trim() !== "");
+  return lines.map((line) => {
+    const colon = line.indexOf(":");
+    if (colon < 0) throw new DraftError("headers", `the header "${line}" has no colon`);
+    return { name: line.slice(0, colon).trim(), value: { format: "text", text: line.slice(colon + 1).trim() } };
+  });
+}
+
+/** The query and the line that produce the record. An empty key is no key, unless it was empty before. */
+export function toRequest(givenKey: Draft, value: Draft, headers: readonly HeaderDraft[]) {
+  const key: Draft = givenKey.text === "" && !isUnchanged(givenKey) ? { format: "null", text: "" } : givenKey;
+  const list: NewRecord["headers"] = headers.map((header) => {
+    const valueBase64 = toBase64(header.value, "headers", `the header "${header.name}"`);
+    return { key: header.name, ...(valueBase64 === undefined ? { value: null } : { valueBase64 }) };
+  });
+  const line = `{${toMember("key", key)},${toMember("value", value)},"headers":${JSON.stringify(list)}}`;
+  return { query: { ...toQuery("key", key), ...toQuery("value", value) }, line };
+}

@@ -1,0 +1,38 @@
+/** Writes the record of a dialog, and keeps its mistake for the field that has it. */
+import { useState } from "preact/hooks";
+import type { Produced } from "../../api/records/record-schemas.ts";
+import { ApiError, api, formatInteger, toast, toSentence } from "../kit/kit.ts";
+import { DraftError, type toRequest } from "./record-draft.ts";
+import { recordsPath } from "./record-urls.ts";
+
+function toMistake(error: unknown, topic: string): DraftError | undefined {
+  if (!(error instanceof ApiError)) return error instanceof DraftError ? error : undefined;
+  if (error.field === "key" || error.field === "value") return new DraftError(error.field, error.message.replace(" of record 1", ""));
+  if (error.code === "topic-authorization-failed") return new DraftError("topic", `you may not write to ${topic}`);
+  if (error.code !== "unknown-topic-or-partition") return undefined;
+  return error.message.includes("has the partitions")
+    ? new DraftError("partition", error.message)
+    : new DraftError("topic", `there is no topic ${topic}`);
+}
+
+/** `send` answers false after a mistake in one of `fields`, and throws other failures. */
+export function useSend(fields: readonly string[]) {
+  const [mistake, setMistake] = useState<DraftError>();
+  const send = async (topic: string, partition: string, build: () => ReturnType<typeof toRequest>): Promise<boolean> => {
+    setMistake(undefined);
+    try {
+      const { query, line } = build();
+      const options = { query: { ...query, partition }, rawBody: line, headers: { "content-type": "application/x-ndjson" } };
+      const [stored] = (await api<Produced>(recordsPath(topic), options)).records;
+      toast(`Stored in ${topic}, partition ${stored?.partition}, at offset ${formatInteger(stored?.offset)}`);
+      return true;
+    } catch (error) {
+      const found = toMistake(error, topic);
+      if (found === undefined || !fields.includes(found.field)) throw found ?? error;
+      setMistake(found);
+      requestAnimationFrame(() => document.querySelector<HTMLElement>("dialog [aria-invalid]")?.focus());
+      return false;
+    }
+  };
+  return { send, errorOf: (field: string) => (mistake?.field === field ? toSentence(mistake.message) : undefined) };
+}
