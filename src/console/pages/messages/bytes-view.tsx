@@ -23,6 +23,8 @@ import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "
 const BLOCK_TOKENS = 600;
 const COLOURED_BLOCKS = 2;
 const DECODED = "Decoded";
+/** This is to be expected of a number, so it is not worth a word. */
+const NO_SUCH_SCHEMA = /not found|not looked up/;
 
 interface Format {
   readonly name: string;
@@ -121,7 +123,8 @@ export function BytesView({ name: part, topic, bytes, decoded, decoder, isGuess,
       </pre>
       {isGuess && hasFixedSize(decoder) && format === formats[0] && (
         <p class="muted small">
-          {format.name} is a guess from the bytes. {problem && <>They could also name a schema. {problem}</>}
+          {format.name} is a guess from the bytes.{" "}
+          {problem && !NO_SUCH_SCHEMA.test(decoded!.problem!) && <>They could also name a schema. {problem}</>}
         </p>
       )}
       {isCut && (

@@ -92,7 +92,7 @@ function SchemaChoice({ name, topic, draft, encoding, onChange }: Omit<PartEdito
           </Button>
         )}
         {type !== undefined && (
-          <Button small kind="quiet" label={`Other schema for the ${name}`} onClick={() => change({ subject: `${topic}-${name}` })}>
+          <Button small label={`Other schema for the ${name}`} onClick={() => change({ subject: `${topic}-${name}` })}>
             Other schema
           </Button>
         )}

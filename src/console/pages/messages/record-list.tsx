@@ -156,17 +156,17 @@ function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
             <p class="muted small">The JSON has {formatCount(headerCount - headers.length, "more header")}.</p>
           )}
         </div>
-        <div class="row">
-          <Button small icon="send" onClick={() => onResend(record)}>
-            Edit and resend
-          </Button>
-          <LinkButton small icon="message" href={recordUrl(topic, record)}>
-            Link to this record
-          </LinkButton>
-          <LinkButton small icon="download" href={`${url}?decode=true`} download={`${topic}-${record.partition}-${record.offset}.json`}>
-            Record as JSON
-          </LinkButton>
-        </div>
+      </div>
+      <div class="row messages-actions">
+        <Button small icon="send" onClick={() => onResend(record)}>
+          Edit and resend
+        </Button>
+        <LinkButton small icon="message" href={recordUrl(topic, record)}>
+          Link to this record
+        </LinkButton>
+        <LinkButton small icon="download" href={`${url}?decode=true`} download={`${topic}-${record.partition}-${record.offset}.json`}>
+          Record as JSON
+        </LinkButton>
       </div>
     </div>
   );
