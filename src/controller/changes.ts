@@ -65,6 +65,8 @@ export interface BrokerRegistration {
   readonly side?: SideListing | undefined;
   /** Of an evacuator that registers with the WAL of a failed broker, if that WAL has a remote side. It needs `expectedEpoch`. */
   readonly takeover?: TakeoverClaim | undefined;
+  /** Of an evacuator, only for the events: the broker that has started it, and how long ago that one last heard the failed broker. */
+  readonly witness?: { readonly nodeId: number; readonly silentMs: number } | undefined;
 }
 
 /** What an evacuator has reached. "none": the log never saw the WAL opened, or no partition depends on it. */
@@ -232,7 +234,7 @@ export type Change =
   | { readonly kind: "remove-wal"; readonly walId: string }
   /** The last change of a broker that goes. Refused while a partition depends on its WAL. Outcome: done. */
   | { readonly kind: "leave"; readonly reason: LeaveReason }
-  /** Forgets a broker that has left. Refused while it owns partitions. Outcome: done. */
+  /** Forgets a broker that has left, and its failure. Refused while it owns partitions. Outcome: done. */
   | { readonly kind: "remove-broker"; readonly nodeId: number };
 
 /** "drained": by itself, at its end. "evacuated": it was dead, and another process recovered its WAL. */

@@ -24,6 +24,8 @@ import { type CheckPresence, findPresent } from "./absence.ts";
 import { catchUp } from "./catch-up.ts";
 import { type Answer, decodeOutcomes, encodeOutcomes, estimateBytes, type Request, type Verdict } from "./changes.ts";
 import { Evaluation } from "./evaluate.ts";
+import { EventWriter } from "./events/event-writer.ts";
+import { watchRequest } from "./events/watch-request.ts";
 import { repairPage } from "./page-rules.ts";
 import type { IsAbsent, Loads } from "./placement/placement.ts";
 import { register, signOff } from "./registration.ts";
@@ -202,12 +204,14 @@ export class Controller {
     }
     const recordsBefore = evaluation.records.length;
     const verdicts: Verdict[] = [];
+    const events = new EventWriter(evaluation, this.#deps.clock);
     let bytes = 0;
     for (const { request } of line) {
       bytes += request.kind === "changes" ? request.changes.reduce((sum, change) => sum + estimateBytes(change), 0) : 512;
       if (verdicts.length > 0 && (bytes > TARGET_BATCH_BYTES || isSecondRegistration(evaluation.draft, request))) break;
-      verdicts.push(this.#answer(evaluation, request));
+      verdicts.push(watchRequest(events, request, () => this.#answer(evaluation, request)));
     }
+    events.trim();
     // All answers lay in the image already: no slot is needed, and none is taken for an election alone.
     if (evaluation.records.length === recordsBefore) evaluation.records.length = 0;
     return { evaluation, verdicts };

@@ -10,6 +10,7 @@ import { hasLeft, isServing } from "../metadata/broker-status.ts";
 import { allows, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { ConfigChange, ConfigOutcome, FeatureOutcome, FeatureUpdate, LogStart } from "../metadata/cluster-metadata.ts";
 import { type BrokerState, findForkLimit, type PartitionState } from "../metadata/entities.ts";
+import { FAILURES } from "../metadata/events/event-tables.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
@@ -492,12 +493,18 @@ export class Evaluation implements DraftEditor {
 
   #removeBroker(nodeId: number): ChangeOutcome {
     const broker = this.draft.getBroker(nodeId);
-    if (broker === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
+    if (broker === undefined) {
+      // The registration of a broker with a remote side goes by itself, before its failure does.
+      if (FAILURES.getText(this.draft, nodeId) === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
+      FAILURES.remove(this, nodeId);
+      return { kind: "done" };
+    }
     if (!hasLeft(broker)) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
     // The message goes to a client, which may have no right to the topic's name.
     const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
     if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);
     forgetBroker(this, nodeId);
+    FAILURES.remove(this, nodeId);
     return { kind: "done" };
   }
 

@@ -96,6 +96,7 @@ export interface RegisterOptions {
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
+  readonly witness?: BrokerRegistration["witness"];
   /** Of an evacuator: its custodian passes its requests to the controller. */
   readonly relay?: Relay | undefined;
   /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
@@ -205,6 +206,7 @@ export class OpenedCluster {
     expectedEpoch,
     side,
     takeover,
+    witness,
     relay,
     signal,
   }: RegisterOptions): Promise<BrokerMetadata> {
@@ -228,7 +230,7 @@ export class OpenedCluster {
     const incarnation = randomUuid(random);
     const member = { formatLevel: NEWEST_FORMAT, ...place };
     const isNodeIdChosen = typeof this.#options.nodeId !== "number";
-    const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member, side, takeover };
+    const registration = { nodeId, isNodeIdChosen, expectedEpoch, incarnation, walId, rack, listeners, member, side, takeover, witness };
     const reach = (slot: number, signal: AbortSignal): Promise<void> => catchUp({ log, clock, logger }, signal, slot);
     const links = linkToController({ log, controller, peers, nodeId, clock });
     const channel = new BrokerChannel(relay === undefined ? links.own : linkThroughCustodian(relay, log, links.own), registration, reach);

@@ -127,6 +127,10 @@ export class ImageDraft {
     return this.#partitionCounts.has(walId);
   }
 
+  countPartitionsOfWal(walId: string): number {
+    return this.#partitionCounts.get(walId) ?? 0;
+  }
+
   /** The finalised level, as the log has it. */
   getFeature(name: string): number | undefined {
     return this.#features.get(name);

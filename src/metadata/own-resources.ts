@@ -43,4 +43,6 @@ export const OwnResourceType = {
   LINKED_GROUP: 220,
   /** By link and resource: the ACLs and quotas that a link has added (`links/linked-rights.ts`). */
   LINKED_RIGHT: 225,
+  /** By node id: recent events, and the last failure (`events/event-tables.ts`). */
+  EVENT: 230,
 } as const;

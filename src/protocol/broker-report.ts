@@ -54,3 +54,61 @@ export interface BrokerReportFields extends Partial<WalReport> {
 }
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());
+
+/** No cluster keeps more. */
+export const EVENTS_MAX = 1_000;
+
+export interface EventQuestion {
+  readonly limit: number;
+  /** Only the events of this broker. */
+  readonly broker?: number | undefined;
+}
+
+export interface EventReport {
+  /** The same at every broker. */
+  readonly id: string;
+  readonly atMs: number;
+  /** As in `metadata/events/event-tables.ts`. */
+  readonly kind: string;
+  readonly severity: "error" | "warning" | "info";
+  readonly broker: number | null;
+  readonly message: string;
+  readonly details: Readonly<Record<string, unknown>>;
+}
+
+/** The last failure of a broker. */
+export interface FailureReport {
+  readonly broker: number;
+  readonly rack: string | null;
+  readonly atMs: number;
+  /** It was within the last day. */
+  readonly isRecent: boolean;
+  readonly status: "lost" | "replaced" | "back";
+  readonly replacedBy: number | null;
+  /** The failures that have followed each other within a day. */
+  readonly count: number;
+  /** Null: there was none, or it has not ended. */
+  readonly takeover: { readonly by: number | null; readonly partitions: number; readonly tookMs: number } | null;
+  readonly message: string;
+}
+
+export interface EventsReport {
+  /** The newest first. */
+  readonly events: readonly EventReport[];
+  /** Without the limit. */
+  readonly total: number;
+  /** By node id. */
+  readonly failures: readonly FailureReport[];
+}
+
+export const EVENTS_CALL = ownCall<EventQuestion, EventsReport>(10_150, { ...json(), decode: decodeEventQuestion }, json());
+
+function decodeEventQuestion(data: Uint8Array): EventQuestion | undefined {
+  if (data.length > 1_024) return undefined;
+  try {
+    const { limit, broker } = json<Record<string, unknown>>().decode(data)!;
+    return { limit: typeof limit === "number" ? Math.max(0, limit) : EVENTS_MAX, broker: typeof broker === "number" ? broker : undefined };
+  } catch {
+    return undefined;
+  }
+}

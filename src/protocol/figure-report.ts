@@ -74,6 +74,8 @@ export interface VitalFields {
   /** Recent Produce requests in each bucket. */
   readonly latencies: readonly number[];
   readonly moves: readonly MoveFields[];
+  /** Only with the survey, and only if this broker knows a newer format than the cluster has. */
+  readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }
 
 /** A step, how many more partitions the broker owned after it, and how many of those were created in it. */

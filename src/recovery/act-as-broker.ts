@@ -13,7 +13,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
-import type { TakeoverClaim } from "../controller/changes.ts";
+import type { BrokerRegistration, TakeoverClaim } from "../controller/changes.ts";
 import type { Relay } from "../controller/controller-link.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationNews } from "../machine/evacuator-process.ts";
@@ -43,6 +43,7 @@ export interface ActAsBrokerOptions {
   readonly expectedEpoch: number | undefined;
   /** For a WAL with a remote side. */
   readonly takeover?: TakeoverClaim | undefined;
+  readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
   readonly onRegistered?: (brokerEpoch: number) => void;
   /** Aborts the registration. */
@@ -67,7 +68,7 @@ export interface ActingBroker extends OwnedPartitions {
 
 /** Rejects with a Trouble. `undo` closes what was opened, also after a rejection. */
 export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Promise<ActingBroker> {
-  const { world, cluster, wal, expectedEpoch, takeover, signal, steps, onSlot, onRegistered, getSignOff } = options;
+  const { world, cluster, wal, expectedEpoch, takeover, witness, relay, signal, steps, onSlot, onRegistered, getSignOff } = options;
   const { nodeId, clusterStore } = cluster;
   const { walId, claimedBy } = wal.header;
   assert(claimedBy === undefined || claimedBy.nodeId === nodeId, `WAL ${walId} belongs to broker ${claimedBy?.nodeId}, not to ${nodeId}`);
@@ -77,7 +78,7 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const own = world.describeProcess(config);
   const member = { ...own, machineId: wal.machineId ?? own.machineId, walPlace: wal.place, ...NO_PEER_LISTENER };
-  const registration = { walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch, takeover, relay: options.relay };
+  const registration = { walId, rack: cluster.previous?.rack, listeners: [], member, expectedEpoch, takeover, witness, relay };
   const metadata = await cluster.register(signal === undefined ? registration : { ...registration, signal });
   undo.push(() => metadata.close(getSignOff?.()));
   assert(metadata.brokerEpoch > (expectedEpoch ?? -1), `epoch ${metadata.brokerEpoch} does not fence epoch ${expectedEpoch}`);

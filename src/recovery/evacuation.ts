@@ -168,7 +168,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   const onSlot = (news: EvacuationNews): void => step.onSlot({ ...news, attemptEpoch: attempts.ownEpoch });
   const isCurrent = (): boolean => cluster.previous?.brokerEpoch === attempts.ownEpoch;
   const getSignOff = () => ({ signOff: outcome.hasFailed && claim !== undefined && isCurrent() });
-  const registration = { expectedEpoch, takeover: claim, relay: order.verdict && claim && relay, signal: outage.signal };
+  const nowMs = world.clock.wallMs();
+  const witness = order.witness && { nodeId: order.witness.nodeId, silentMs: nowMs - (order.witness.heardAtMs ?? nowMs) };
+  const registration = { expectedEpoch, takeover: claim, witness, relay: order.verdict && claim && relay, signal: outage.signal };
   const acting = await actAsBroker({ config, world, cluster, wal, ...registration, steps, onSlot, onRegistered, getSignOff }, undo);
   const unlessEnded = <Value>(work: Promise<Value>): Promise<Value> => Promise.race([work, acting.fenced, outage.stalled]);
   const hasRecords = claim !== undefined && claim.source.kind !== "none";

@@ -1,6 +1,9 @@
 /** Answers the console's question for live figures. Rights are asked for quietly, and before anything is added up. */
+
 import { isRunning } from "../../metadata/broker-status.ts";
+import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { VitalFields } from "../../protocol/figure-report.ts";
 import {
   addTo,
   type FigureQuestion,
@@ -76,7 +79,14 @@ export function reportFigures(
       .map(toRow)
       .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
     survey: question.isSurveyed && question.topics !== "all" ? reportSurvey(asked) : undefined,
-    vitals: asked.mayDescribeCluster ? { ...figures.getVitals(), latencies, moves: question.hasMoves ? listMoves(asked) : [] } : undefined,
+    vitals: asked.mayDescribeCluster
+      ? {
+          ...figures.getVitals(),
+          latencies,
+          moves: question.hasMoves ? listMoves(asked) : [],
+          oldFormat: question.isSurveyed ? findOldFormat(asked) : undefined,
+        }
+      : undefined,
     history: question.history === undefined ? undefined : reportHistory(asked, question.history, question.span),
   };
 }
@@ -88,6 +98,11 @@ function countTails({ services, figures }: Asked): ReadonlyMap<string, number> {
     if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + figures.getTailBytes(stream.id));
   }
   return tails;
+}
+
+function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {
+  const level = services.metadata.image.formatLevel;
+  return level < NEWEST_FORMAT ? { level, upgradeCommand: formatUpgradeCommand(NEWEST_FORMAT) } : undefined;
 }
 
 function reportSurvey({ services: { metadata, admin }, survey }: Asked): SurveyFields {

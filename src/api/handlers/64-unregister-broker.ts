@@ -4,6 +4,7 @@
  */
 
 import { Trouble } from "../../base/trouble.ts";
+import { FAILURES } from "../../metadata/events/event-tables.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newUnregisterBrokerResponse,
@@ -25,7 +26,8 @@ export class UnregisterBrokerHandler extends BaseHandler<UnregisterBrokerRequest
 
   async handle({ brokerId }: UnregisterBrokerRequest): Promise<UnregisterBrokerResponse> {
     const { metadata, admin, logger } = this.services;
-    if (!metadata.image.brokers().some(({ nodeId }) => nodeId === brokerId)) {
+    const { image } = metadata;
+    if (!image.brokers().some(({ nodeId }) => nodeId === brokerId) && FAILURES.get(image, brokerId) === undefined) {
       const errorMessage = `Broker ID ${brokerId} is not currently registered`;
       return newUnregisterBrokerResponse({ errorCode: ErrorCodes.BROKER_ID_NOT_REGISTERED, errorMessage });
     }

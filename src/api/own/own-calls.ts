@@ -4,6 +4,7 @@ import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";
 import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
+import { EVENTS_SERVICE } from "./event-report.ts";
 import { FIGURES_SERVICE } from "./figure-report.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
@@ -21,4 +22,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   GROUP_LAG_SERVICE,
   OPEN_TRANSACTIONS_SERVICE,
   LAG_FINDINGS_SERVICE,
+  EVENTS_SERVICE,
 ];

@@ -118,7 +118,7 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
     const onNews = (news: EvacuationNews): void => {
       attemptEpoch = news.attemptEpoch;
     };
-    const order = { nodeId, mayLeaveUnassigned: true, ...device };
+    const order = { nodeId, mayLeaveUnassigned: true, witness: { nodeId }, ...device };
     const exitCode = await world.evacuators.evacuate(order, { onNews, relay: async () => undefined });
     cluster = await retry.run("reading the metadata log", () => cluster.reopenAs(nodeId));
     const signOff = findSignOff(cluster.image, nodeId, attemptEpoch);

@@ -250,8 +250,9 @@ function addFeatureVerbs(program: Command, finish: Finish): void {
 
 const CLUSTER_EXAMPLES = `
 Examples:
-  weir cluster                                  cluster id, brokers, controller and features
+  weir cluster                                  brokers, features, and what needs attention
   weir cluster brokers                          state, partitions and WAL of each broker
+  weir cluster events --broker 3                its starts, stops, failures and takeovers
   weir cluster move orders --to 2               move all partitions of a topic
   weir cluster move orders:0,3 billing --to 2
   weir cluster drain 1                          move all partitions of a broker away
@@ -267,11 +268,22 @@ function addClusterVerbs(program: Command, finish: Finish): void {
     .description("show the cluster and its brokers, and move partitions between them")
     .addHelpText("after", CLUSTER_EXAMPLES);
   withBrokerOptions(
-    cluster.command("describe", { isDefault: true }).description("show cluster id, brokers, controller and features (the default)"),
+    cluster.command("describe", { isDefault: true }).description("show brokers, features, health and what needs attention (the default)"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
   withBrokerOptions(
     cluster.command("brokers").description("show state, partitions and WAL of each broker, and what the WAL survives"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session)));
+  withBrokerOptions(cluster.command("events").description("show what has happened to the brokers: starts, stops, failures and takeovers"))
+    .option("--last <count>", "how many of the newest events to show", parseNumber("--last"), 50)
+    .option("--broker <id>", "only those of this broker", parseNumber("--broker"))
+    .action((flags: BrokerFlags & { readonly last: number; readonly broker?: number }) =>
+      run(flags, async (session) => (await import("./events-command.ts")).listEvents(session, { limit: flags.last, broker: flags.broker })),
+    );
+  withBrokerOptions(
+    cluster.command("forget <id>").description("remove a broker that has left or was taken over from the list, and end its warning"),
+  ).action((id: string, flags: BrokerFlags) =>
+    run(flags, async (session) => (await import("./events-command.ts")).forgetLeftBroker(session, parseNumber("<id>")(id))),
+  );
   withBrokerOptions(
     cluster.command("cost").description("show what the object store and the traffic between zones cost, per GB and month, and by topic"),
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cost/cost-command.ts")).showCost(session)));

@@ -1,14 +1,21 @@
 /** `weir cluster` and `weir cluster brokers`: what the brokers say about themselves. */
+import { Trouble } from "../../base/trouble.ts";
+import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
+import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
+import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
 import { expectNone } from "../../client/client-troubles.ts";
+import { askBrokers } from "../../console/api/figures/ask-brokers.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
+import { renderAttention } from "./events-command.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
-export async function describeCluster({ client, output, print }: BrokerSession): Promise<number> {
+export async function describeCluster(session: BrokerSession): Promise<number> {
+  const { client, output, print } = session;
   const { cluster, versions } = await client.retrying(async () => {
     const connection = await client.any();
     const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
@@ -23,10 +30,20 @@ export async function describeCluster({ client, output, print }: BrokerSession):
     rack,
     isController: brokerId === cluster.controllerId,
   }));
+  const judgement = await tryJudge(session);
   if (output === "json") {
+    const { health = null, attention = null } = judgement ?? {};
     const features = levels.map(({ name, level, minVersion, maxVersion }) => ({ name, finalized: level, minVersion, maxVersion }));
     await print(
-      renderJson({ clusterId: cluster.clusterId, controllerId: cluster.controllerId, brokers, features, apis: versions.apiKeys.length }),
+      renderJson({
+        clusterId: cluster.clusterId,
+        controllerId: cluster.controllerId,
+        brokers,
+        features,
+        apis: versions.apiKeys.length,
+        health,
+        attention,
+      }),
     );
     return 0;
   }
@@ -38,18 +55,40 @@ export async function describeCluster({ client, output, print }: BrokerSession):
   ]);
   const brokerRows = brokers.map((each) => [each.id, each.host, each.port, each.rack, each.isController ? "yes" : "no"]);
   await print(`${about}\n${renderTable(["broker", "host", "port", "rack", "controller"], brokerRows)}\n${renderFeatureLevels(levels)}`);
+  if (judgement !== undefined) await print(`\n${renderJudgement(judgement)}`);
   return 0;
+}
+
+/** Undefined: the server is no Weir with a console, or the brokers cannot be asked now. The command succeeds all the same. */
+async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | undefined> {
+  try {
+    // The bootstrap address does not say which broker it is, so that one is asked again by its node id.
+    const asked = await askBrokers(client, { isSurveyed: true }, () => -1);
+    return (await readAttention(client, asked)).judgement;
+  } catch (error) {
+    if (!(error instanceof Trouble)) throw error;
+    if (error.code !== "no-figures") warn(`the cluster's health cannot be read: ${error.message}`);
+    return undefined;
+  }
+}
+
+function renderJudgement({ health, attention }: Judgement): string {
+  const verdict =
+    health.status === "unknown" ? "The cluster's health is hidden without DESCRIBE on the cluster." : `The cluster is ${health.status}.`;
+  const isCalm = health.status === "healthy" && attention.length === 0;
+  return `${verdict}${isCalm ? " Nothing needs your attention." : ""}\n${renderAttention(attention)}`;
 }
 
 /** Servers that say nothing of WALs, like Apache Kafka, have dashes there. */
 export async function listBrokers({ client, output, print }: BrokerSession): Promise<number> {
-  const { cluster, topics } = await client.retrying(async () => {
+  const { cluster, topics, failures } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
       newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.question.write(null) });
     const answer = await connection.request(describeClusterApi, request);
     expectNone(answer.errorCode, "the cluster cannot be described", answer.errorMessage);
-    return { cluster: answer, topics: await client.owners(null) };
+    const history = BROKERS_CALL.answer.read(answer) && (await readClusterEvents(client, { limit: 0 }));
+    return { cluster: answer, topics: await client.owners(null), failures: history?.failures ?? [] };
   });
   const leaders = topics.flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
   const reports =
@@ -64,10 +103,11 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
         sinceMs: null,
       }),
     );
-  const rows = reports.map(({ sinceMs, wal, walId, partitions, ...report }) => {
+  const rows = addFailures(reports, failures).map(({ sinceMs, wal, walId, partitions, ...report }) => {
     const place = cluster.brokers.find(({ brokerId }) => brokerId === report.id);
     return {
       ...report,
+      hasFailed: hasFailed(report),
       host: place?.host ?? null,
       port: place?.port ?? null,
       // Metadata leaves out the topics that this user may not describe.
@@ -81,9 +121,11 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
   else {
     const cells = rows.map(({ id, host, port, rack, partitions, state, wal, since, ...row }) => {
       const address = host === null || port === null ? null : formatPlace({ host, port });
-      return [id, address, rack, partitions, state, wal, since, ...renderWalCells(row)];
+      return [id, address, rack, partitions, row.hasFailed ? "failed" : state, wal, since, ...renderWalCells(row)];
     });
     await print(renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS], cells));
+    const recent = judgeFailures(failures, reports);
+    if (recent.length > 0) await print(`\nFailures of the last day:\n${renderAttention(recent)}`);
   }
   return 0;
 }

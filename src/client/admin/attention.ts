@@ -1,5 +1,5 @@
 /** Says what in a cluster needs an operator, and so how healthy it is. The Overview and `weir cluster` show the result. Pure. */
-import { type BrokerReportFields, MIRROR_WARNING } from "../../protocol/broker-report.ts";
+import { type BrokerReportFields, type FailureReport, MIRROR_WARNING } from "../../protocol/broker-report.ts";
 import type { VitalFields } from "../../protocol/figure-report.ts";
 
 export interface Attention {
@@ -10,6 +10,8 @@ export interface Attention {
   readonly message: string;
   readonly remedy: string | null;
   readonly broker: number | null;
+  /** When it happened, if it is about the past. */
+  readonly atMs?: number;
   /** What else it is about. The Overview links the group, the topic and its partition. */
   readonly group?: string;
   readonly topic?: string;
@@ -26,6 +28,7 @@ export interface Judgement {
 const FULL_WAL_SHARE = 0.8;
 const SEVERITIES = ["error", "warning", "info"] as const;
 const DOCTOR = "Run weir doctor on its machine. The mark ends when the object store has worked there for a while.";
+const FIND_CAUSE = "Look for the cause in its log and on its machine.";
 const FAULTS = [
   ["unwritable", "warning", "it could not write to the object store while others could", DOCTOR],
   ["unreadable", "warning", "it could not read segment objects while others could", DOCTOR],
@@ -41,10 +44,9 @@ export interface ClusterFacts {
   /** Undefined: the visitor may not describe the cluster. */
   readonly cluster:
     | {
-        readonly formatLevel: number;
-        /** Undefined: the format is the newest. */
-        readonly upgradeCommand: string | undefined;
+        readonly oldFormat?: VitalFields["oldFormat"];
         readonly brokers: readonly BrokerReportFields[];
+        readonly failures?: readonly FailureReport[];
         readonly vitals: ReadonlyMap<number, Pick<VitalFields, "problems" | "warnings" | "walUsedBytes" | "walCapacityBytes">>;
       }
     | undefined;
@@ -52,6 +54,7 @@ export interface ClusterFacts {
 
 type Note = (severity: Attention["severity"], code: string, message: string, remedy?: string) => void;
 
+const bySeverity = (left: Attention, right: Attention): number => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity);
 const partitionsHave = (count: number): string => (count === 1 ? "1 partition has" : `${count} partitions have`);
 
 export function judgeCluster({ offlinePartitions, missing, findings = [], cluster }: ClusterFacts): Judgement {
@@ -65,8 +68,8 @@ export function judgeCluster({ offlinePartitions, missing, findings = [], cluste
     noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
   }
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
-  attention.push(...findings);
-  attention.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
+  attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []), ...findings);
+  attention.sort(bySeverity);
   const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
   const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
   return { attention, health: { status: cluster === undefined ? "unknown" : status, reasons } };
@@ -87,10 +90,29 @@ function judgeBrokers(
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
     if (reason !== undefined) note("info", "figures-partial", `The figures lack broker ${broker.id}: ${reason}.`);
   }
-  if (cluster.upgradeCommand !== undefined) {
-    const remedy = `When no broker needs to go back to an earlier release, run: ${cluster.upgradeCommand}`;
-    noteOf(null)("info", "format-old", `The cluster has format ${cluster.formatLevel}, so some features are off.`, remedy);
+  if (cluster.oldFormat !== undefined) {
+    const remedy = `When no broker needs to go back to an earlier release, run: ${cluster.oldFormat.upgradeCommand}`;
+    noteOf(null)("info", "format-old", `The cluster has format ${cluster.oldFormat.level}, so some features are off.`, remedy);
   }
+}
+
+/** The failures of the last day, the newest first. Only a broker that is neither back nor replaced is a warning. */
+export function judgeFailures(failures: readonly FailureReport[], brokers: readonly BrokerReportFields[]): Attention[] {
+  const recent = failures.filter(({ isRecent }) => isRecent).sort((left, right) => right.atMs - left.atMs);
+  const listed = recent.map(({ broker, status, message, atMs }): Attention => {
+    const facts = { message, broker, atMs };
+    if (status !== "lost") return { severity: "info", code: "broker-failed", ...facts, remedy: FIND_CAUSE };
+    // Until then, partitions depend on its registration.
+    const mayForget = (brokers.find(({ id }) => id === broker)?.state ?? "left") === "left";
+    const forget = mayForget ? ` If you no longer need it, run: weir cluster forget ${broker}` : "";
+    return {
+      severity: "warning",
+      code: "broker-lost",
+      ...facts,
+      remedy: `${FIND_CAUSE} Start it again, or start another broker.${forget}`,
+    };
+  });
+  return listed.sort(bySeverity);
 }
 
 function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, marks = [] }: BrokerReportFields, note: Note): void {

@@ -39,7 +39,7 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
   if (MARK_ORDER.read(answer) === undefined) throw unsupported("keep a broker empty");
 }
 
-function unsupported(what: string): Trouble {
+export function unsupported(what: string): Trouble {
   return new Trouble({
     code: "server-unsupported",
     message: `the server cannot ${what}: it is an earlier release of Weir, or another product`,

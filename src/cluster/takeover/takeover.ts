@@ -266,14 +266,15 @@ export class Takeover {
     logger.info("takeover.overtaken", `broker ${nodeId} has answered or changed sides, or another takeover was first`, { peer: nodeId });
   }
 
-  async #evacuate(open: Case, order: EvacuationOrder): Promise<"alive" | undefined> {
-    const { metadata, evacuators, clock } = this.#options;
+  async #evacuate(open: Case, task: EvacuationOrder): Promise<"alive" | undefined> {
+    const { metadata, evacuators, clock, nodeId } = this.#options;
     const startedMs = clock.monotonicMs();
-    const feed = order.verdict === undefined ? undefined : this.#setWatchdog(open);
+    const feed = task.verdict === undefined ? undefined : this.#setWatchdog(open);
     const onNews = (news: EvacuationNews): void => {
       feed?.();
       void this.#passOn(news);
     };
+    const order = { ...task, witness: { nodeId, heardAtMs: clock.wallMs() - (startedMs - open.openedMs) } };
     const exitCode = await evacuators.evacuate(order, { onNews, relay: metadata.relay }, open.watchdog?.abort.signal);
     if (this.#tasks.isClosed) return undefined;
     if (exitCode === WAL_IN_USE_EXIT_CODE) {

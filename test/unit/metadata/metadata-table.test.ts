@@ -5,6 +5,7 @@ import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
 import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
+import { EVENTS, FAILURES } from "../../../src/metadata/events/event-tables.ts";
 import {
   DELETED_AFTER_SWITCH,
   EARLY_PRODUCER_IDS,
@@ -79,6 +80,8 @@ const LINK_TEXT =
 const PROMOTED_TEXT =
   '{"link":"old","state":"promoted","revision":2,"changedAtMs":9,"sourceTopicId":null,"firstTerm":1048576,"endOffsets":[7]}';
 
+const FAILURE_TEXT =
+  '{"atMs":99,"count":1,"firstAtMs":99,"status":"lost","takeover":{"by":1,"partitions":4,"tookMs":900},"brokerEpoch":41}';
 const ROWS = [
   row(MEMBER_NOTES, 3, { nodeId: 3, brokerEpoch: 5, member: MEMBER }, 200, "3", "member", "AwUKAW0CL3cHAXMBaAkBZg"),
   row(EMPTY_WAL_NOTES, 3, 5, 200, "3", "empty-wal", "5"),
@@ -112,6 +115,16 @@ const ROWS = [
   row(LINKED_TOPICS, "t", JSON.parse(PROMOTED_TEXT), 219, "t", "entry", PROMOTED_TEXT),
   row(LINKED_GROUPS, "g", { link: "old", state: "moved" }, 220, "g", "entry", '{"link":"old","state":"moved"}'),
   row(LINKED_RIGHTS, ["old", { type: 201, resource: "2:3:t", name: "n" }], "1", 225, '["old",201,"2:3:t"]', "n", "1"),
+  row(
+    EVENTS,
+    { shelf: "incident", nodeId: 3, slot: 41, index: 0 },
+    { atMs: 99, kind: "failed" },
+    230,
+    "incident/3",
+    "41.0",
+    '{"atMs":99,"kind":"failed"}',
+  ),
+  row(FAILURES, 3, JSON.parse(FAILURE_TEXT), 230, "failure/3", "last", FAILURE_TEXT),
 ];
 
 test.each(ROWS.map((each) => [each.stored.join(" "), each] as const))("a table writes and reads %s", (_, { table, key, value, stored }) => {

@@ -1,9 +1,11 @@
 /** The routes for the cluster as a whole. */
 import { createRoute, z } from "@hono/zod-openapi";
-import { type ApiRouter, answers, PROBLEMS, TopicName } from "../api-router.ts";
+import { readClusterEvents } from "../../../client/admin/cluster-events.ts";
+import { EVENTS_MAX } from "../../../protocol/broker-report.ts";
+import { type ApiRouter, answers, PROBLEMS, TopicName, wholeNumber } from "../api-router.ts";
 import { History, HistoryRange } from "../figures/figure-schemas.ts";
 import { readHistory } from "../figures/read-figures.ts";
-import { ClusterOverview } from "./cluster-schemas.ts";
+import { ClusterEventList, ClusterOverview } from "./cluster-schemas.ts";
 import { readOverview } from "./read-overview.ts";
 
 export function addClusterRoutes(api: ApiRouter): void {
@@ -17,6 +19,21 @@ export function addClusterRoutes(api: ApiRouter): void {
       responses: { 200: answers(ClusterOverview, "The cluster now."), ...PROBLEMS },
     }),
     async (context) => context.json(await readOverview(context.var.kafka, context.var.services), 200),
+  );
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/cluster/events",
+      operationId: "listClusterEvents",
+      summary: "List what has happened to the brokers: starts, stops, failures and takeovers",
+      tags: ["Cluster"],
+      request: { query: z.object({ limit: wholeNumber(1, EVENTS_MAX).default(50), broker: wholeNumber(0, 0x7fff_ffff).optional() }) },
+      responses: { 200: answers(ClusterEventList, "Of at most 30 days."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { events = [], total = 0 } = (await readClusterEvents(context.var.kafka, context.req.valid("query"))) ?? {};
+      return context.json({ items: [...events], total }, 200);
+    },
   );
   api.openapi(
     createRoute({

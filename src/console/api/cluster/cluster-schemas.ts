@@ -14,6 +14,7 @@ export const Attention = z
     message: z.string(),
     remedy: z.string().nullable(),
     broker: nodeId.nullable(),
+    atMs: z.number().optional().openapi({ description: "When it happened, if it is about the past." }),
     group: z.string().optional(),
     topic: z.string().optional(),
     partition: count.optional(),
@@ -21,6 +22,38 @@ export const Attention = z
   })
   .openapi("Attention");
 export type Attention = z.infer<typeof Attention>;
+
+export const ClusterEvent = z
+  .object({
+    id: z.string().openapi({ description: "The same at every broker." }),
+    atMs: z.number(),
+    kind: z.string().openapi({ description: "Stable. Later releases may add kinds.", example: "taken-over" }),
+    severity: z.enum(["error", "warning", "info"]),
+    broker: nodeId.nullable(),
+    message: z.string(),
+    details: z.record(z.string(), z.unknown()).openapi({ description: "The fields depend on the kind." }),
+  })
+  .openapi("ClusterEvent");
+export type ClusterEvent = z.infer<typeof ClusterEvent>;
+
+export const ClusterEventList = z
+  .object({ items: z.array(ClusterEvent).openapi({ description: "The newest first." }), total: count })
+  .openapi("ClusterEventList");
+export type ClusterEventList = z.infer<typeof ClusterEventList>;
+
+const BrokerFailure = z
+  .object({
+    broker: nodeId,
+    rack: z.string().nullable(),
+    atMs: z.number(),
+    isRecent: z.boolean().openapi({ description: "It was within the last day." }),
+    status: z.enum(["lost", "replaced", "back"]),
+    replacedBy: nodeId.nullable(),
+    count: count.openapi({ description: "The failures that have followed each other within a day." }),
+    takeover: z.object({ by: nodeId.nullable(), partitions: count, tookMs: z.number() }).nullable(),
+    message: z.string(),
+  })
+  .openapi("BrokerFailure");
 
 const WalUse = z.object({ usedBytes: z.number(), capacityBytes: z.number() });
 
@@ -34,6 +67,7 @@ export const ClusterOverview = z
       reasons: z.array(z.string()),
     }),
     attention: z.array(Attention).openapi({ description: "The most severe first." }),
+    events: orNull(ClusterEventList).openapi({ description: "The newest few." }),
     totals: orNull(TopicFigures).openapi({ description: "Of the topics that the visitor may describe, without internal topics." }),
     latency: Latency.nullable(),
     counts: z.object({
@@ -65,7 +99,9 @@ export const Broker = z
   .object({
     id: nodeId,
     zone: z.string().nullable(),
-    state: z.string().openapi({ description: "serving, draining, silent, stopped or left." }),
+    state: z.string().openapi({ description: "serving, draining, silent, stopped or left. See also hasFailed." }),
+    hasFailed: z.boolean().openapi({ description: "It did not stop by itself. The state is stopped during its takeover, and then left." }),
+    failure: orNull(BrokerFailure).openapi({ description: "Its last one. After the broker is back, for a day." }),
     isController: z.boolean(),
     addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
     version: z.string().nullable(),
@@ -115,7 +151,8 @@ export const BrokerList = z
   .object({
     atMs: z.number(),
     brokers: z.array(Broker),
-    mayAlter: z.boolean().openapi({ description: "The visitor may drain brokers." }),
+    failures: z.array(Attention).openapi({ description: "Of the last day, also of brokers that are no longer listed." }),
+    mayAlter: z.boolean().openapi({ description: "The visitor may drain and forget brokers." }),
     balance: z
       .object({
         mode: z.enum(["load", "joins", "off", "single", "unknown"]).openapi({

@@ -1,10 +1,12 @@
 /** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
 import { formatHostAndPort, hostOf } from "../../../base/ip-address.ts";
+import { judgeFailures } from "../../../client/admin/attention.ts";
 import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
+import { addFailures, hasFailed, type ListedBroker, readClusterEvents } from "../../../client/admin/cluster-events.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import type { BalanceReport, BrokerBalance } from "../../../protocol/balance-report.ts";
-import type { BrokerReportFields, SideReport } from "../../../protocol/broker-report.ts";
+import type { SideReport } from "../../../protocol/broker-report.ts";
 import type { FigureReport } from "../../../protocol/figure-report.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
@@ -30,7 +32,9 @@ export async function readBrokers(
   visitor: Visitor,
 ): Promise<BrokerList> {
   const { clock, config, metadata } = services;
-  const listed = await describeBrokers(kafka);
+  const reported = await describeBrokers(kafka);
+  const failures = (await readClusterEvents(kafka, { limit: 0 }))?.failures ?? [];
+  const listed = addFailures(reported, failures);
   const isSingle = config.get("cluster.brokers") !== "many";
   const asked = new AbortController();
   const [{ reports, missing }, balance] = await Promise.all([
@@ -41,6 +45,7 @@ export async function readBrokers(
   return {
     atMs: clock.wallMs(),
     brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
+    failures: judgeFailures(failures, listed),
     mayAlter: mayOnCluster(services, visitor, Operation.ALTER),
     balance: {
       mode: balance?.mode ?? (isSingle ? "single" : "unknown"),
@@ -57,7 +62,7 @@ export async function readBrokers(
   };
 }
 
-function describeBroker(listed: BrokerReportFields, image: ImageView, report?: FigureReport, load?: BrokerBalance): Broker {
+function describeBroker(listed: ListedBroker, image: ImageView, report?: FigureReport, load?: BrokerBalance): Broker {
   const { id, state, sinceMs, sides = [], waiting = [] } = listed;
   const vitals = report?.vitals;
   const { work = null, capacity = null, use = null, isSaturated = false } = load ?? {};
@@ -66,6 +71,8 @@ function describeBroker(listed: BrokerReportFields, image: ImageView, report?: F
     id,
     zone: listed.rack,
     state,
+    hasFailed: hasFailed(listed),
+    failure: listed.failure,
     isController: id === image.controllerNodeId && state === "serving",
     addresses: listeners.map(({ name, host, port, securityProtocol }) => ({
       listener: name,
@@ -101,9 +108,12 @@ function describeSide(side: SideReport): WalSide {
 }
 
 function listMoves(reports: ReadonlyMap<number, FigureReport>, balance: BalanceReport | undefined): PartitionMove[] {
-  const reported = [...reports].flatMap(([from, { vitals }]) =>
-    (vitals?.moves ?? []).map((move): PartitionMove => ({ ...move, from, partitions: [...move.partitions] })),
-  );
+  // Each broker has its own report first, and the order must not depend on that.
+  const reported = [...reports]
+    .sort(([left], [right]) => left - right)
+    .flatMap(([from, { vitals }]) =>
+      (vitals?.moves ?? []).map((move): PartitionMove => ({ ...move, from, partitions: [...move.partitions] })),
+    );
   const planned = (balance?.nextRound ?? []).map(({ from, to, why, partitions }): PartitionMove => {
     const named = partitions.slice(0, NAMED_PARTITIONS);
     return { state: "planned", from, to, why, count: partitions.length, partitions: named, atMs: null, pauseMs: null };

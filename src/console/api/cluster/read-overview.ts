@@ -1,9 +1,7 @@
 /** The Overview: health, totals and counts, as far as the visitor may know them. */
 
-import { judgeCluster } from "../../../client/admin/attention.ts";
-import { describeBrokers } from "../../../client/admin/brokers.ts";
+import { readAttention } from "../../../client/admin/read-attention.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { formatUpgradeCommand, NEWEST_FORMAT } from "../../../metadata/cluster-format.ts";
 import { addTo } from "../../../protocol/figure-report.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { addTopics, estimateLatency, nameRates } from "../figures/add-figures.ts";
@@ -12,23 +10,20 @@ import type { Rates } from "../figures/figure-schemas.ts";
 import type { ClusterOverview } from "./cluster-schemas.ts";
 
 const BUSIEST_TOPICS = 5;
+const NEWEST_EVENTS = 6;
 
 const bytesOf = ({ producedBytes, fetchedBytes }: Rates): number => producedBytes + fetchedBytes;
 const sum = (values: readonly number[]): number => values.reduce((left, right) => left + right, 0);
 const addAll = (lists: readonly (readonly number[])[]): number[] => lists.reduce<number[]>(addTo, []);
 
-export async function readOverview(kafka: KafkaClient, { clock, version, metadata }: ConsoleServices): Promise<ClusterOverview> {
-  const { home, reports, missing } = await askBrokers(kafka, { topics: "busiest", isSurveyed: true });
+export async function readOverview(kafka: KafkaClient, { clock, version }: ConsoleServices): Promise<ClusterOverview> {
+  const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true });
+  const { home, reports, missing } = asked;
   const survey = home.survey!;
-  // Without the right, the request would be refused, and each refusal is logged.
-  const brokers = home.vitals && (await describeBrokers(kafka)).filter(({ state, waiting }) => state !== "left" || waiting?.length);
-  const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
-  const { formatLevel } = metadata.image;
-  const upgradeCommand = formatLevel < NEWEST_FORMAT ? formatUpgradeCommand(NEWEST_FORMAT) : undefined;
-  const cluster = brokers && { brokers, vitals, formatLevel, upgradeCommand };
+  const { judgement, members: brokers, history } = await readAttention(kafka, asked, NEWEST_EVENTS);
   const seesAny = brokers !== undefined || survey.topics > 0;
   const shares = [...reports.values()];
-  const ofBrokers = [...vitals.values()];
+  const ofBrokers = shares.flatMap(({ vitals }) => vitals ?? []);
   const [fullest] = ofBrokers.toSorted(
     (left, right) => right.walUsedBytes / right.walCapacityBytes - left.walUsedBytes / left.walCapacityBytes,
   );
@@ -37,7 +32,8 @@ export async function readOverview(kafka: KafkaClient, { clock, version, metadat
     atMs: clock.wallMs(),
     clusterId: survey.clusterId,
     version,
-    ...judgeCluster({ offlinePartitions: survey.offlinePartitions, missing, cluster }),
+    ...judgement,
+    events: history ? { items: [...history.events], total: history.total } : null,
     totals: seesAny ? { ...nameRates(addAll(shares.map(({ rates }) => rates))), storedBytes } : null,
     latency: estimateLatency(home.vitals?.latencyBoundsMs ?? [], addAll(ofBrokers.map(({ latencies }) => latencies))),
     counts: {

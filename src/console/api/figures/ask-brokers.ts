@@ -27,7 +27,8 @@ export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<
   return withDeadline(clock, ANSWER_WITHIN_MS, work).catch(ignoreTrouble);
 }
 
-export async function askBrokers(kafka: KafkaClient, question: FigureQuestion): Promise<BrokerAnswers> {
+/** `findHome`: the node id at the host that answers first. */
+export async function askBrokers(kafka: KafkaClient, question: FigureQuestion, findHome = readVisitedNode): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
   const ask = async (connection: ClientConnection, asked: FigureQuestion) => {
     const answer = await connection.request(
@@ -38,7 +39,7 @@ export async function askBrokers(kafka: KafkaClient, question: FigureQuestion): 
     return answer;
   };
   const connection = await kafka.any();
-  const homeId = readVisitedNode(connection.place.host);
+  const homeId = findHome(connection.place.host);
   const first = await ask(connection, question);
   const home = FIGURES_CALL.answer.read(first);
   if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no figures`, retryable: true });

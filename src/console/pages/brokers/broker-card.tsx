@@ -11,6 +11,7 @@ import {
   formatDuration,
   formatInteger,
   formatPercent,
+  formatTime,
   Meter,
   Notice,
   type Tone,
@@ -19,6 +20,7 @@ import {
   UserText,
 } from "../kit/kit.ts";
 import { DrainButton, DrainProgress } from "./drain.tsx";
+import { ForgetButton } from "./forget.tsx";
 
 type Words = Readonly<Record<string, readonly [string, Tone]>>;
 
@@ -28,6 +30,7 @@ const STATES: Words = {
   silent: ["Silent", "danger"],
   stopped: ["Stopped", "warning"],
   left: ["Left", "neutral"],
+  failed: ["Failed", "danger"],
 };
 const MARKS: Words = {
   operator: ["Kept empty", "info"],
@@ -61,7 +64,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
   const isAlone = list.brokers.length === 1;
   const title = (
     <span class="row">
-      Broker {id} <WordBadge words={STATES} name={state} dot />
+      Broker {id} <WordBadge words={STATES} name={broker.hasFailed ? "failed" : state} dot />
       {broker.marks.map((mark) => (
         <WordBadge key={mark} words={MARKS} name={mark} />
       ))}
@@ -74,17 +77,24 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
     broker.sinceMs && `started ${formatAgo(broker.sinceMs, list.atMs).replaceAll(" ", "\u00a0")}`,
   ];
   const mayDrain = list.mayAlter && state === "serving" && !isAlone;
+  const mayForget = list.mayAlter && state === "left" && broker.partitions === 0;
   return (
     <Card
       title={title}
       description={about.filter(Boolean).join(" · ")}
-      actions={mayDrain && <DrainButton broker={broker} list={list} onChange={onChange} />}
+      actions={
+        mayDrain ? (
+          <DrainButton broker={broker} list={list} onChange={onChange} />
+        ) : (
+          mayForget && <ForgetButton id={id} onChange={onChange} />
+        )
+      }
     >
       <div class="stack brokers-body">
         <Troubles broker={broker} />
         <DrainProgress broker={broker} list={list} />
         {state === "left" ? (
-          <p class="muted">It has left the cluster.</p>
+          <p class="muted">{describeAbsence(broker)}</p>
         ) : (
           <Facts
             items={[
@@ -135,6 +145,12 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
       </div>
     </Card>
   );
+}
+
+function describeAbsence({ hasFailed, failure }: Broker): string {
+  if (!hasFailed || failure === null) return "It has left the cluster.";
+  const replaced = failure.replacedBy === null ? "" : ` Broker ${failure.replacedBy} has replaced it.`;
+  return `It was taken over after it failed at ${formatTime(failure.atMs).replace(" ", "\u00a0")}.${replaced}`;
 }
 
 function describeSide({ kind, place, holder, holderZone }: WalSide): readonly [string, string] {

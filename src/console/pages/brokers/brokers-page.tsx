@@ -15,6 +15,7 @@ import {
   useApi,
   useServerEvent,
 } from "../kit/kit.ts";
+import { AttentionList } from "../overview/attention-list.tsx";
 import { BrokerCard } from "./broker-card.tsx";
 import { MovesCard } from "./moves-card.tsx";
 import "./brokers.css";
@@ -39,7 +40,7 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
   const serving = brokers.filter(({ state }) => state === "serving");
   const zones = [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort();
   const isAlone = brokers.length === 1;
-  const members = brokers.filter(({ state }) => state !== "left").length;
+  const members = brokers.filter(({ state, failure }) => state !== "left" || (failure?.status === "lost" && failure.isRecent)).length;
   const lacking = missing.filter(({ id }) => serving.some((broker) => broker.id === id));
   return (
     <>
@@ -67,6 +68,11 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
             hint={balance.brokersWanted === null ? "Not reported yet" : `The load needs ${formatCount(balance.brokersWanted, "broker")}`}
           />
         </Stats>
+      )}
+      {list.failures.length > 0 && (
+        <Card flush title="Failures of the last day">
+          <AttentionList label="Failures of the last day" items={list.failures} nowMs={list.atMs} />
+        </Card>
       )}
       <div class="brokers-grid">
         {brokers.map((broker) => (

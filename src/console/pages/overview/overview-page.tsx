@@ -28,6 +28,7 @@ import {
   useApi,
   useServerEvent,
 } from "../kit/kit.ts";
+import { EventsCard } from "./events-card.tsx";
 import { Health } from "./health.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
 import "./overview.css";
@@ -167,6 +168,7 @@ function Content({ cluster }: { cluster: ClusterOverview }) {
           </div>
         </>
       )}
+      <EventsCard cluster={cluster} />
     </>
   );
 }

@@ -1,6 +1,6 @@
 /** Any broker answers for the whole cluster, also while one fails. */
 import { afterAll, beforeAll, expect } from "bun:test";
-import type { BrokerList, ClusterOverview } from "../../../../src/console/api/cluster/cluster-schemas.ts";
+import type { BrokerList, ClusterEventList, ClusterOverview } from "../../../../src/console/api/cluster/cluster-schemas.ts";
 import { askUntil, LocalBrokers } from "../../../support/local-brokers.ts";
 import { testIf } from "../../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../../support/weir-process.ts";
@@ -74,8 +74,26 @@ check("a broker that hangs makes the figures partial, and every request is answe
     );
     const after = await askUntil(
       () => overviewAt(id),
-      ({ health }) => health.status === "healthy",
+      ({ attention }) => attention.length === 1 && attention[0]!.message.includes("took it over"),
     );
-    expect(after).toMatchObject({ counts: { brokers: 2, partitions: 6, offlinePartitions: 0 }, missing: [] });
+    expect(after).toMatchObject({
+      health: { status: "degraded" },
+      attention: [{ code: "broker-lost", broker: 3 }],
+      counts: { brokers: 3, servingBrokers: 2, partitions: 6, offlinePartitions: 0 },
+      missing: [],
+    });
   }
+  expect((await brokersAt(1)).moves).toEqual((await brokersAt(2)).moves);
+});
+
+check("a lost broker that the operator forgets is no warning any more, and its events stay", async () => {
+  const forget = (id: number) => fetch(`${cluster.originOf(1)}/api/v1/brokers/${id}`, { method: "DELETE" });
+  expect(await (await forget(2)).json()).toMatchObject({ code: "broker-in-use" });
+  expect(await (await forget(9)).json()).toMatchObject({ code: "broker-not-found" });
+  expect(await cluster.run(2, ["cluster", "forget", "3"])).toBe("broker 3 is removed from the list\n");
+  expect(await overviewAt(2)).toMatchObject({ health: { status: "healthy" }, attention: [], counts: { brokers: 2 } });
+  const kindsOf = async (broker: number) =>
+    (await cluster.read<ClusterEventList>(2, `/cluster/events?broker=${broker}`)).items.map(({ kind }) => kind).reverse();
+  expect((await kindsOf(3)).slice(-3)).toEqual(["failed", "taken-over", "forgotten"]);
+  expect((await kindsOf(2)).filter((kind) => /mark|drain/.test(kind))).toEqual(["marked", "drained", "unmarked"]);
 });

@@ -10,8 +10,7 @@ function judge(broker: Partial<BrokerReportFields>, vitals = {}, { formatLevel =
     offlinePartitions,
     missing: [],
     cluster: {
-      formatLevel,
-      upgradeCommand: formatLevel < NEWEST_FORMAT ? "upgrade" : undefined,
+      oldFormat: formatLevel < NEWEST_FORMAT ? { level: formatLevel, upgradeCommand: "upgrade" } : undefined,
       brokers,
       vitals: new Map([[1, ofBroker]]),
     },

@@ -1,0 +1,37 @@
+/** Reads events and failures from the image. They name no topic and no group, so DESCRIBE on the cluster shows all of them. */
+import type { ImageView } from "../../../metadata/cluster-metadata.ts";
+import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-tables.ts";
+import type { EventQuestion, EventReport, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
+import { wordEvent, wordFailure } from "./event-texts.ts";
+
+/** An open console asks every two seconds. */
+const listEvents = EVENTS.derive((source) =>
+  listEventKeys(source).flatMap((key): EventReport[] => {
+    const event = EVENTS.get(source, key);
+    if (event === undefined) return [];
+    const { atMs, kind, ...details } = event;
+    const [severity, message] = wordEvent(key.nodeId, event);
+    return [{ id: EVENTS.layout.name(key), atMs, kind, severity, broker: key.nodeId ?? null, message, details }];
+  }),
+);
+
+/** `nowMs`: the earliest that it can be. */
+export function reportEvents(image: ImageView, nowMs: number, { limit, broker }: EventQuestion): EventsReport {
+  const events = listEvents(image).filter((event) => nowMs - event.atMs <= EVENT_AGE_MAX_MS && (broker ?? event.broker) === event.broker);
+  return { events: events.slice(0, limit), total: events.length, failures: reportFailures(image, nowMs) };
+}
+
+function reportFailures(image: ImageView, nowMs: number): FailureReport[] {
+  const brokers = new Map(image.brokers().map((broker) => [broker.nodeId, broker]));
+  return listFailures(image).flatMap(([nodeId, stored]) => {
+    const failure = checkFailure(stored, brokers.get(nodeId));
+    if (failure === undefined) return [];
+    const { atMs, status, count, rack = null, replacedBy = null, takeover } = failure;
+    const isRecent = nowMs - atMs < RECENT_MS;
+    // A broker that is still listed has not "left", however long ago it has failed.
+    if (!isRecent && (status === "back" || !brokers.has(nodeId) || image.isGone(nodeId))) return [];
+    const ended =
+      takeover?.tookMs === undefined ? null : { by: takeover.by ?? null, partitions: takeover.partitions, tookMs: takeover.tookMs };
+    return [{ broker: nodeId, rack, atMs, isRecent, status, replacedBy, count, takeover: ended, message: wordFailure(nodeId, failure) }];
+  });
+}

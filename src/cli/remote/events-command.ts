@@ -1,0 +1,45 @@
+/** `weir cluster events` and `weir cluster forget`, and the list of what needs attention. */
+import { escapeControls } from "../../base/trouble.ts";
+import type { Attention } from "../../client/admin/attention.ts";
+import { unsupported } from "../../client/admin/brokers.ts";
+import { forgetBroker, readClusterEvents } from "../../client/admin/cluster-events.ts";
+import type { EventQuestion } from "../../protocol/broker-report.ts";
+import { renderJson, renderTable } from "../output.ts";
+import type { BrokerSession } from "./broker-session.ts";
+
+const LABELS = { error: "error", warning: "warning", info: "note" } as const;
+const LABEL_WIDTH = 9;
+
+const renderTime = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+Z$/, "Z");
+
+export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventQuestion): Promise<number> {
+  const report = await client.retrying(() => readClusterEvents(client, question));
+  if (report === undefined) throw unsupported("report its events");
+  // The newest is the last line, which stays on the screen.
+  const events = report.events.toReversed();
+  if (output === "json") await print(renderJson(events.map(({ atMs, ...event }) => ({ time: new Date(atMs).toISOString(), ...event }))));
+  else {
+    const rows = events.map(({ atMs, severity, broker, kind, message }) => [renderTime(atMs), severity, broker, kind, message]);
+    await print(renderTable(["time", "severity", "broker", "event", "message"], rows));
+    if (report.total > events.length)
+      warn(`these are the last ${events.length} of ${report.total} events; --last ${report.total} shows all`);
+  }
+  return 0;
+}
+
+export async function forgetLeftBroker({ client, output, print }: BrokerSession, nodeId: number): Promise<number> {
+  await forgetBroker(client, nodeId);
+  await print(output === "json" ? renderJson({ forgotten: nodeId }) : `broker ${nodeId} is removed from the list\n`);
+  return 0;
+}
+
+/** Each remedy is below its finding. Clients choose the names of groups, so control characters are escaped. */
+export function renderAttention(attention: readonly Attention[]): string {
+  const line = (label: string, text: string): string => `${label.padEnd(LABEL_WIDTH)}${escapeControls(text)}\n`;
+  return attention
+    .map(({ severity, message, remedy, atMs }) => {
+      const finding = line(LABELS[severity], atMs === undefined ? message : `${renderTime(atMs)} ${message}`);
+      return remedy === null ? finding : finding + line("", remedy);
+    })
+    .join("");
+}

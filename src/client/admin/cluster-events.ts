@@ -1,0 +1,50 @@
+/** What has happened in a cluster: its events, and the failures of its brokers. */
+import {
+  type BrokerReportFields,
+  EVENTS_CALL,
+  type EventQuestion,
+  type EventsReport,
+  type FailureReport,
+} from "../../protocol/broker-report.ts";
+import { newUnregisterBrokerRequest, unregisterBrokerApi } from "../../protocol/messages/unregister-broker.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+
+export interface ListedBroker extends BrokerReportFields {
+  /** Null: it has not failed within a day, or the server keeps no events. */
+  readonly failure: FailureReport | null;
+}
+
+/** Undefined: the server keeps no events. Needs DESCRIBE on the cluster. */
+export async function readClusterEvents(client: KafkaClient, question: EventQuestion): Promise<EventsReport | undefined> {
+  return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
+}
+
+/** By node id. A broker with a remote side is no longer reported after its takeover, so one that is still missed gets a row here. */
+export function addFailures(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
+  const byId = new Map(failures.map((failure) => [failure.broker, failure]));
+  const ids = new Set(brokers.map(({ id }) => id));
+  const unreported = failures
+    .filter((failure) => isMissed(failure) && !ids.has(failure.broker))
+    .map(({ broker, rack }) => ({ id: broker, rack, state: "left", wal: "", walId: "", sinceMs: null, partitions: 0, marks: [] }));
+  return [...brokers, ...unreported]
+    .map((broker) => ({ ...broker, failure: byId.get(broker.id) ?? null }))
+    .sort((left, right) => left.id - right.id);
+}
+
+/** The cluster is one broker short because of it. */
+export function isMissed(failure: FailureReport | null): boolean {
+  return failure?.status === "lost" && failure.isRecent;
+}
+
+/** It does not run, and did not stop by itself. Its `state` says only how far its takeover has come. */
+export function hasFailed({ failure }: Pick<ListedBroker, "failure">): boolean {
+  return failure !== null && failure.status !== "back";
+}
+
+/** Removes a broker that owns nothing from the list, with the warning of its failure. */
+export async function forgetBroker(client: KafkaClient, brokerId: number): Promise<void> {
+  const answer = await (await client.any()).request(unregisterBrokerApi, newUnregisterBrokerRequest({ brokerId }));
+  expectNone(answer.errorCode, `broker ${brokerId} cannot be forgotten`, answer.errorMessage);
+}

@@ -1,0 +1,36 @@
+/** Collects what `attention.ts` judges. The Overview and `weir cluster` both call this, so they show the same list. */
+import type { EventsReport } from "../../protocol/broker-report.ts";
+import type { FigureReport } from "../../protocol/figure-report.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { type ClusterFacts, type Judgement, judgeCluster } from "./attention.ts";
+import { describeBrokers } from "./brokers.ts";
+import { addFailures, isMissed, type ListedBroker, readClusterEvents } from "./cluster-events.ts";
+
+/** What the brokers have answered. `home` has the survey. */
+export interface AskedFigures {
+  readonly home: FigureReport;
+  /** By node id. */
+  readonly reports: ReadonlyMap<number, FigureReport>;
+  readonly missing: ClusterFacts["missing"];
+}
+
+/** `members` and `history` are undefined without DESCRIBE on the cluster. */
+export interface ClusterState {
+  readonly judgement: Judgement;
+  /** The brokers that the cluster should have. */
+  readonly members: readonly ListedBroker[] | undefined;
+  readonly history: EventsReport | undefined;
+}
+
+/** `eventCount`: how many of the newest events are wanted. */
+export async function readAttention(kafka: KafkaClient, { home, reports, missing }: AskedFigures, eventCount = 0): Promise<ClusterState> {
+  // Without the right, the requests would be refused, and each refusal is logged.
+  const [listed, history] = home.vitals ? await Promise.all([describeBrokers(kafka), readClusterEvents(kafka, { limit: eventCount })]) : [];
+  const failures = history?.failures ?? [];
+  const members =
+    listed &&
+    addFailures(listed, failures).filter(({ state, waiting, failure }) => state !== "left" || waiting?.length || isMissed(failure));
+  const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
+  const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
+  return { judgement: judgeCluster({ offlinePartitions: home.survey?.offlinePartitions ?? 0, missing, cluster }), members, history };
+}

@@ -1,0 +1,65 @@
+/** Findings with their remedies, and links to what they are about. */
+import { useState } from "preact/hooks";
+import type { Attention } from "../../api/cluster/cluster-schemas.ts";
+import { Badge, Button, formatAgo, formatTime, groupUrl, topicUrl, toSentence, UserText } from "../kit/kit.ts";
+import "./overview.css";
+
+const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"], info: ["info", "Note"] } as const;
+
+/** More would push the figures off the screen. The most severe come first. */
+const FIRST_SHOWN = 4;
+
+function listLinks({ broker, group, topic }: Attention): (readonly [string, string])[] {
+  return [
+    ...(broker === null ? [] : [["Show brokers", "/brokers"] as const]),
+    ...(group === undefined ? [] : [["Show group", groupUrl(group)] as const]),
+    ...(topic === undefined ? [] : [["Show topic", topicUrl(topic)] as const]),
+  ];
+}
+
+interface AttentionListProps {
+  label: string;
+  items: readonly Attention[];
+  nowMs: number;
+  hasLinks?: boolean;
+}
+
+export function AttentionList({ label, items, nowMs, hasLinks = false }: AttentionListProps) {
+  const [showsAll, setShowsAll] = useState(false);
+  if (items.length === 0) return null;
+  return (
+    <ul class="overview-attention" aria-label={label}>
+      {(showsAll ? items : items.slice(0, FIRST_SHOWN)).map((item) => (
+        <li key={`${item.code} ${item.message}`}>
+          <Badge tone={SEVERITIES[item.severity][0]}>{SEVERITIES[item.severity][1]}</Badge>
+          <div class="grow">
+            <UserText text={toSentence(item.message)} />{" "}
+            {hasLinks &&
+              listLinks(item).map(([text, url]) => (
+                <a key={text} class="nowrap" href={url}>
+                  {text}
+                </a>
+              ))}
+            {item.remedy && (
+              <p class="muted small">
+                <UserText text={toSentence(item.remedy)} />
+              </p>
+            )}
+          </div>
+          {item.atMs !== undefined && (
+            <time class="muted small nowrap" title={formatTime(item.atMs)}>
+              {formatAgo(item.atMs, nowMs)}
+            </time>
+          )}
+        </li>
+      ))}
+      {items.length > FIRST_SHOWN && (
+        <li>
+          <Button small expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? "Show fewer" : `Show all ${items.length}`}
+          </Button>
+        </li>
+      )}
+    </ul>
+  );
+}
