@@ -54,6 +54,30 @@ export function* iterateRecords(
   decompress?: Decompress,
   maxHeaders = Number.POSITIVE_INFINITY,
 ): Generator<DecodedRecord> {
+  const { reader, count, baseOffset, baseTimestamp, appendTime } = openBatch(bytes, at, decompress);
+  for (let i = 0; i < count; i++) {
+    const length = reader.readVarint();
+    if (length < 0 || length > reader.remaining) throw new DecodeError(`record of ${length} bytes, ${reader.remaining} left`);
+    const end = reader.pos + length;
+    reader.readInt8();
+    const timestamp = baseTimestamp + reader.readVarlong();
+    const offset = baseOffset + BigInt(reader.readVarint());
+    const { key, value, headers } = readBody(reader, end, maxHeaders);
+    yield { offset, timestamp: appendTime ?? timestamp, key, value, headers };
+  }
+  reader.expectEnd();
+}
+
+export interface OpenBatch {
+  /** At the first record. */
+  readonly reader: Reader;
+  readonly count: number;
+  readonly baseOffset: bigint;
+  readonly baseTimestamp: bigint;
+  readonly appendTime: bigint | undefined;
+}
+
+export function openBatch(bytes: Uint8Array, at: number, decompress?: Decompress): OpenBatch {
   const end = batchEnd(bytes, at);
   const attributes = batchAttributes(bytes, at);
   const codec = attributes & COMPRESSION_MASK;
@@ -62,26 +86,24 @@ export function* iterateRecords(
     if (decompress === undefined) throw new DecodeError(`batch at ${at} is compressed with codec ${codec}`);
     payload = decompress(codec, payload);
   }
-  const reader = new Reader(payload);
   const count = batchRecordCount(bytes, at);
   if (count < 0 || count * MIN_RECORD_BYTES > payload.length) throw new DecodeError(`${count} records in ${payload.length} bytes`);
-  const baseOffset = batchBaseOffset(bytes, at);
-  const baseTimestamp = batchBaseTimestamp(bytes, at);
   const appendTime = (attributes & LOG_APPEND_TIME_BIT) === 0 ? undefined : batchMaxTimestamp(bytes, at);
-  for (let i = 0; i < count; i++) {
-    const record = readRecord(reader, baseOffset, baseTimestamp, maxHeaders);
-    yield appendTime === undefined ? record : { ...record, timestamp: appendTime };
-  }
-  reader.expectEnd();
+  return {
+    reader: new Reader(payload),
+    count,
+    baseOffset: batchBaseOffset(bytes, at),
+    baseTimestamp: batchBaseTimestamp(bytes, at),
+    appendTime,
+  };
 }
 
-function readRecord(reader: Reader, baseOffset: bigint, baseTimestamp: bigint, maxHeaders: number): DecodedRecord {
-  const length = reader.readVarint();
-  if (length < 0 || length > reader.remaining) throw new DecodeError(`record of ${length} bytes, ${reader.remaining} left`);
-  const end = reader.pos + length;
-  reader.readInt8();
-  const timestamp = baseTimestamp + reader.readVarlong();
-  const offset = baseOffset + BigInt(reader.readVarint());
+export type RecordBody = Pick<DecodedRecord, "key" | "value" | "headers">;
+
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** What follows a record's offset delta, up to the record's `end`. */
+export function readBody(reader: Reader, end: number, maxHeaders: number): RecordBody {
   const key = readVarBytes(reader);
   const value = readVarBytes(reader);
   const headerCount = reader.readVarint();
@@ -90,10 +112,10 @@ function readRecord(reader: Reader, baseOffset: bigint, baseTimestamp: bigint, m
   for (let i = 0; i < headerCount; i++) {
     const name = readVarBytes(reader);
     if (name === null) throw new DecodeError("record header without a key");
-    headers.push({ key: new TextDecoder("utf-8", { ignoreBOM: true }).decode(name), value: readVarBytes(reader) });
+    headers.push({ key: UTF8.decode(name), value: readVarBytes(reader) });
   }
   if (reader.pos !== end) throw new DecodeError(`record ends at ${reader.pos}, its length says ${end}`);
-  return { offset, timestamp, key, value, headers };
+  return { key, value, headers };
 }
 
 function readVarBytes(reader: Reader): Uint8Array | null {

@@ -19,6 +19,8 @@ interface Place {
   readonly partition: number;
   readonly start: bigint;
   readonly end: bigint;
+  /** Beyond `end` while a transaction is open. */
+  readonly logEnd: bigint;
   readonly position: bigint;
 }
 
@@ -37,26 +39,28 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   const listed = cursor === undefined ? asked : cursor.isOfAll || isOfOtherTopic ? undefined : [...cursor.offsets.keys()];
   const topic = listed === undefined ? whole : selectPartitions(whole, listed);
   const isCommitted = query.isolation === "read_committed";
-  const [starts, ends, byTime] = await Promise.all([
+  const [starts, logEnds, ends, byTime] = await Promise.all([
     readOffsets(kafka, topic, EARLIEST),
+    // Before the stable offsets, or records that arrive in between would seem to wait for a transaction.
+    isCommitted ? readOffsets(kafka, topic, LATEST) : undefined,
     readOffsets(kafka, topic, LATEST, isCommitted),
     cursor === undefined && query.time !== undefined ? readOffsets(kafka, topic, BigInt(query.time), isCommitted) : undefined,
   ]);
   const places = topic.partitions.map(({ partition }): Place => {
     const start = starts.get(partition)!;
     const end = laterOf(start, ends.get(partition)!);
-    if (cursor !== undefined) return { partition, start, end, position: cursor.offsets.get(partition) ?? start };
+    const logEnd = laterOf(end, logEnds?.get(partition) ?? end);
+    if (cursor !== undefined) return { partition, start, end, logEnd, position: cursor.offsets.get(partition) ?? start };
     const isFromEnd = query.from === undefined ? query.order === "newest" : query.from === "end";
     const wanted = query.offset === undefined ? (byTime?.get(partition) ?? (isFromEnd ? end : start)) : BigInt(query.offset);
-    return { partition, start, end, position: wanted < 0n ? end : earlierOf(laterOf(wanted, start), end) };
+    return { partition, start, end, logEnd, position: wanted < 0n ? end : earlierOf(laterOf(wanted, start), end) };
   });
   if (isOfOtherTopic) throw new GoneProblem("cursor-of-other-topic", `the cursor is of another topic, or of an earlier ${name}`, places);
-  // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
-  const logEnds = places.some(({ position, end }) => position > end) ? await readOffsets(kafka, topic, LATEST) : undefined;
-  for (const { partition, start, end, position } of places) {
+  for (const { partition, start, end, logEnd, position } of places) {
     // Whoever reads backwards, or allows skipping, has no use for the deleted records.
     const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;
-    if (!isBelow && position <= (logEnds?.get(partition) ?? position)) continue;
+    // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
+    if (!isBelow && position <= logEnd) continue;
     const message = `the cursor is at offset ${position} of ${name}-${partition}, which starts at ${start} and ends at ${end}`;
     throw new GoneProblem("cursor-out-of-range", message, places);
   }

@@ -8,17 +8,20 @@
 import type { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
+import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
-import { type DecodedRecord, type Decompress, iterateRecords } from "../../../protocol/records.ts";
+import type { Decompress, RecordBody } from "../../../protocol/records.ts";
+import { splitSchemaId } from "../../../schema/wire-format.ts";
 import { type DecodedParts, RECORDS_AT_ONCE } from "./decode-records.ts";
-import type { RecordFilter } from "./record-filter.ts";
-import { MAX_RECORDS, type RecordPage } from "./record-schemas.ts";
+import { IndexedBatch } from "./indexed-batch.ts";
+import type { RecordPage } from "./record-schemas.ts";
 
 const WINDOW_GROWTH = 16;
+/** Of the room in a fetch. Records differ in size. */
+const WINDOW_SHARE = 0.8;
 const MAX_PIECES_WHEN_LATE = 1000;
-/** A header takes two bytes in a batch, and about a hundred as an object. */
-const MAX_RECORD_HEADERS = 10_000;
-const MAX_BATCH_HEADERS = 1_000_000;
+/** Of decompressed batches whose records wait for the decoder. */
+const MAX_WAITING_BYTES = 1024 * 1024;
 const HEADER_OBJECT_BYTES = 100;
 const RECORD_OBJECT_BYTES = 300;
 
@@ -28,7 +31,7 @@ export interface ScanRules {
   readonly limit: number;
   readonly filter: RecordFilter | undefined;
   /** Undefined: the filter sees the bytes. */
-  readonly decode: ((records: readonly DecodedRecord[]) => Promise<readonly DecodedParts[]>) | undefined;
+  readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
   readonly turns: Turns;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
@@ -42,6 +45,13 @@ export interface ScanRules {
   isLate(): boolean;
 }
 
+/** A record that waits for the decoder, or behind one that does. */
+interface Waiting {
+  readonly batch: IndexedBatch;
+  readonly index: number;
+  readonly body: RecordBody;
+}
+
 export class PartitionScan {
   readonly partition: number;
   readonly start: bigint;
@@ -50,6 +60,8 @@ export class PartitionScan {
   readonly #rules: ScanRules;
   #scanned: bigint;
   #windowOffsets = 1;
+  /** The decoder is another process, so it receives many records at once, also of several batches. */
+  readonly #waiting: Waiting[] = [];
 
   constructor(rules: ScanRules, partition: number, start: bigint, end: bigint, position: bigint) {
     this.#rules = rules;
@@ -82,7 +94,7 @@ export class PartitionScan {
     const last = batches.at(-1);
     if (last === undefined) return;
     if (!this.#rules.isBackwards) {
-      for (const batch of batches) if (batch.baseOffset >= this.end || !(await this.#scanBatch(batch))) return;
+      await this.#scanBatches(batches.filter(({ baseOffset }) => baseOffset < this.end));
       return;
     }
     const { fetchOffset } = this;
@@ -93,9 +105,10 @@ export class PartitionScan {
     const window = batches.filter(({ baseOffset }) => baseOffset < this.#scanned);
     const offsets = Number(this.#scanned - earlierOf(fetchOffset, window[0]?.baseOffset ?? fetchOffset));
     const bytes = window.reduce((sum, batch) => sum + batch.bytes.length, 1);
-    this.#windowOffsets = Math.max(1, Math.floor(offsets * Math.min(WINDOW_GROWTH, roomBytes / 2 / bytes)));
-    for (const batch of window.reverse()) if (!(await this.#scanBatch(batch))) return;
-    this.#moveTo(fetchOffset);
+    // A window begins within a batch, and all of that batch is fetched.
+    const growth = (WINDOW_SHARE * (roomBytes - bytes / Math.max(1, window.length))) / bytes;
+    this.#windowOffsets = Math.max(1, Math.floor(offsets * Math.min(WINDOW_GROWTH, growth)));
+    if (await this.#scanBatches(window.reverse())) this.#moveTo(fetchOffset);
   }
 
   #moveTo(offset: bigint): void {
@@ -104,108 +117,127 @@ export class PartitionScan {
     this.#scanned = scanned;
   }
 
-  /** False: the scan has stopped before the batch's end. */
-  async #scanBatch(batch: FetchedBatch): Promise<boolean> {
-    const { isBackwards, skipped, turns, isSpent } = this.#rules;
-    if (isSpent()) return false;
-    if (turns.isOver) await turns.next();
-    try {
-      if (!batch.isHidden && !(await (isBackwards ? this.#scanBackwards(batch) : this.#scanRecords(this.#decode(batch))))) return false;
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      skipped.push({ partition: this.partition, start: `${batch.baseOffset}`, end: `${batch.nextOffset}`, reason: "unreadable" });
+  #movePast(batch: IndexedBatch, index: number): void {
+    this.#moveTo(batch.getOffset(index) + (this.#rules.isBackwards ? 0n : 1n));
+  }
+
+  get #mayGoOn(): boolean {
+    return this.found.length < this.#rules.limit && !this.#rules.isLate();
+  }
+
+  /** False, here and below: the scan has stopped before the end. */
+  async #scanBatches(batches: readonly FetchedBatch[]): Promise<boolean> {
+    const { isBackwards, skipped, scanned, turns, isSpent, expand } = this.#rules;
+    const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
+    let bytesBefore = scanned.bytes;
+    for (const batch of batches) {
+      if (turns.isOver) await turns.next();
+      if (scanned.bytes - bytesBefore > MAX_WAITING_BYTES) {
+        if (!(await this.#scanWaiting())) return false;
+        bytesBefore = scanned.bytes;
+      }
+      if (isSpent() || (!batch.isHidden && !this.#mayGoOn)) {
+        await this.#scanWaiting();
+        return false;
+      }
+      try {
+        if (!batch.isHidden && !(await this.#scanRecords(new IndexedBatch(batch.bytes, expand)))) return false;
+      } catch (error) {
+        if (!(error instanceof DecodeError)) throw error;
+        if (!(await this.#scanWaiting())) return false;
+        skipped.push({ partition: this.partition, start: `${batch.baseOffset}`, end: `${batch.nextOffset}`, reason: "unreadable" });
+      }
+      if (this.#waiting.length === 0) this.#moveTo(getFarEnd(batch));
     }
-    this.#moveTo(isBackwards ? batch.baseOffset : batch.nextOffset);
+    if (!(await this.#scanWaiting())) return false;
+    if (batches.length > 0) this.#moveTo(getFarEnd(batches.at(-1)!));
     return true;
   }
 
-  *#decode({ bytes }: FetchedBatch): Generator<DecodedRecord> {
-    let headers = 0;
-    for (const record of iterateRecords(bytes, 0, this.#rules.expand, MAX_RECORD_HEADERS)) {
-      headers += record.headers.length;
-      if (headers > MAX_BATCH_HEADERS) throw new DecodeError(`more than ${MAX_BATCH_HEADERS} headers`);
-      yield record;
-    }
-  }
-
-  /** A compressed batch can hold millions of records. Only its last ones are kept, and the batch is fetched again for the others. */
-  async #scanBackwards(batch: FetchedBatch): Promise<boolean> {
-    const { turns } = this.#rules;
-    const records: DecodedRecord[] = [];
-    let isWhole = true;
-    for (const record of this.#decode(batch)) {
-      if (record.offset >= this.#scanned) break;
-      if (record.offset >= this.start && records.push(record) === 4 * MAX_RECORDS) {
-        records.splice(0, 2 * MAX_RECORDS);
-        isWhole = false;
+  /** The hot loop of a search. It awaits only at the end of a turn, and for a record that is long or has a schema. */
+  async #scanRecords(batch: IndexedBatch): Promise<boolean> {
+    const { isBackwards, turns, filter, decode, scanned } = this.#rules;
+    const next = batch.findIndex(this.#scanned);
+    const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
+    for (let index = first; index !== end; index += step) {
+      const body = batch.getBody(index);
+      if (this.#waiting.length > 0 || (decode !== undefined && this.#namesSchema(body))) {
+        if (this.#waiting.push({ batch, index, body }) === RECORDS_AT_ONCE && !(await this.#scanWaiting())) return false;
+        if (turns.isOver) await turns.next();
+        continue;
       }
-      if (turns.isOver) await turns.next();
-    }
-    return (await this.#scanRecords(records.reverse())) && isWhole;
-  }
-
-  /** The decoder is another process, so it receives many records at once. */
-  async #scanRecords(records: Iterable<DecodedRecord>): Promise<boolean> {
-    const { isBackwards, limit, decode, turns, isLate } = this.#rules;
-    if (decode === undefined) return this.#scanEach(records);
-    const some: DecodedRecord[] = [];
-    const scanSome = async (): Promise<boolean> => {
-      if (this.found.length >= limit || isLate()) return false;
-      const decoded = await decode(some);
-      return this.#scanEach(some, new Map(some.map((record, index) => [record, decoded[index]!])));
-    };
-    for (const record of records) {
-      if (turns.isOver) await turns.next();
-      if ((!isBackwards && record.offset < this.#scanned) || some.push(record) < RECORDS_AT_ONCE) continue;
-      if (!(await scanSome())) return false;
-      some.length = 0;
-    }
-    return some.length === 0 || scanSome();
-  }
-
-  async #scanEach(records: Iterable<DecodedRecord>, decoded?: ReadonlyMap<DecodedRecord, DecodedParts>): Promise<boolean> {
-    const { isBackwards, limit, filter, turns, scanned, isLate } = this.#rules;
-    for (const record of records) {
-      if (turns.isOver) await turns.next();
-      if (!isBackwards && record.offset < this.#scanned) continue;
-      if (this.found.length >= limit || isLate()) return false;
       scanned.records++;
-      if (filter === undefined || (await this.#matches(filter, this.#toSearched(record, decoded?.get(record))))) {
-        this.found.push({ ...record, partition: this.partition });
-        this.#rules.hold(RECORD_OBJECT_BYTES + HEADER_OBJECT_BYTES * record.headers.length);
-      }
-      this.#moveTo(isBackwards ? record.offset : record.offset + 1n);
+      const look = filter?.look(body);
+      const verdict = look === undefined ? "match" : (this.#lookWithinTurn(look) ?? (await this.#lookOn(look)));
+      if (verdict === "none" && !turns.isOver) continue;
+      this.#note(verdict, batch, index, body);
+      if (turns.isOver) await turns.next();
+      if (index + step !== end && !this.#mayGoOn) return false;
     }
     return true;
   }
 
-  #toSearched(record: DecodedRecord, parts: DecodedParts | undefined): DecodedRecord {
-    if (parts === undefined) return record;
-    const { scanned } = this.#rules;
-    const hasFailed = Object.values(parts).some((part) => part.kind === "problem" && part.outage !== undefined);
-    if (hasFailed) scanned.undecoded = (scanned.undecoded ?? 0) + 1;
-    const [key, value] = (["key", "value"] as const).map((name) => {
-      const part = parts[name];
-      return part.kind === "decoded" ? Buffer.from(part.json) : record[name];
-    });
-    return { ...record, key: key ?? null, value: value ?? null };
-  }
-
-  async #matches(filter: RecordFilter, record: DecodedRecord): Promise<boolean> {
-    const { turns, scanned, isLate } = this.#rules;
-    let isPartly = false;
-    let pieces = 0;
-    for (const verdict of filter(record)) {
-      if (verdict === "match") return true;
-      isPartly ||= verdict === "partly";
-      if (turns.isOver) await turns.next();
-      // Countless headers must not outlast the budget.
-      if (++pieces > MAX_PIECES_WHEN_LATE && isLate()) {
-        isPartly = true;
-        break;
-      }
+  /** No schema has the id 0, and a small 64-bit number begins like that. */
+  #namesSchema(body: RecordBody): boolean {
+    for (const part of this.#rules.filter!.parts) {
+      const bytes = body[part];
+      if (bytes === null || (bytes[0]! > 1 && body.headers.length === 0)) continue;
+      const split = splitSchemaId(part, bytes, body.headers);
+      if (typeof split === "object" && split.id !== 0) return true;
     }
-    if (isPartly) scanned.partly++;
     return false;
   }
+
+  async #scanWaiting(): Promise<boolean> {
+    const { turns, filter, decode, scanned } = this.#rules;
+    const waiting = this.#waiting.splice(0);
+    if (waiting.length === 0 || filter === undefined || decode === undefined) return true;
+    if (!this.#mayGoOn) return false;
+    const hasValue = filter.parts.includes("value");
+    const decoded = await decode(waiting.map(({ body }) => (hasValue ? body : { ...body, value: null })));
+    for (const [at, { batch, index, body }] of waiting.entries()) {
+      const { key, value } = decoded[at]!;
+      scanned.records++;
+      if (hasFailed(key) || hasFailed(value)) scanned.undecoded = (scanned.undecoded ?? 0) + 1;
+      const look = filter.look(body, { key: tryGetJson(key), value: tryGetJson(value) });
+      const verdict = this.#lookWithinTurn(look) ?? (await this.#lookOn(look));
+      if (verdict === "none" && !turns.isOver && at + 1 < waiting.length) continue;
+      this.#note(verdict, batch, index, body);
+      if (turns.isOver) await turns.next();
+      if (!this.#mayGoOn) return false;
+    }
+    return true;
+  }
+
+  #note(verdict: Verdict, batch: IndexedBatch, index: number, body: RecordBody): void {
+    if (verdict === "partly") this.#rules.scanned.partly++;
+    if (verdict === "match") {
+      this.found.push({ ...batch.getRecord(index, body), partition: this.partition });
+      this.#rules.hold(RECORD_OBJECT_BYTES + HEADER_OBJECT_BYTES * body.headers.length);
+    }
+    this.#movePast(batch, index);
+  }
+
+  #lookWithinTurn(look: Generator<void, Verdict>): Verdict | undefined {
+    for (;;) {
+      const step = look.next();
+      if (step.done) return step.value;
+      if (this.#rules.turns.isOver) return undefined;
+    }
+  }
+
+  async #lookOn(look: Generator<void, Verdict>): Promise<Verdict> {
+    const { turns, isLate } = this.#rules;
+    // Countless headers must not outlast the budget.
+    for (let pieces = 0; pieces < MAX_PIECES_WHEN_LATE || !isLate(); pieces++) {
+      if (turns.isOver) await turns.next();
+      const step = look.next();
+      if (step.done) return step.value;
+    }
+    return "partly";
+  }
 }
+
+type Part = DecodedParts["key"];
+const hasFailed = (part: Part): boolean => part.kind === "problem" && part.outage !== undefined;
+const tryGetJson = (part: Part): string | undefined => (part.kind === "decoded" ? part.json : undefined);

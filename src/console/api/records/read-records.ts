@@ -8,15 +8,15 @@ import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bound
 import { expectNone } from "../../../client/client-troubles.ts";
 import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import { decompress } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import type { DecodedRecord } from "../../../protocol/records.ts";
+import type { RecordBody } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { writeCursor } from "./cursor.ts";
 import type { DecodedParts, RecordDecoding } from "./decode-records.ts";
 import { findStart, type ReadStart } from "./find-start.ts";
 import { PartitionScan, type ScanRules } from "./partition-scan.ts";
-import type { RecordFilter } from "./record-filter.ts";
 import { Claim, type RecordLimits, throttled } from "./record-limits.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
 import { measureShown, showRecord } from "./show-record.ts";
@@ -26,6 +26,7 @@ const MAX_BATCH_CONTENT_BYTES = 64 * MEBIBYTE;
 const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
+const FIRST_SEARCH_BYTES = 128 * 1024;
 /** For records that are known to exist, and may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
 /** Beyond its budget, for a read that has not moved yet. */
@@ -82,7 +83,7 @@ class RecordRead {
   readonly #replicas = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   #answerRoomBytes: number;
-  #partitionBytes = FIRST_PARTITION_BYTES;
+  #partitionBytes: number;
   #endMs: number;
   #throttleMs = 0;
   #hasFetched = false;
@@ -97,11 +98,12 @@ class RecordRead {
     this.#start = start;
     this.#answerRoomBytes = maxAnswerBytes;
     this.#endMs = clock.monotonicMs() + query.scanMs;
+    this.#partitionBytes = reading.filter === undefined ? FIRST_PARTITION_BYTES : FIRST_SEARCH_BYTES;
     this.#rules = {
       isBackwards: query.order === "newest",
       limit: query.limit,
       filter: reading.filter,
-      decode: query.decode === "true" && reading.filter !== undefined && query.filterIn !== "headers" ? this.#decode : undefined,
+      decode: query.decode === "true" && reading.filter !== undefined ? this.#decode : undefined,
       turns: new Turns(clock),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
@@ -141,7 +143,11 @@ class RecordRead {
     if (!this.#hasFetched) await this.#fetch(this.#reading.kafka, scans.slice(0, 1), 0)[0]?.then(this.#check);
     if (this.#throttleMs > 0 && !this.#hasMoved) throw throttled(this.#throttleMs);
     const remaining = scans.reduce((sum, scan) => sum + scan.remaining, 0n);
-    return { records: this.#records, cursor: cursorAt(this.#start, scans), remaining: `${remaining}`, scanned, skipped };
+    const uncommitted = this.#start.places.flatMap(({ partition, logEnd }) => {
+      const { end } = this.#scans.get(partition)!;
+      return end < logEnd ? [{ partition, start: `${end}`, end: `${logEnd}` }] : [];
+    });
+    return { records: this.#records, cursor: cursorAt(this.#start, scans), remaining: `${remaining}`, scanned, skipped, uncommitted };
   }
 
   get #mayFetch(): boolean {
@@ -150,7 +156,7 @@ class RecordRead {
   }
 
   /** The first call waits for the schemas and the decoder. That must leave time for the search. */
-  readonly #decode = async (records: readonly DecodedRecord[]): Promise<readonly DecodedParts[]> => {
+  readonly #decode = async (records: readonly RecordBody[]): Promise<readonly DecodedParts[]> => {
     const { services, decoding } = this.#reading;
     const beganMs = services.clock.monotonicMs();
     const decoded = await decoding.decode(records);
@@ -217,10 +223,16 @@ class RecordRead {
         offsets: [...indexes.slice(first), ...indexes.slice(0, first)].map((index) => [index, this.#scans.get(index)!.fetchOffset]),
         maxWaitMs,
         maxBytes: Math.min(FETCH_BYTES, this.#query.scanBytes),
-        partitionMaxBytes: this.#partitionBytes,
+        partitionMaxBytes: this.#getRoomBytes(indexes.length),
         isCommitted: this.#query.isolation === "read_committed",
       });
     });
+  }
+
+  /** Backwards, a window that does not fit is wasted, so the partitions of a fetch share its room. */
+  #getRoomBytes(partitions: number): number {
+    const shareBytes = Math.floor(Math.min(FETCH_BYTES, this.#query.scanBytes) / partitions);
+    return this.#rules.isBackwards ? Math.min(this.#partitionBytes, Math.max(FIRST_PARTITION_BYTES, shareBytes)) : this.#partitionBytes;
   }
 
   readonly #check = ({ partitions, throttleTimeMs }: Fetched): void => {
@@ -238,10 +250,11 @@ class RecordRead {
   async #take(answers: readonly Fetched[]): Promise<void> {
     this.#partitionBytes = Math.min(2 * this.#partitionBytes, FETCH_BYTES);
     answers.forEach(this.#check);
-    for (const data of answers.flatMap(({ partitions }) => partitions)) {
-      const batches = listBatches(data);
-      await this.#scans.get(data.partitionIndex)!.take(batches, this.#partitionBytes);
-      this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
-    }
+    for (const { partitions } of answers)
+      for (const data of partitions) {
+        const batches = listBatches(data);
+        await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
+        this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
+      }
   }
 }

@@ -2,17 +2,18 @@
 import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
+import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS, StreamEvent } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { RecordDecoding } from "./decode-records.ts";
 import { GoneProblem } from "./find-start.ts";
 import { addProduceRoutes } from "./produce-routes.ts";
-import { type Reading, readPage, readRecords } from "./read-records.ts";
-import { makeFilter, type RecordFilter } from "./record-filter.ts";
+import { type Reading, readRecords } from "./read-records.ts";
 import { busy, RecordLimits } from "./record-limits.ts";
 import { Cursor, CursorGone, OneRecordQuery, ReadQuery, RecordPage, RecordPath, TopicPath, TopicRecord } from "./record-schemas.ts";
 import { streamRecords } from "./record-stream.ts";
+import { makeFilter, searchPage } from "./search-records.ts";
 import { showRecord } from "./show-record.ts";
 
 const EVENTS_TYPE = "text/event-stream";
@@ -93,7 +94,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const reading = beginReading(context, context.req.valid("param").topic, ended, makeFilter(query));
     try {
       if (isStream) return await streamRecords(reading, query, context.var.visitor, () => ended.abort());
-      const page = await readPage(reading, query);
+      const page = await searchPage(reading, query);
       ended.abort();
       return context.json(page, 200);
     } catch (error) {

@@ -1,5 +1,8 @@
 /** What the routes for records take and answer. */
 import { z } from "@hono/zod-openapi";
+import { PARTITIONER_NAMES } from "../../../client/records/key-partitions.ts";
+import { DECODER_CHOICES } from "../../../client/records/plain-decoders.ts";
+import { FILTER_PLACES, FILTER_TYPES } from "../../../client/records/record-filter.ts";
 import { Int64, Problem, TopicName, wholeNumber } from "../api-router.ts";
 
 export const MAX_RECORDS = 10_000;
@@ -58,6 +61,15 @@ export type TopicRecord = z.infer<typeof TopicRecord>;
 const PartitionRange = z.object({ partition: Partition, start: Int64, end: Int64 }).openapi("PartitionRange");
 export type PartitionRange = z.infer<typeof PartitionRange>;
 
+const KeySearch = z
+  .object({
+    partitions: z.array(Partition).optional().openapi({ description: "Only these are read. Absent if all are." }),
+    partitioner: z.enum(PARTITIONER_NAMES).optional().openapi({ description: "It has placed the oldest and the newest records." }),
+    whyAll: z.enum(["few-keys", "other-placement", "schema"]).optional(),
+  })
+  .openapi("KeySearch", { description: "In the first page of a search by key that has chosen its partitions." });
+export type KeySearch = z.infer<typeof KeySearch>;
+
 export const RecordPage = z
   .object({
     records: z.array(TopicRecord),
@@ -76,6 +88,8 @@ export const RecordPage = z
     skipped: z
       .array(PartitionRange.extend({ reason: z.enum(["behind", "unreadable"]) }))
       .openapi({ description: "Offsets passed over: because of `maxLag`, or in a batch that is damaged or too large to decode." }),
+    uncommitted: z.array(PartitionRange).openapi({ description: "Offsets that `read_committed` hides until an open transaction ends." }),
+    keySearch: KeySearch.optional(),
   })
   .openapi("RecordPage");
 export type RecordPage = z.infer<typeof RecordPage>;
@@ -105,9 +119,12 @@ export const ReadQuery = OneRecordQuery.extend({
   order: z.enum(["oldest", "newest"]).default("oldest").openapi({ description: "`newest` reads backwards." }),
   limit: wholeNumber(1, MAX_RECORDS).default(100),
   waitMs: wholeNumber(0, 30_000).default(0).openapi({ description: "How long to wait at the end for a record." }),
-  filter: z.string().max(1000).optional().openapi({ description: "Text that a record must contain, in any case." }),
-  filterType: z.enum(["text", "regex"]).default("text").openapi({ description: "`regex` has the syntax of RE2." }),
-  filterIn: z.enum(["all", "key", "value", "headers"]).default("all"),
+  filter: z.string().max(1000).optional().openapi({ description: "The text, the pattern, the key, or the value of a field or a header." }),
+  filterType: z.enum(FILTER_TYPES).default("text").openapi({ description: "`text` matches in any case. `regex` has the syntax of RE2." }),
+  filterName: z.string().max(1000).optional().openapi({ description: "The path of a field, or the name of a header." }),
+  filterIn: z.enum(FILTER_PLACES).default("all").openapi({ description: "For a text, a pattern or a field." }),
+  filterDecoder: z.enum(DECODER_CHOICES).default("auto").openapi({ description: "How a key or the value of a header was written." }),
+  allPartitions: Flag.default("false").openapi({ description: "A search by key also reads where the key should not be." }),
   scanBytes: wholeNumber(1, 256 * MEBIBYTE)
     .default(64 * MEBIBYTE)
     .openapi({ description: "The answer is sent when so many bytes were scanned." }),

@@ -161,7 +161,7 @@ export function Checkbox({ label, value, onChange, hint, disabled }: Omit<FieldP
 const TYPING_PAUSE_MS = 150;
 
 /** It reports its text when the user pauses. */
-export function SearchField({ label, value, onChange }: Pick<FieldProps<string>, "label" | "value" | "onChange">) {
+export function SearchField({ label, value, onChange, placeholder }: Pick<TextProps, "label" | "value" | "onChange" | "placeholder">) {
   const [typed, setTyped] = useState<string>();
   const report = useRef(onChange);
   report.current = onChange;
@@ -179,7 +179,7 @@ export function SearchField({ label, value, onChange }: Pick<FieldProps<string>,
       <input
         type="search"
         aria-label={label}
-        placeholder={label}
+        placeholder={placeholder ?? label}
         spellcheck={false}
         value={typed ?? value}
         onInput={(event) => setTyped(event.currentTarget.value)}

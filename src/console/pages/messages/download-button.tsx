@@ -1,7 +1,7 @@
 /** Saves the listed records as lines of JSON. Those that were cut are read again, whole. */
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import { Button, fetchApi, toast, toSentence, useAction } from "../kit/kit.ts";
-import { recordPath } from "./record-urls.ts";
+import { EVEN_UNCOMMITTED, recordPath } from "./record-urls.ts";
 
 const REVOKE_MS = 60_000;
 
@@ -14,7 +14,9 @@ async function download(topic: string, records: readonly TopicRecord[]): Promise
   const lines: BlobPart[] = [];
   for (const record of records)
     lines.push(
-      isCut(record) ? await (await fetchApi(recordPath(topic, record), { query: { decode: true } })).blob() : JSON.stringify(record),
+      isCut(record)
+        ? await (await fetchApi(recordPath(topic, record), { query: { ...EVEN_UNCOMMITTED, decode: true } })).blob()
+        : JSON.stringify(record),
       "\n",
     );
   const href = URL.createObjectURL(new Blob(lines, { type: "application/x-ndjson" }));

@@ -5,6 +5,7 @@ import { ApiError, apiUrl, Badge, Button, Empty, ErrorNotice, fetchApi, formatCo
 import { DownloadButton } from "./download-button.tsx";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
+import { UncommittedNotice } from "./uncommitted-notice.tsx";
 
 const MAX_LISTED = 200;
 /** A search shows few of the records that it reads, so it may fall further behind. */
@@ -32,13 +33,20 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
   const [seen, setSeen] = useState({ records: [] as readonly TopicRecord[], received: 0, skipped: 0n });
   const [state, setState] = useState<keyof typeof STATES>("connecting");
   const [error, setError] = useState<Error>();
+  const [uncommitted, setUncommitted] = useState<RecordPage["uncommitted"]>([]);
   const cursor = useRef<string | undefined>(undefined);
   const isHidden = useIsHidden();
   const isOn = state === "connecting" || state === "live";
 
   useEffect(() => {
     if (!isOn || isHidden) return;
-    const asked = { ...query, from: "end", cursor: cursor.current, limit: MAX_LISTED, maxLag: query.filter ? MAX_SEARCH_LAG : MAX_LISTED };
+    const asked = {
+      ...query,
+      from: "end",
+      cursor: cursor.current,
+      limit: MAX_LISTED,
+      maxLag: query.filterType ? MAX_SEARCH_LAG : MAX_LISTED,
+    };
     const source = new EventSource(apiUrl(recordsPath(topic), asked));
     const fail = (reason: Error) => {
       if (reason instanceof ApiError && reason.status === 410) cursor.current = undefined;
@@ -51,6 +59,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
       const page: RecordPage = JSON.parse(data);
       cursor.current = page.cursor;
       keepPause("live");
+      setUncommitted(page.uncommitted);
       setSeen(({ records, received, skipped }) => ({
         records: [...page.records.toReversed(), ...records].slice(0, MAX_LISTED),
         received: received + page.records.length,
@@ -90,10 +99,13 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
         <DownloadButton topic={topic} records={records} />
       </div>
       <ErrorNotice error={error} />
+      {records.length === 0 && uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={uncommitted} />}
       {records.length > 0 && <RecordList topic={topic} records={records} />}
       {records.length === 0 && error === undefined && (
         <Empty icon="message" title={isOn ? "Waiting for records" : "Paused"}>
-          {isOn ? "New records appear here as soon as they are committed." : "Resume to see what has arrived since."}
+          {isOn
+            ? `New records appear here as soon as they are ${query.isolation ? "stored" : "committed"}.`
+            : "Resume to see what has arrived since."}
         </Empty>
       )}
     </>

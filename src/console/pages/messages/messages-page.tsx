@@ -1,33 +1,18 @@
 /** The records of a topic: stored ones from any place, new ones as they arrive, or a single one. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
-import {
-  Await,
-  Button,
-  Card,
-  Checkbox,
-  Empty,
-  formatTime,
-  LinkButton,
-  type Query,
-  SearchField,
-  Segmented,
-  Select,
-  TextField,
-  useApi,
-  useQuery,
-} from "../kit/kit.ts";
+import { Button, Card, Empty, formatTime, type Query, Segmented, Select, TextField, useQuery } from "../kit/kit.ts";
 import { TopicFrame } from "../topics/topic-frame.tsx";
 import { LiveRecords } from "./live-records.tsx";
+import { OneRecord } from "./one-record.tsx";
 import { ProduceDialog } from "./produce-dialog.tsx";
-import { RecordList } from "./record-list.tsx";
-import { recordPath, recordUrl } from "./record-urls.ts";
+import { SEARCH_DEFAULTS, SearchBar, toSearchQuery } from "./search-bar.tsx";
 import { StoredRecords } from "./stored-records.tsx";
 import "./messages.css";
+import "./search.css";
 
-const DEFAULTS = { view: "newest", partition: "", offset: "", time: "", filter: "", in: "all", regex: "", cursor: "" };
+const DEFAULTS = { view: "newest", partition: "", offset: "", time: "", cursor: "", ...SEARCH_DEFAULTS };
 type View = typeof DEFAULTS;
 
 const VIEWS = [
@@ -36,25 +21,18 @@ const VIEWS = [
   ["time", "From time"],
   ["live", "Live"],
 ] as const;
-const FIELDS = [
-  ["all", "Anywhere"],
-  ["key", "In the key"],
-  ["value", "In the value"],
-  ["headers", "In the headers"],
-] as const;
 const HOUR_MS = 3_600_000;
 
 export function MessagesPage({ topic = "" }: { topic?: string }) {
   return <TopicFrame topic={topic}>{(detail) => <Messages detail={detail} />}</TopicFrame>;
 }
 
-function toQuery({ view, partition, offset, time, filter, regex, cursor, in: filterIn }: View): Query {
-  const common = {
-    partitions: partition,
-    cut: true,
-    decode: true,
-    ...(filter && { filter, filterIn, filterType: regex ? "regex" : "text" }),
-  };
+function toQuery(state: View): Query {
+  const { view, partition, offset, time } = state;
+  const search = toSearchQuery(state);
+  const common = { partitions: partition, cut: true, decode: true, ...search };
+  // A cursor would hide which partitions a search by key reads.
+  const cursor = search.filterType === "key" ? "" : state.cursor;
   if (view === "live") return common;
   if (view === "offset") return { ...common, cursor, offset };
   return view === "time" ? { ...common, cursor, time } : { ...common, cursor, order: "newest" };
@@ -76,12 +54,6 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
       Produce a record
     </Button>
   );
-  const isWhole = view.view === "newest" && view.partition === "" && view.cursor === "";
-  const empty = (
-    <Empty icon="message" title={isWhole ? "This topic has no records" : "No records from here on"}>
-      {isWhole ? "Produce one here, or with any Kafka client." : "Choose an earlier start or another partition."}
-    </Empty>
-  );
   return (
     <Card flush>
       {allowed.read ? (
@@ -98,9 +70,9 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
           key={key + round}
           topic={name}
           query={query}
-          empty={empty}
+          partitions={partitions}
           onRefresh={refresh}
-          onTurn={(cursor) => change({ cursor }, true)}
+          onChange={(changes) => change(changes, true)}
         />
       )}
       {isProducing && <ProduceDialog topic={name} partitions={partitions} onProduced={refresh} onClose={() => setProducing(false)} />}
@@ -158,25 +130,7 @@ function Controls({ view, partitions, change, action }: ControlsProps) {
         <span class="grow" />
         {action}
       </div>
-      {view.view !== "record" && (
-        <div class="toolbar">
-          <SearchField label="Filter records" value={view.filter} onChange={(filter) => change({ filter })} />
-          <Select<string> label="Where to search" hideLabel value={view.in} onChange={(where) => change({ in: where })} options={FIELDS} />
-          <Checkbox label="Regular expression" value={view.regex !== ""} onChange={(isOn) => change({ regex: isOn ? "1" : "" })} />
-        </div>
-      )}
+      {view.view !== "record" && <SearchBar search={view} change={change} />}
     </div>
-  );
-}
-
-function OneRecord({ topic, place }: { topic: string; place: View }) {
-  const record = useApi<TopicRecord>(recordPath(topic, place), { query: { cut: true, decode: true } });
-  return (
-    <>
-      <Await loaded={record}>{(data) => <RecordList topic={topic} records={[data]} isOpen />}</Await>
-      <div class="row messages-more">
-        <LinkButton href={recordUrl(topic, place, "offset")}>List the partition from here</LinkButton>
-      </div>
-    </>
   );
 }

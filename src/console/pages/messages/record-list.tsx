@@ -2,12 +2,12 @@
 import { useMemo, useState } from "preact/hooks";
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
 import type { Bytes, TopicRecord } from "../../api/records/record-schemas.ts";
-import { apiUrl, Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, LinkButton, UserText } from "../kit/kit.ts";
+import { Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, LinkButton, UserText } from "../kit/kit.ts";
 import { BytesView } from "./bytes-view.tsx";
 import { type Columns, DecoderBar, nameDecoder, useColumns } from "./decoder-bar.tsx";
 import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import { toBytes, toPreview, toText } from "./record-text.ts";
-import { recordPath, recordUrl } from "./record-urls.ts";
+import { recordFileUrl, recordUrl } from "./record-urls.ts";
 import { ResendDialog } from "./resend-dialog.tsx";
 
 /** Such as a UUID, or the key of a committed offset. */
@@ -123,13 +123,12 @@ function RecordRow({ isOpenAtFirst, ...props }: RecordProps & { isOpenAtFirst: b
 
 function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
   const { value, headers, headerCount } = record;
-  const url = apiUrl(recordPath(topic, record));
   const view = (name: PartName) => {
     const part = tryGetPart(record, name);
     if (part === undefined) return null;
     const decoder = pickDecoder(part, columns[name]);
     const isGuess = decoder !== columns[name].choice;
-    return <BytesView key={decoder} {...{ name, topic, decoder, isGuess }} {...part} downloadUrl={`${url}/${name}`} />;
+    return <BytesView key={decoder} {...{ name, topic, decoder, isGuess }} {...part} downloadUrl={recordFileUrl(topic, record, name)} />;
   };
   return (
     <div class="messages-detail">
@@ -164,7 +163,12 @@ function RecordDetail({ topic, record, columns, onResend }: RecordProps) {
         <LinkButton small icon="message" href={recordUrl(topic, record)}>
           Link to this record
         </LinkButton>
-        <LinkButton small icon="download" href={`${url}?decode=true`} download={`${topic}-${record.partition}-${record.offset}.json`}>
+        <LinkButton
+          small
+          icon="download"
+          href={recordFileUrl(topic, record)}
+          download={`${topic}-${record.partition}-${record.offset}.json`}
+        >
           Record as JSON
         </LinkButton>
       </div>

@@ -1,5 +1,5 @@
 /** Where records are, in the API and in the console. */
-import { topicUrl, withQuery } from "../kit/kit.ts";
+import { apiUrl, topicUrl, withQuery } from "../kit/kit.ts";
 
 interface Place {
   readonly partition: number | string;
@@ -10,6 +10,15 @@ export const recordsPath = (topic: string): string => `${topicUrl(topic)}/record
 
 export function recordPath(topic: string, { partition, offset }: Place): string {
   return `${recordsPath(topic)}/${encodeURIComponent(partition)}/${encodeURIComponent(offset)}`;
+}
+
+/** A page can show a record that is not committed, so it must be able to read that record again. */
+export const EVEN_UNCOMMITTED = { isolation: "read_uncommitted" } as const;
+
+/** The bytes of one part, or the whole record as JSON. */
+export function recordFileUrl(topic: string, place: Place, part?: "key" | "value"): string {
+  const path = recordPath(topic, place);
+  return part === undefined ? apiUrl(path, { ...EVEN_UNCOMMITTED, decode: true }) : apiUrl(`${path}/${part}`, EVEN_UNCOMMITTED);
 }
 
 export function recordUrl(topic: string, { partition, offset }: Place, view: "record" | "offset" = "record"): string {

@@ -23,7 +23,7 @@ import { type Columns, nameDecoder } from "./decoder-bar.tsx";
 import { PartEditor } from "./part-editor.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import { DraftError, type HeaderDraft, isEncodedBySchema, isUnchanged, openDraft, parseHeaders, toRequest } from "./record-draft.ts";
-import { recordPath, recordUrl } from "./record-urls.ts";
+import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "./record-urls.ts";
 import { useSend } from "./send-draft.ts";
 
 const TITLE = "Edit and resend";
@@ -64,7 +64,7 @@ async function isKnown(topic: string): Promise<boolean> {
 
 export function ResendDialog(props: ResendProps) {
   const loaded = useLoad(async (signal) => {
-    const record = await api<TopicRecord>(recordPath(props.topic, props.record), { query: { decode: true }, signal });
+    const record = await api<TopicRecord>(recordPath(props.topic, props.record), { query: { ...EVEN_UNCOMMITTED, decode: true }, signal });
     return { record, proposal: await propose(props.topic, record) };
   }, []);
   if (loaded.data !== undefined) return <ResendForm {...props} {...loaded.data} />;

@@ -1,133 +1,95 @@
 /** Pages of stored records, and the progress of a search through them. */
-import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
-import { api, Button, Empty, ErrorNotice, ErrorState, formatBytes, formatCount, Loading, Meter, Notice, type Query } from "../kit/kit.ts";
+import { Button, Empty, ErrorNotice, ErrorState, formatCount, Loading, Meter, type Query } from "../kit/kit.ts";
 import { DownloadButton } from "./download-button.tsx";
 import { RecordList } from "./record-list.tsx";
-import { recordsPath } from "./record-urls.ts";
-
-const PAGE_RECORDS = 50;
-/** Beyond this, the next records replace the listed ones. */
-const MAX_LISTED = 500;
-/** A search shows its progress after each request. It waits for the user after so many, because each may read from the object store. */
-const SEARCH_REQUESTS = 8;
-const REQUEST_BUDGET = { scanMs: 500, scanBytes: 32 * 1024 * 1024 };
-
-interface Progress {
-  readonly records: readonly TopicRecord[];
-  readonly last?: RecordPage;
-  readonly scannedRecords: number;
-  readonly scannedBytes: number;
-  readonly partly: number;
-  readonly undecoded: number;
-  readonly unreadable: number;
-}
-
-function addPage(progress: Progress, page: RecordPage): Progress {
-  return {
-    records: [...progress.records, ...page.records],
-    last: page,
-    scannedRecords: progress.scannedRecords + page.scanned.records,
-    scannedBytes: progress.scannedBytes + page.scanned.bytes,
-    partly: progress.partly + page.scanned.partly,
-    undecoded: progress.undecoded + (page.scanned.undecoded ?? 0),
-    unreadable: progress.unreadable + page.skipped.length,
-  };
-}
-
-function usePages(topic: string, query: Query) {
-  const [progress, setProgress] = useState<Progress>({
-    records: [],
-    scannedRecords: 0,
-    scannedBytes: 0,
-    partly: 0,
-    undecoded: 0,
-    unreadable: 0,
-  });
-  const [error, setError] = useState<Error>();
-  const [isRunning, setRunning] = useState(true);
-  useEffect(() => {
-    if (!isRunning) return;
-    const ended = new AbortController();
-    const { signal } = ended;
-    const run = async () => {
-      let cursor = progress.last?.cursor ?? query.cursor;
-      for (let requests = query.filter ? SEARCH_REQUESTS : 1, limit = PAGE_RECORDS; requests > 0 && limit > 0; requests--) {
-        const page = await api<RecordPage>(recordsPath(topic), { query: { ...query, ...REQUEST_BUDGET, cursor, limit }, signal });
-        if (signal.aborted) return;
-        setProgress((old) => addPage(old, page));
-        cursor = page.cursor;
-        limit = page.remaining === "0" ? 0 : limit - page.records.length;
-      }
-    };
-    setError(undefined);
-    run()
-      .catch((thrown: Error) => signal.aborted || setError(thrown))
-      .finally(() => signal.aborted || setRunning(false));
-    return () => ended.abort();
-  }, [isRunning]);
-  return { ...progress, error, isRunning, setRunning };
-}
+import type { Search } from "./search-bar.tsx";
+import { GapNotices, KeyNotice, NoMatch } from "./search-notices.tsx";
+import { UncommittedNotice } from "./uncommitted-notice.tsx";
+import { MAX_LISTED, type Progress, usePages } from "./use-pages.ts";
 
 interface StoredRecordsProps {
   topic: string;
+  partitions: number;
   /** The parent gives this component a new key when the query changes. */
   query: Query;
-  empty: ComponentChildren;
   onRefresh: () => void;
-  onTurn: (cursor: string) => void;
+  /** Goes to another view. */
+  onChange: (changes: Partial<Search & { cursor: string }>) => void;
 }
 
-export function StoredRecords({ topic, query, empty, onRefresh, onTurn }: StoredRecordsProps) {
-  const { records, last, scannedRecords, scannedBytes, partly, undecoded, unreadable, error, isRunning, setRunning } = usePages(
-    topic,
-    query,
-  );
+export function StoredRecords({ topic, partitions, query, onRefresh, onChange }: StoredRecordsProps) {
+  const pages = usePages(topic, query);
+  const { records, last, keySearch, matches, scannedRecords, error, isRunning, setRunning } = pages;
   if (last === undefined) return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={() => setRunning(true)} />;
-  const isSearch = Boolean(query.filter);
+  const isSearch = query.filterType !== undefined;
   const isAtEnd = last.remaining === "0";
-  const more = () => (records.length >= MAX_LISTED ? onTurn(last.cursor) : setRunning(true));
-  const moreLabel = isSearch ? "Search further" : query.order === "newest" ? "Load older records" : "Load newer records";
+  const isFull = records.length >= MAX_LISTED;
+  const share = scannedRecords / (scannedRecords + Number(last.remaining));
+  const percent = `${Math.floor(100 * share)} %`;
+  const state = isRunning ? `${percent} done` : `${isFull ? "paused" : "stopped"} at ${percent}`;
+  const hasExactKey = query.filterType === "text" && matches > 1 && records.some(({ key }) => key?.data === query.filter);
+  const showUncommitted = () => onChange({ uncommitted: "1" });
+  const more = () => (isFull && !isSearch ? onChange({ cursor: last.cursor }) : setRunning(true));
+  const moreLabel = isSearch ? "Show the next matches" : query.order === "newest" ? "Load older records" : "Load newer records";
   return (
     <>
       <div class="toolbar messages-status">
-        <p class="muted grow" role="status">
-          <span class="strong">{isSearch ? formatCount(records.length, "match", "matches") : formatCount(records.length, "record")}</span>
-          {isSearch && ` in ${formatCount(scannedRecords, "record")} (${formatBytes(scannedBytes)})`}
-          {isAtEnd ? isSearch && ", searched to the end" : `, ${formatCount(last.remaining, "more offset")}`}
+        <p class={isSearch ? "muted grow messages-searching" : "muted grow"} role="status">
+          <span class="strong">{isSearch ? formatCount(matches, "match", "matches") : formatCount(records.length, "record")}</span>
+          {isSearch && ` in ${formatCount(scannedRecords, "record")}, `}
+          {isSearch && (isAtEnd ? "searched to the end" : state)}
+          {matches > records.length && `, the last ${records.length} listed`}
+          {!isSearch && !isAtEnd && `, ${formatCount(last.remaining, "more offset")}`}
         </p>
-        {isSearch && !isAtEnd && <Meter share={scannedRecords / (scannedRecords + Number(last.remaining))} />}
+        {hasExactKey && (
+          <Button small onClick={() => onChange({ by: "key" })}>
+            Only this exact key
+          </Button>
+        )}
+        {isSearch && !isAtEnd && (
+          <>
+            <Meter share={share} />
+            <Button small icon={isRunning ? "pause" : "play"} onClick={() => setRunning(!isRunning)}>
+              {isRunning ? "Stop" : "Continue"}
+            </Button>
+          </>
+        )}
         <Button small icon="refresh" onClick={onRefresh}>
           Refresh
         </Button>
         <DownloadButton topic={topic} records={records} />
       </div>
-      {partly > 0 && (
-        <Notice tone="warning">
-          The pattern saw only the start of {formatCount(partly, "long record")}. A search for plain text reads all of a record.
-        </Notice>
-      )}
-      {undecoded > 0 && (
-        <Notice tone="warning">
-          The search saw only the bytes of {formatCount(undecoded, "record")}, because the schema registry or the decoder has failed.
-        </Notice>
-      )}
-      {unreadable > 0 && (
-        <Notice tone="warning">Skipped {formatCount(unreadable, "batch", "batches")}: damaged, or too large to decode.</Notice>
-      )}
-      {records.length > 0 && <RecordList topic={topic} records={records} />}
-      {records.length === 0 && isSearch && <Empty icon="search" title={isAtEnd ? "No record matches" : "No match so far"} />}
-      {records.length === 0 && !isSearch && isAtEnd && empty}
+      {keySearch && <KeyNotice keySearch={keySearch} count={partitions} onSearchAll={() => onChange({ everywhere: "1" })} />}
+      {last.uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={last.uncommitted} onShow={showUncommitted} />}
+      <GapNotices {...pages} />
       <ErrorNotice error={error} />
-      {!isAtEnd && (
+      {records.length > 0 && <RecordList topic={topic} records={records} />}
+      {records.length === 0 && isSearch && <NoMatch progress={pages} query={query} />}
+      {records.length === 0 && !isSearch && isAtEnd && <NoRecords progress={pages} query={query} onShow={showUncommitted} />}
+      {!isAtEnd && (!isSearch || isFull) && (
         <div class="row messages-more">
           <Button busy={isRunning} onClick={more}>
             {moreLabel}
           </Button>
-          {isRunning && isSearch && <Button onClick={() => setRunning(false)}>Stop</Button>}
         </div>
       )}
     </>
+  );
+}
+
+function NoRecords({ progress: { last, scannedBytes }, query, onShow }: { progress: Progress; query: Query; onShow: () => void }) {
+  if (last?.uncommitted.length) return <Empty icon="message" title="No committed records yet" />;
+  if (scannedBytes > 0 && query.isolation === undefined) {
+    return (
+      <Empty icon="message" title="No committed records" action={<Button onClick={onShow}>Show uncommitted records</Button>}>
+        Records of aborted transactions are hidden.
+      </Empty>
+    );
+  }
+  const isWhole = query.order === "newest" && !query.partitions && !query.cursor;
+  return (
+    <Empty icon="message" title={isWhole ? "This topic has no records" : "No records from here on"}>
+      {isWhole ? "Produce one here, or with any Kafka client." : "Choose an earlier start or another partition."}
+    </Empty>
   );
 }

@@ -1,0 +1,74 @@
+/** The records of one batch, in any order. A search reads only key, value and headers of most, which needs no 64-bit number. */
+import { DecodeError } from "../../../protocol/codec-error.ts";
+import { type DecodedRecord, type Decompress, type OpenBatch, openBatch, type RecordBody, readBody } from "../../../protocol/records.ts";
+
+/** A header takes two bytes in a batch, and about a hundred as an object. */
+const MAX_RECORD_HEADERS = 10_000;
+const MAX_BATCH_HEADERS = 1_000_000;
+
+/** Everything throws a DecodeError for a damaged batch. */
+export class IndexedBatch {
+  readonly count: number;
+  readonly #open: OpenBatch;
+  /** Where each record begins, and where the last one ends. */
+  readonly #starts: Uint32Array;
+  #headers = 0;
+
+  constructor(bytes: Uint8Array, expand: Decompress) {
+    this.#open = openBatch(bytes, 0, expand);
+    const { reader, count } = this.#open;
+    this.count = count;
+    this.#starts = new Uint32Array(count + 1);
+    for (let index = 1; index <= count; index++) {
+      const length = reader.readVarint();
+      if (length < 0 || length > reader.remaining) throw new DecodeError(`record of ${length} bytes, ${reader.remaining} left`);
+      reader.pos += length;
+      this.#starts[index] = reader.pos;
+    }
+    reader.expectEnd();
+  }
+
+  /** The index of the first record that has this offset or a later one. */
+  findIndex(offset: bigint): number {
+    let [low, high] = [0, this.count];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.getOffset(middle) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  getOffset(index: number): bigint {
+    return this.#open.baseOffset + BigInt(this.#readOffsetDelta(index));
+  }
+
+  getBody(index: number): RecordBody {
+    this.#readOffsetDelta(index);
+    const body = readBody(this.#open.reader, this.#starts[index + 1]!, MAX_RECORD_HEADERS);
+    this.#headers += body.headers.length;
+    if (this.#headers > MAX_BATCH_HEADERS) throw new DecodeError(`more than ${MAX_BATCH_HEADERS} headers`);
+    return body;
+  }
+
+  getRecord(index: number, body: RecordBody): DecodedRecord {
+    const { reader, baseOffset, baseTimestamp, appendTime } = this.#open;
+    this.#moveToTimestamp(index);
+    const timestamp = baseTimestamp + reader.readVarlong();
+    return { offset: baseOffset + BigInt(reader.readVarint()), timestamp: appendTime ?? timestamp, ...body };
+  }
+
+  #moveToTimestamp(index: number): void {
+    const { reader } = this.#open;
+    reader.pos = this.#starts[index]!;
+    reader.readVarint();
+    reader.readInt8();
+  }
+
+  #readOffsetDelta(index: number): number {
+    const { reader } = this.#open;
+    this.#moveToTimestamp(index);
+    for (let bytes = 1; reader.readInt8() < 0; bytes++) if (bytes === 10) throw new DecodeError("a timestamp is longer than ten bytes");
+    return reader.readVarint();
+  }
+}

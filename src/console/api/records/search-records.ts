@@ -1,0 +1,45 @@
+/** What a search adds to a read: its filter, and for a key the partitions that are worth reading. */
+import { placeKey } from "../../../client/records/key-partitions.ts";
+import { compileFilter, type RecordFilter } from "../../../client/records/record-filter.ts";
+import { ApiProblem } from "../problems.ts";
+import { type Reading, readPage, readRecords } from "./read-records.ts";
+import { type KeySearch, ReadQuery, type RecordPage } from "./record-schemas.ts";
+
+const SAMPLE = { limit: 300, scanBytes: 1024 * 1024, scanMs: 500 };
+
+export function makeFilter(query: ReadQuery): RecordFilter | undefined {
+  const { filter: text = "", filterType: type, filterName: name, filterIn: place, filterDecoder: decoder } = query;
+  const hasName = type === "field" || type === "header";
+  const refuse = (message: string) => new ApiProblem(400, "invalid-filter", message);
+  if (name !== undefined && !hasName) throw refuse("filterName needs filterType=field or filterType=header");
+  if (decoder !== "auto" && type !== "key" && type !== "header") throw refuse("filterDecoder needs filterType=key or filterType=header");
+  if (text === "" && !hasName) return undefined;
+  const filter = compileFilter({ type, text, name, place, decoder });
+  if ("problem" in filter) throw refuse(filter.problem);
+  return filter;
+}
+
+/** The cursor of its answer lists the key's partitions, so later pages stay within them. */
+export async function searchPage(reading: Reading, query: ReadQuery): Promise<RecordPage> {
+  const mayChoose = query.cursor === undefined && query.partitions === undefined && query.allPartitions === "false";
+  const keySearch = mayChoose ? await locateKey(reading, query) : undefined;
+  const page = await readPage(reading, { ...query, partitions: keySearch?.partitions?.join() ?? query.partitions });
+  return { ...page, keySearch };
+}
+
+async function locateKey(reading: Reading, { isolation, decode }: ReadQuery): Promise<KeySearch | undefined> {
+  const { kafka, filter, decoding } = reading;
+  if (filter?.keyForms === undefined) return undefined;
+  const { length } = (await kafka.retrying(() => kafka.topics([reading.topic])))[0]!.partitions;
+  if (length === 1) return undefined;
+  const readSample = async (order: ReadQuery["order"]) =>
+    (await readRecords({ ...reading, filter: undefined }, ReadQuery.parse({ ...SAMPLE, isolation, order }))).records;
+  const records = [...(await readSample("oldest")), ...(await readSample("newest"))];
+  if (decode === "true" && filter.parts.length > 0) {
+    // The bytes of such a key begin with the id of its schema, so one key can have a partition for each version.
+    const decoded = await decoding.decode(records.map((record) => ({ ...record, value: null })));
+    if (decoded.some(({ key }) => key.kind === "decoded" || (key.kind === "problem" && key.outage))) return { whyAll: "schema" };
+  }
+  const sample = records.flatMap(({ key, partition }) => (key === null ? [] : [{ key, partition }]));
+  return placeKey(filter.keyForms, sample, length);
+}

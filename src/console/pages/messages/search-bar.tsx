@@ -1,0 +1,72 @@
+/** The search of the Messages page: its controls, and how its part of the URL becomes a query of the API. */
+import { Checkbox, type Query, SearchField, Select } from "../kit/kit.ts";
+
+/** `regex` is how older links say `by=regex`. */
+export const SEARCH_DEFAULTS = { by: "text", name: "", filter: "", in: "all", regex: "", everywhere: "", uncommitted: "" };
+export type Search = typeof SEARCH_DEFAULTS;
+
+const KINDS = [
+  ["text", "Text"],
+  ["key", "Exact key"],
+  ["field", "Field"],
+  ["header", "Header"],
+  ["regex", "Pattern"],
+] as const;
+const PLACES = [
+  ["all", "Anywhere"],
+  ["key", "In the key"],
+  ["value", "In the value"],
+  ["headers", "In the headers"],
+] as const;
+const HINTS: Readonly<Record<string, string>> = {
+  text: "Search, in any case",
+  key: "Text, number, UUID or hex",
+  field: "Exact value, or empty for any",
+  header: "Exact value, or empty for any",
+  regex: "Regular expression (RE2)",
+};
+
+const getKind = ({ by, regex }: Search): string => (regex ? "regex" : by);
+const hasName = (kind: string): boolean => kind === "field" || kind === "header";
+const hasPlace = (kind: string): boolean => kind === "text" || kind === "regex";
+
+/** `filterType` is there exactly if it searches. */
+export function toSearchQuery(search: Search): Query {
+  const { name, filter, everywhere, uncommitted } = search;
+  const kind = getKind(search);
+  const isolation = uncommitted ? "read_uncommitted" : undefined;
+  if (hasName(kind)) return name.trim() ? { isolation, filterType: kind, filterName: name.trim(), filter } : { isolation };
+  if (filter === "") return { isolation };
+  return { isolation, filterType: kind, filter, ...(hasPlace(kind) ? { filterIn: search.in } : { allPartitions: everywhere && true }) };
+}
+
+export function SearchBar({ search, change }: { search: Search; change: (changes: Partial<Search>) => void }) {
+  const kind = getKind(search);
+  return (
+    <div class="toolbar">
+      <Select<string> label="Search by" hideLabel value={kind} onChange={(by) => change({ by, regex: "" })} options={KINDS} />
+      {hasName(kind) && (
+        <SearchField
+          label={kind === "field" ? "Path of the field" : "Name of the header"}
+          placeholder={kind === "field" ? "Path, such as customer.city" : undefined}
+          value={search.name}
+          onChange={(name) => change({ name })}
+        />
+      )}
+      <SearchField
+        label="Filter records"
+        placeholder={HINTS[kind]}
+        value={search.filter}
+        onChange={(filter) => change({ filter, everywhere: "" })}
+      />
+      {hasPlace(kind) && (
+        <Select<string> label="Where to search" hideLabel value={search.in} onChange={(place) => change({ in: place })} options={PLACES} />
+      )}
+      <Checkbox
+        label="Include uncommitted"
+        value={search.uncommitted !== ""}
+        onChange={(isOn) => change({ uncommitted: isOn ? "1" : "" })}
+      />
+    </div>
+  );
+}

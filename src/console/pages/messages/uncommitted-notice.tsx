@@ -1,0 +1,52 @@
+/** Says that records are hidden behind open transactions, and names the oldest of these. */
+import type { OpenTransaction, OpenTransactionList } from "../../api/groups/group-schemas.ts";
+import type { PartitionRange } from "../../api/records/record-schemas.ts";
+import { Button, Command, formatCount, formatDuration, Notice, UserText, useApi } from "../kit/kit.ts";
+
+/** A younger transaction is ordinary, and needs no remedy. */
+const OLD_MS = 60_000;
+
+/** Of those that hold the partitions at the start of `ranges`. Without an answer, the notice only lacks the name. */
+function useOldestTransaction(topic: string, ranges: readonly PartitionRange[]): OpenTransaction | undefined {
+  const { data } = useApi<OpenTransactionList>("/transactions", { query: { topic, limit: 1000 } });
+  return data?.items
+    .filter((open) => ranges.some(({ partition, start }) => open.partition === partition && open.firstOffset === start))
+    .sort((left, right) => right.ageMs - left.ageMs)[0];
+}
+
+interface UncommittedProps {
+  topic: string;
+  ranges: readonly PartitionRange[];
+  /** Instead of the count. */
+  title?: string;
+  onShow?: () => void;
+}
+
+export function UncommittedNotice({ topic, ranges, title, onShow }: UncommittedProps) {
+  const open = useOldestTransaction(topic, ranges);
+  const count = ranges.reduce((sum, { start, end }) => sum + BigInt(end) - BigInt(start), 0n);
+  const isOld = open !== undefined && open.ageMs >= OLD_MS;
+  const waiting = `${formatCount(`${count}`, "record waits", "records wait")} behind an open transaction`;
+  return (
+    <Notice tone={isOld ? "warning" : "info"} title={title ?? waiting}>
+      <div class="messages-offer">
+        <p>
+          {open?.transactionalId ? (
+            <>
+              The transaction <UserText text={open.transactionalId} mono /> has been open for {formatDuration(open.ageMs)}.{" "}
+            </>
+          ) : (
+            open && `It has been open for ${formatDuration(open.ageMs)}. `
+          )}
+          Consumers with read_committed receive nothing from its first record on, until it ends. {isOld && <UserText text={open.remedy} />}
+        </p>
+        {onShow && (
+          <Button small onClick={onShow}>
+            Show uncommitted records
+          </Button>
+        )}
+      </div>
+      {isOld && open.command !== null && <Command text={open.command} />}
+    </Notice>
+  );
+}

@@ -1,0 +1,102 @@
+/** Searches of the HTTP API, through records that kafkajs has written. */
+import { afterAll, beforeAll, expect } from "bun:test";
+import { Kafka, logLevel, type Message, Partitioners } from "kafkajs";
+import { HttpRecords, readAllPages, valuesOf } from "../../../support/http-records.ts";
+import { mustAskRest, registryOf } from "../../../support/registry-rig.ts";
+import { TemporaryFolder } from "../../../support/temporary.ts";
+import { testIf } from "../../../support/tools.ts";
+import { hasWeir, WeirProcess, weirMissing } from "../../../support/weir-process.ts";
+
+const check = testIf(hasWeir, weirMissing);
+const cleanup = new AsyncDisposableStack();
+const count = (length: number) => Array.from({ length }, (_, index) => index);
+let weir: WeirProcess;
+let http: HttpRecords;
+let kafka: Kafka;
+let admin: ReturnType<Kafka["admin"]>;
+let producer: ReturnType<Kafka["producer"]>;
+
+beforeAll(async () => {
+  if (!hasWeir) return;
+  const folder = cleanup.use(new TemporaryFolder("search")).path;
+  weir = cleanup.use(await WeirProcess.start({ folder, settings: { wal: `file:${folder}/wal?size=64MiB` } }));
+  http = new HttpRecords(weir);
+  kafka = new Kafka({ brokers: [weir.bootstrap], logLevel: logLevel.NOTHING });
+  [admin, producer] = [kafka.admin(), kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })];
+  await producer.connect();
+  cleanup.defer(async () => void (await Promise.all([admin.disconnect(), producer.disconnect()])));
+}, 60_000);
+afterAll(() => cleanup.disposeAsync());
+
+async function fill(topic: string, numPartitions: number, messages: Message[]): Promise<void> {
+  await admin.createTopics({ topics: [{ topic, numPartitions }] });
+  if (messages.length > 0) await producer.send({ topic, messages });
+}
+
+const findAll = async (topic: string, query: string) => (await readAllPages([http], topic, query)).flatMap(valuesOf);
+
+check("a key is searched in its partition, and in all of them on request or after partitions were added", async () => {
+  const messages = count(3000).map((index) => ({ key: `order-${index}`, value: `${index}` }));
+  await fill("orders", 4, messages);
+  const query = "filterType=key&filter=order-123";
+  const page = await http.read("orders", query);
+  const { partition } = page.records[0]!;
+  expect(page).toMatchObject({ keySearch: { partitioner: "murmur2", partitions: [partition] }, remaining: "0" });
+  expect(valuesOf(page)).toEqual(["123"]);
+  expect(page.scanned.records).toBeLessThan(1000);
+  expect(await http.read("orders", `${query}&allPartitions=true`)).toMatchObject({ scanned: { records: 3000 } });
+
+  await admin.createPartitions({ topicPartitions: [{ topic: "orders", count: 8 }] });
+  await http.postLines("orders", messages.slice(0, 1000));
+  expect((await http.read("orders", query)).keySearch).toEqual({ whyAll: "other-placement" });
+  expect(await findAll("orders", query)).toEqual(["123", "123"]);
+});
+
+check("integer keys are found in their partition, and headers by name", async () => {
+  const int64 = (value: number) => Buffer.from(value.toString(16).padStart(16, "0"), "hex");
+  await fill(
+    "numbers",
+    5,
+    count(200).map((index) => ({ key: int64(index), value: `${index}`, headers: { try: int64(index % 100) } })),
+  );
+  const page = await http.read("numbers", "filterType=key&filter=42&decode=true");
+  expect([valuesOf(page), page.keySearch?.partitions]).toEqual([["42"], [page.records[0]!.partition]]);
+  expect(await findAll("numbers", "filterType=key&filter=42&filterDecoder=text")).toEqual([]);
+  expect((await findAll("numbers", "filterType=header&filterName=try&filter=42")).sort()).toEqual(["142", "42"]);
+  for (const query of ["filterType=field&filter=1", "filterName=a&filter=1", "filterType=key&filter=x&filterDecoder=uuid"])
+    expect(await http.read("numbers", query)).toMatchObject({ status: 400, code: "invalid-filter" });
+});
+
+check("among records with and without a schema, small pages in both directions lose and repeat no match", async () => {
+  const schema = JSON.stringify({ type: "record", name: "R", fields: [{ name: "n", type: "int" }] });
+  const { id } = await mustAskRest(registryOf(weir), "POST /subjects/mixed-value/versions", { schema });
+  const avro = (n: number) => Buffer.from([0, 0, 0, 0, id, 2 * n]);
+  await fill("mixed", 1, []);
+  const messages = count(1300).map((index) => ({ key: `${index}`, value: index % 7 < 3 ? avro(index % 50) : `{"n": ${index % 50}}` }));
+  for (let at = 0; at < messages.length; at += 130) await producer.send({ topic: "mixed", messages: messages.slice(at, at + 130) });
+  const wanted = count(26).map((index) => `${50 * index + 9}`);
+  for (const order of ["oldest", "newest"]) {
+    const pages = await readAllPages([http], "mixed", `filterType=field&filterName=n&filter=9&decode=true&limit=4&order=${order}`);
+    expect(pages.flatMap(({ records }) => records.map(({ key }) => key?.data))).toEqual(order === "oldest" ? wanted : wanted.toReversed());
+  }
+
+  await fill(
+    "keyed",
+    3,
+    count(50).map((index) => ({ key: avro(index), value: `${index}` })),
+  );
+  const page = await http.read("keyed", `filterType=key&decode=true&filter=${encodeURIComponent('{"n": 7}')}`);
+  expect([valuesOf(page), page.keySearch]).toEqual([["7"], { whyAll: "schema" }]);
+});
+
+check("a page names the offsets behind an open transaction", async () => {
+  await fill("held", 2, [{ value: "before", partition: 1 }]);
+  const writer = kafka.producer({ transactionalId: "checkout", createPartitioner: Partitioners.DefaultPartitioner });
+  await writer.connect();
+  cleanup.defer(() => writer.disconnect());
+  const transaction = await writer.transaction();
+  await transaction.send({ topic: "held", messages: count(3).map(() => ({ value: "open", partition: 1 })) });
+  expect(await http.read("held")).toMatchObject({ records: [{ offset: "0" }], uncommitted: [{ partition: 1, start: "1", end: "4" }] });
+  const all = await http.read("held", "isolation=read_uncommitted");
+  expect([all.records.length, all.uncommitted]).toEqual([4, []]);
+});
