@@ -32,6 +32,8 @@ export interface ScanRules {
   readonly filter: RecordFilter | undefined;
   /** Undefined: the filter sees the bytes. */
   readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
+  /** The records of the coordinators' topics name no schema, and are decoded all the same. */
+  readonly isInternal: boolean;
   readonly turns: Turns;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
@@ -161,7 +163,7 @@ export class PartitionScan {
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
     for (let index = first; index !== end; index += step) {
       const body = batch.getBody(index);
-      if (this.#waiting.length > 0 || (decode !== undefined && this.#namesSchema(body))) {
+      if (this.#waiting.length > 0 || (decode !== undefined && this.#needsDecoder(body))) {
         if (this.#waiting.push({ batch, index, body }) === RECORDS_AT_ONCE && !(await this.#scanWaiting())) return false;
         if (turns.isOver) await turns.next();
         continue;
@@ -178,9 +180,10 @@ export class PartitionScan {
   }
 
   /** No schema has the id 0, and a small 64-bit number begins like that. */
-  #namesSchema(body: RecordBody): boolean {
+  #needsDecoder(body: RecordBody): boolean {
     for (const part of this.#rules.filter!.parts) {
       const bytes = body[part];
+      if (this.#rules.isInternal) return true;
       if (bytes === null || (bytes[0]! > 1 && body.headers.length === 0)) continue;
       const split = splitSchemaId(part, bytes, body.headers);
       if (typeof split === "object" && split.id !== 0) return true;

@@ -8,6 +8,7 @@ import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bound
 import { expectNone } from "../../../client/client-troubles.ts";
 import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { hasInternalFormat } from "../../../client/records/internal-decoders.ts";
 import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import { decompress } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
@@ -104,6 +105,7 @@ class RecordRead {
       limit: query.limit,
       filter: reading.filter,
       decode: query.decode === "true" && reading.filter !== undefined ? this.#decode : undefined,
+      isInternal: hasInternalFormat(reading.topic),
       turns: new Turns(clock),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
