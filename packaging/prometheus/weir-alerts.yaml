@@ -339,6 +339,16 @@ groups:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the relayed records cross zones"
           runbook: docs/alerts.md#relayed-bytes-cross-zones
 
+  - name: weir-groups
+    rules:
+      - alert: WeirGroupLagging
+        expr: max by (job, consumergroup, topic) (weir_group_lag_seconds) > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          runbook: docs/alerts.md#group-lagging
+
   - name: weir-queues
     rules:
       - alert: WeirShareRecordsOld

@@ -83,6 +83,12 @@ export interface Glance {
   readonly nextOffset: number;
 }
 
+export interface TimeEstimate {
+  readonly maxTimestampMs: number;
+  /** The size of the batch, if the time is that of one batch. */
+  readonly batchBytes?: number;
+}
+
 /** One partition log, open for its owner. Made by `Storage.openStream`. */
 export interface Stream {
   readonly id: StreamId;
@@ -115,10 +121,10 @@ export interface Stream {
   announceRead(fromOffset: number, limits: ReadLimits): void;
   /** Knows only of blocks that were announced or read ahead for this offset. */
   getReadiness(fromOffset: number): Readiness;
-  /** As `read`, without an effect on the caches and the read-ahead of consumers. The limits end at or below the durable end. */
+  /** As `read`, without an effect on the caches and the read-ahead of consumers. It may pass `maxBytes`. `endOffset` must be durable. */
   glance(fromOffset: number, limits: ReadLimits): Promise<Glance>;
   /** The greatest timestamp of the batch, block or range at the offset, whichever is known in memory. */
-  estimateTime(offset: number): number | undefined;
+  estimateTime(offset: number): TimeEstimate | undefined;
 
   /**
    * Offset range of the batches that may hold the first record with timestamp >= `timestampMs` at or above `fromOffset`: the base offset of

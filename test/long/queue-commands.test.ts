@@ -105,7 +105,9 @@ run(
     expect(await json(`group reset ${name} --to 99 --topic ${name}:0`)).toMatchObject([{ partitions: [{ to: 3 }] }]);
     expect(await weir(`group reset ${name} --to 1`)).toMatch(/FROM +TO\n\S+ +0 +3 +1\n$/);
     expect(await json(`group describe ${name}`)).toMatchObject([{ partitions: [{ start: 1, lag: 2 }] }]);
-    expect((await json("group list"))[0]).toContainEqual({ group: name, state: "Empty", type: "share", protocol: "share" });
+    expect((await json("group list"))[0]).toContainEqual(
+      expect.objectContaining({ group: name, state: "Empty", type: "share", protocol: "share", lag: 2 }),
+    );
     await weir(`group delete ${name}`);
     expect((await attempt(`group describe ${name}`)).stderr).toContain("(group-id-not-found)");
   },

@@ -6,7 +6,7 @@ import { addAclVerbs } from "./access/acl-verbs.ts";
 import { addTokenVerbs } from "./access/token-verbs.ts";
 import { addUserVerbs } from "./access/user-verbs.ts";
 import type { BrokerFlags } from "./broker-session.ts";
-import { addGroupVerbs } from "./groups/group-verbs.ts";
+import { addGroupVerbs, addTransactionVerbs } from "./groups/group-verbs.ts";
 import { addLinkVerbs } from "./links/link-verbs.ts";
 import { addRecordVerbs } from "./records/record-verbs.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
@@ -317,6 +317,7 @@ export function addBrokerVerbs(program: Command, finish: Finish): void {
   addRecordVerbs(program, finish);
   addSchemaVerbs(program, finish);
   addGroupVerbs(program, finish);
+  addTransactionVerbs(program, finish);
   addConfigVerbs(program, finish);
   addFeatureVerbs(program, finish);
   addClusterVerbs(program, finish);

@@ -5,6 +5,7 @@ import type { KafkaClient } from "../kafka-client.ts";
 import { type ClusterFacts, type Judgement, judgeCluster } from "./attention.ts";
 import { describeBrokers } from "./brokers.ts";
 import { addFailures, isMissed, type ListedBroker, readClusterEvents } from "./cluster-events.ts";
+import { readLagAttention } from "./lag-attention.ts";
 
 /** What the brokers have answered. `home` has the survey. */
 export interface AskedFigures {
@@ -25,12 +26,20 @@ export interface ClusterState {
 /** `eventCount`: how many of the newest events are wanted. */
 export async function readAttention(kafka: KafkaClient, { home, reports, missing }: AskedFigures, eventCount = 0): Promise<ClusterState> {
   // Without the right, the requests would be refused, and each refusal is logged.
-  const [listed, history] = home.vitals ? await Promise.all([describeBrokers(kafka), readClusterEvents(kafka, { limit: eventCount })]) : [];
+  const [listed, history, findings] = await Promise.all([
+    home.vitals && describeBrokers(kafka),
+    home.vitals && readClusterEvents(kafka, { limit: eventCount }),
+    readLagAttention(kafka, [...reports.keys()]),
+  ]);
   const failures = history?.failures ?? [];
   const members =
     listed &&
     addFailures(listed, failures).filter(({ state, waiting, failure }) => state !== "left" || waiting?.length || isMissed(failure));
   const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
   const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
-  return { judgement: judgeCluster({ offlinePartitions: home.survey?.offlinePartitions ?? 0, missing, cluster }), members, history };
+  return {
+    judgement: judgeCluster({ offlinePartitions: home.survey?.offlinePartitions ?? 0, missing, findings, cluster }),
+    members,
+    history,
+  };
 }

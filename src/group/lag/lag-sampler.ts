@@ -54,7 +54,6 @@ interface Subject {
 interface Planned {
   readonly position: Position;
   readonly search: Search;
-  readonly stableEnd: number;
   readonly compactedEnd: number;
 }
 
@@ -182,9 +181,9 @@ export class LagSampler {
       if (offsets !== undefined) this.#update(watched, offsets, isWatched, planned);
     });
     const found = await this.#probes.findUnread(planned.map(({ search }) => search));
-    for (const [at, { position, search, stableEnd, compactedEnd }] of planned.entries()) {
+    for (const [at, { position, search, compactedEnd }] of planned.entries()) {
       const unread = found[at];
-      if (unread) position.noteFound(search, unread, stableEnd, compactedEnd);
+      if (unread) position.noteFound(search, unread, compactedEnd);
     }
 
     const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
@@ -269,7 +268,7 @@ export class LagSampler {
         position.update(Number(each.offset), isDeleted, nowMs);
         const compactedEnd = isWatched ? (image.getPartition(topicId, number)?.compaction?.completeFromOffset ?? 0) : 0;
         const search = position.planSearch(isWatched, compactedEnd);
-        if (search !== undefined) planned.push({ position, search, stableEnd: partition.stableEnd, compactedEnd });
+        if (search !== undefined) planned.push({ position, search, compactedEnd });
       }
       for (const number of positions.keys()) if (!stored.has(number)) positions.delete(number);
       if (positions.size === 0) watched.topics.delete(name);

@@ -12,7 +12,9 @@ import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { PartitionRegistry } from "../../partition/partition-registry.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { CommittedRangesPort } from "../../storage/ports.ts";
+import type { TimeEstimate } from "../../storage/types.ts";
 import { findUnread, type Unread } from "./unread-record.ts";
 
 // These are tuples, because a round can have tens of thousands of them.
@@ -44,6 +46,7 @@ const SEARCH_MS = 1_500;
 const TURN_MS = 1;
 /** So few offsets before the end may all be markers, which an estimate would take for records. */
 const NEAR_END = 8;
+const MARKER_BYTES = 78;
 
 export class PartitionProbes {
   readonly #options: PartitionProbesOptions;
@@ -129,10 +132,13 @@ export class PartitionProbes {
     const { partitions, ranges } = this.#options;
     const log = partitions.find(topicId, partition);
     if (typeof log === "string") return null;
-    const mayBeMarkers = log === undefined || log.producerCount > 0;
-    if (mayBeMarkers && (end - from <= NEAR_END || (log !== undefined && log.listAborted(from, from + NEAR_END).length > 0))) return null;
-    const timestampMs = log === undefined ? ranges.findRange({ topicId, partition }, from)?.maxTimestampMs : log.stream.estimateTime(from);
-    return timestampMs === undefined ? null : ["estimate", from, timestampMs];
+    const estimate: TimeEstimate | undefined =
+      log === undefined ? ranges.findRange({ topicId, partition }, from) : log.stream.estimateTime(from);
+    if (estimate === undefined || (log !== undefined && log.listAborted(from, from + 1).length > 0)) return null;
+    const { batchBytes, maxTimestampMs } = estimate;
+    const mayBeNoRecord =
+      batchBytes === undefined ? end - from <= NEAR_END : batchBytes === MARKER_BYTES || batchBytes === BATCH_HEADER_BYTES;
+    return mayBeNoRecord ? null : ["estimate", from, maxTimestampMs];
   }
 
   /** Undefined: the search has made no progress. */

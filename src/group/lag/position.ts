@@ -30,8 +30,8 @@ export class Position {
   #cursor = 0;
   #kind: Unread[0] = "none";
   #arrivedMs = 0;
-  /** Of the partition, when the record was found. */
-  #stableEnd = 0;
+  /** Of the partition, when the record was found. The first is undefined if the record was stable. */
+  #stableEnd: number | undefined;
   #compactedEnd = 0;
 
   constructor(partition: WatchedPartition) {
@@ -90,15 +90,15 @@ export class Position {
     const isExact = isWatched || (!this.hasMoved && this.offset >= start);
     if (this.#kind === "estimate" && !isExact) return undefined;
     if (this.#kind === "exact") {
-      const mayBeAborted = this.#cursor >= this.#stableEnd && stableEnd !== this.#stableEnd;
+      const mayBeAborted = this.#stableEnd !== undefined && stableEnd !== this.#stableEnd;
       const mayBeCompacted = isWatched && this.#cursor < compactedEnd && compactedEnd !== this.#compactedEnd;
       if (!mayBeAborted && !mayBeCompacted) return undefined;
     }
     return [place[0], place[1], this.#cursor, end, isExact];
   }
 
-  /** `stableEnd` and `compactedEnd` are those of the moment of `planSearch`. */
-  noteFound(search: Search, [kind, offset, timestampMs]: Unread, stableEnd: number, compactedEnd: number): void {
+  /** `compactedEnd` is that of the moment of `planSearch`. */
+  noteFound(search: Search, [kind, offset, timestampMs, stableEnd]: Unread, compactedEnd: number): void {
     if (search[2] !== this.#cursor || (kind === "estimate" && this.#kind === "exact")) return;
     this.#kind = kind;
     this.#cursor = offset;

@@ -8,10 +8,11 @@ import { CONTROL_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 
 /**
  * - exact: the record at `offset` has this timestamp.
+ *   If a transaction was open at or below it, the last stable offset follows, because the record may yet be aborted.
  * - estimate: the timestamp is the greatest of the batch, block or range around `offset`.
  * - none: there is no such record below `offset`.
  */
-export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: number, timestampMs: number];
+export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: number, timestampMs: number, stableEnd?: number];
 
 const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
@@ -36,7 +37,8 @@ export async function findUnread(
     forEachBatch(bytes, viewOf(bytes), (batch) => {
       if (found === undefined && isDelivered(log, batch)) found = findFirst(bytes, batch, offset, decompress);
     });
-    if (found !== undefined) return found;
+    const { lastStableOffset } = log;
+    if (found !== undefined) return found[1] < lastStableOffset ? found : [found[0], found[1], found[2], lastStableOffset];
     if (nextOffset <= offset) break;
     offset = nextOffset;
   }

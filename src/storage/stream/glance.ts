@@ -2,7 +2,7 @@
  * Looks at a stream for somebody who is no consumer. It begins no read-ahead, and a block that it fetches is kept only as one that a
  * reader has passed. So it takes nothing from the consumers.
  */
-import type { Glance, ReadLimits } from "../types.ts";
+import type { Glance, ReadLimits, TimeEstimate } from "../types.ts";
 import { type CatchUpReader, copySelection, selectTail } from "./catch-up-reader.ts";
 import { type ObjectReader, releasePieces } from "./object-reader.ts";
 import { findCachedRange } from "./paged-ranges.ts";
@@ -10,6 +10,8 @@ import type { StreamLog } from "./stream-log.ts";
 
 /** On the WAL device, each batch may be a read of its own. */
 const TAIL_BATCHES = 64;
+/** The cache keeps a block that is asked for twice, so one look takes much of it. */
+const BLOCK_COPY_BYTES = 256 * 1024;
 
 /** As `Stream.glance`. */
 export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: number, limits: ReadLimits): Promise<Glance> {
@@ -22,7 +24,8 @@ export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: 
   const { objects } = reader;
   const isWanted = objects.getReadiness(log.id, fromOffset) !== "absent";
   const endOffset = Math.min(limits.endOffset, log.committedEndOffset);
-  const selection = await objects.select(log.id, fromOffset, { ...limits, endOffset, windowBytes: 0 });
+  const maxBytes = Math.max(limits.maxBytes, BLOCK_COPY_BYTES);
+  const selection = await objects.select(log.id, fromOffset, { ...limits, endOffset, maxBytes, windowBytes: 0 });
   const bytes = new Uint8Array(selection.sizeBytes);
   copySelection(selection, bytes);
   const [first] = selection.pieces;
@@ -32,14 +35,15 @@ export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: 
 }
 
 /** As `Stream.estimateTime`. */
-export function estimateTime({ ranges, cache }: ObjectReader, log: StreamLog, offset: number): number | undefined {
+export function estimateTime({ ranges, cache }: ObjectReader, log: StreamLog, offset: number): TimeEstimate | undefined {
   if (offset >= log.tailStartOffset) {
-    const sequence = log.index.find(offset);
-    return log.index.holds(sequence) ? log.index.maxTimestampMs(sequence) : undefined;
+    const { index } = log;
+    const sequence = index.find(offset);
+    return index.holds(sequence) ? { maxTimestampMs: index.maxTimestampMs(sequence), batchBytes: index.lengthBytes(sequence) } : undefined;
   }
   const range = findCachedRange(ranges, log.id, offset);
   if (range === undefined) return undefined;
   const from = Math.max(offset, range.baseOffset);
   const block = cache.peekIndex(range.objectKey)?.listBlocks(range.storedAs ?? log.id, from, from + 1)?.[0];
-  return (block ?? range).maxTimestampMs;
+  return block ?? range;
 }

@@ -5,7 +5,7 @@
  * return references synchronously. All other reads use the catch-up reader.
  */
 import { assert } from "../../base/assert.ts";
-import type { AppendInput, Glance, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../types.ts";
+import type { AppendInput, Glance, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId, TimeEstimate } from "../types.ts";
 import { BATCH_ENTRY_KIND, type Wal } from "../wal/wal.ts";
 import { type CatchUpReader, selectTail } from "./catch-up-reader.ts";
 import { estimateTime, glance } from "./glance.ts";
@@ -103,7 +103,7 @@ export class LocalStream implements Stream {
     return glance(this.#reader, this.log, fromOffset, limits);
   }
 
-  estimateTime(offset: number): number | undefined {
+  estimateTime(offset: number): TimeEstimate | undefined {
     return estimateTime(this.#reader.objects, this.log, offset);
   }
 

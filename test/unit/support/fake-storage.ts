@@ -2,7 +2,17 @@
 
 import { Trouble } from "../../../src/base/trouble.ts";
 import type { OpenStreamOptions, Storage, StorageState } from "../../../src/storage/storage.ts";
-import type { AppendInput, Readiness, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "../../../src/storage/types.ts";
+import type {
+  AppendInput,
+  Glance,
+  Readiness,
+  ReadLimits,
+  RecordsSlice,
+  Reservation,
+  Stream,
+  StreamId,
+  TimeEstimate,
+} from "../../../src/storage/types.ts";
 
 export interface FakeBatch {
   readonly baseOffset: number;
@@ -55,6 +65,7 @@ export class FakeStream implements Stream {
   /** When set, `read` rejects with it. */
   readFailure: Error | undefined;
   tryReads = 0;
+  glances = 0;
   /** Offsets of the reads that were announced. */
   readonly announced: number[] = [];
   readiness: Readiness = "absent";
@@ -91,12 +102,18 @@ export class FakeStream implements Stream {
     return this.readiness;
   }
 
-  glance(): never {
-    throw new Error("the fake stream has no glance");
+  async glance(fromOffset: number, limits: ReadLimits): Promise<Glance> {
+    this.glances += 1;
+    const slice = await this.read(fromOffset, limits);
+    const bytes = new Uint8Array(slice.sizeBytes);
+    slice.tryCopy(0, bytes.length, bytes, 0);
+    slice.release();
+    return { bytes, nextOffset: slice.nextOffset };
   }
 
-  estimateTime(): undefined {
-    return undefined;
+  estimateTime(offset: number): TimeEstimate | undefined {
+    const batch = this.batches.find(({ lastOffset }) => lastOffset >= offset);
+    return batch && { maxTimestampMs: batch.maxTimestampMs, batchBytes: batch.bytes.length };
   }
 
   announceRead(fromOffset: number): void {

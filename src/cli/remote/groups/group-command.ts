@@ -1,34 +1,48 @@
 /** `weir group list|describe|delete`: groups of every type, with the lag of each partition they have committed or are assigned. */
 
-import { Trouble } from "../../../base/trouble.ts";
+import { showElapsed } from "../../../base/text/elapsed.ts";
+import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { readLags } from "../../../client/admin/groups/group-lags.ts";
 import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
 import { type GroupView, type MemberView, readGroup, showPartitions, type Task } from "../../../client/admin/groups/group-view.ts";
+import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
 import { readShareRows, type ShareRow } from "../../../client/admin/groups/share-offsets.ts";
+import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
+import { adviseOnTransaction } from "../../../client/admin/open-transactions.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { readKnown } from "../known-answers.ts";
 import { reportDeletions } from "../outcomes.ts";
+import { toTransactionJson } from "./transaction-command.ts";
+
+const TRANSACTIONS_SHOWN = 3;
 
 export async function listGroups(session: BrokerSession): Promise<number> {
   const { client, output, print } = session;
-  const { found: listed, exitCode } = await readKnown(session, (onMissing) => readListings(client, onMissing));
-  const groups = listed
-    .map(({ groupId, groupState, groupType, protocolType }) => ({
-      group: groupId,
-      state: groupState,
-      type: groupType,
-      protocol: protocolType,
-    }))
+  const { found, exitCode } = await readKnown(session, async (onMissing) => {
+    const listed = await readListings(client, onMissing);
+    return { listed, lags: await readLags(client, listed, onMissing) };
+  });
+  const groups = found.listed
+    .map(({ groupId, groupState, groupType, protocolType }, index) => {
+      const { lag, lagMs, committedAtMs } = found.lags[index]!;
+      return { group: groupId, state: groupState, type: groupType, protocol: protocolType, lag, lagMs, committedAtMs };
+    })
     .sort((left, right) => (left.group < right.group ? -1 : 1));
+  const nowMs = client.options.clock.wallMs();
   const table = (): string =>
     renderTable(
-      ["group", "state", "type", "protocol"],
-      groups.map((each) => [each.group, each.state, each.type, each.protocol]),
+      ["group", "state", "type", "protocol", "lag", "lag in time", "last commit"],
+      groups.map((each) => [each.group, each.state, each.type, each.protocol, each.lag, ...showTimes(each, nowMs)]),
     );
   await print(output === "json" ? renderJson(groups) : table());
   return exitCode;
+}
+
+function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committedAtMs">, nowMs: number): (string | null)[] {
+  return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
 export interface DescribeOptions {
@@ -38,19 +52,25 @@ export interface DescribeOptions {
 
 export async function describeGroup(session: BrokerSession, groupId: string, options: DescribeOptions): Promise<number> {
   const { client, output, print } = session;
+  const nowMs = client.options.clock.wallMs();
   const { found, exitCode } = await readKnown(session, async (onMissing) => {
     const group = await readGroup(client, groupId);
     if (options.members && output === "table") return { group, rows: [], table: showMembers(group) };
+    const explain = async <Row extends GroupRow | ShareRow>(rows: readonly Row[]): Promise<(Row & LagCause)[]> => {
+      const { partitions } = await explainLag(client, groupId, rows, () => {});
+      return rows.map((row, index) => ({ ...row, ...partitions[index]! }));
+    };
     if (group.type === "share") {
-      const rows = await readShareRows(client, group, onMissing, loadAddon());
-      return { group, rows, table: showShareRows(rows) };
+      const rows = await explain(await readShareRows(client, group, onMissing, loadAddon()));
+      return { group, rows, table: showShareRows(rows) + showCauses(rows) };
     }
-    const rows = await readRows(client, group, onMissing);
-    return { group, rows, table: showRows(rows) };
+    const rows = await explain(await readRows(client, group, onMissing));
+    return { group, rows, table: showRows(rows, nowMs) + showCauses(rows) };
   });
   const { group, rows, table } = found;
   if (output === "json") {
-    await print(renderJson({ ...group, partitions: rows }));
+    const partitions = rows.map(({ transaction, ...row }) => ({ ...row, transaction: transaction && toTransactionJson(transaction) }));
+    await print(renderJson({ ...group, partitions }));
     return exitCode;
   }
   const { members, targetEpoch, inputTopics, ...about } = group;
@@ -64,10 +84,28 @@ export async function describeGroup(session: BrokerSession, groupId: string, opt
   return exitCode;
 }
 
-function showRows(rows: readonly GroupRow[]): string {
-  const header = ["topic", "partition", "committed", "end", "lag", "member", "client", "host"];
-  const cells = rows.map((row) => [row.topic, row.partition, row.committed, row.end, row.lag, row.member, row.client, row.host]);
+function showRows(rows: readonly (GroupRow & LagCause)[], nowMs: number): string {
+  const header = ["topic", "partition", "committed", "end", "lag", "member", "client", "host", "lag in time", "last commit", "waits at"];
+  const cells = rows.map((row) => [
+    ...[row.topic, row.partition, row.committed, row.end, row.lag, row.member, row.client, row.host],
+    ...showTimes(row, nowMs),
+    row.transaction !== null ? "open transaction" : row.next === null ? null : `record ${row.next}`,
+  ]);
   return renderTable(header, cells);
+}
+
+/** A paragraph for each transaction that holds the group, and one for deleted records. */
+function showCauses(rows: readonly LagCause[]): string {
+  const holders = rows.flatMap(({ transaction }) => transaction ?? []);
+  const byProducer = [...Map.groupBy(holders, (open) => open.transactionalId ?? open).values()];
+  const paragraphs = byProducer.slice(0, TRANSACTIONS_SHOWN).map(([open]) => {
+    const { remedy, command } = adviseOnTransaction(open!);
+    return [describeOpenTransaction(open!), remedy, ...(command === null ? [] : [`To abort it, run: ${command}`])];
+  });
+  if (byProducer.length > TRANSACTIONS_SHOWN) paragraphs.push(["To see all open transactions, run: weir transaction list"]);
+  const deleted = rows.reduce((sum, row) => sum + row.deleted, 0);
+  if (deleted > 0) paragraphs.push([`Records that were deleted before the group had read them: ${deleted}`]);
+  return paragraphs.map((lines) => `\n${lines.map(escapeControls).join("\n")}\n`).join("");
 }
 
 function showShareRows(rows: readonly ShareRow[]): string {

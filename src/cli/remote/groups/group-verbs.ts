@@ -1,12 +1,14 @@
-/** `weir group`: its options and help. What the verbs do is loaded when one is run. */
+/** `weir group` and `weir transaction`: their options and help. What the verbs do is loaded when one is run. */
 import type { Command } from "commander";
+import { invalidValue } from "../../../base/trouble.ts";
 import type { BrokerFlags } from "../broker-session.ts";
-import { collect, type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import { collect, type Finish, makeRunner, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import type { TransactionPlace } from "./transaction-command.ts";
 
 const GROUP_EXAMPLES = `
 Examples:
   weir group list
-  weir group describe billing                   committed offsets, ends and lag of each partition
+  weir group describe billing                   offsets and lag of each partition, and what holds it
   weir group describe billing --members         current and target assignment of each member
   weir group describe billing --output json | jq '[.partitions[].lag] | add'
   weir group reset billing --to 2026-05-01T12:00:00Z --dry-run
@@ -21,7 +23,7 @@ export function addGroupVerbs(program: Command, finish: Finish): void {
     .command("group")
     .description("list, describe, reset, delete consumer groups, share groups and streams groups")
     .addHelpText("after", GROUP_EXAMPLES);
-  withBrokerOptions(group.command("list").description("list groups with their states")).action((flags: BrokerFlags) =>
+  withBrokerOptions(group.command("list").description("list groups with their states and lag")).action((flags: BrokerFlags) =>
     run(flags, async (session) => (await import("./group-command.ts")).listGroups(session)),
   );
   withBrokerOptions(
@@ -52,4 +54,39 @@ export function addGroupVerbs(program: Command, finish: Finish): void {
     (groupIds: readonly string[], flags: BrokerFlags) =>
       run(flags, async (session) => (await import("./group-command.ts")).deleteGroups(session, groupIds)),
   );
+}
+
+const TRANSACTION_EXAMPLES = `
+Examples:
+  weir transaction list --topic orders
+  weir transaction abort --topic orders --partition 0 --offset 1200
+
+An abort discards the records of the transaction in all its partitions, and fences its producer. It needs WRITE on the transactional id.
+A hanging transaction, which no coordinator knows, is aborted only in the named partition. That needs ALTER on the cluster.`;
+
+function parseOffset(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw invalidValue("--offset", text, "use the first offset that weir transaction list shows");
+}
+
+export function addTransactionVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const load = () => import("./transaction-command.ts");
+  const transaction = program
+    .command("transaction")
+    .description("list and abort open transactions")
+    .addHelpText("after", TRANSACTION_EXAMPLES);
+  withBrokerOptions(transaction.command("list").description("list the transactions that are open in partitions"))
+    .option("--topic <topic>", "only those of this topic")
+    .action((flags: BrokerFlags & { readonly topic?: string }) =>
+      run(flags, async (session) => (await load()).listTransactions(session, flags.topic)),
+    );
+  withBrokerOptions(transaction.command("abort").description("abort the open transaction that begins at an offset"))
+    .requiredOption("--topic <topic>", "a topic that it has written to")
+    .requiredOption("--partition <number>", "a partition that it has written to", parseNumber("--partition"))
+    .requiredOption("--offset <offset>", "its first offset there", parseOffset)
+    .option("--dry-run", "show the transaction, without a change", false)
+    .action((flags: BrokerFlags & TransactionPlace & { readonly dryRun: boolean }) =>
+      run(flags, async (session) => (await load()).abortOpenTransaction(session, flags, flags.dryRun)),
+    );
 }

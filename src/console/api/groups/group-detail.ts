@@ -1,6 +1,7 @@
 /** One group: its summary, its partitions and its members. The figures come from the functions that `weir group describe` uses. */
 import { readVisitedNode } from "../../../api/visit-endpoint.ts";
 import { readRows } from "../../../client/admin/groups/committed-offsets.ts";
+import { sumLag } from "../../../client/admin/groups/group-lags.ts";
 import { readListings } from "../../../client/admin/groups/group-listing.ts";
 import {
   type AssignedPartition,
@@ -10,26 +11,30 @@ import {
   readGroup,
   type Task,
 } from "../../../client/admin/groups/group-view.ts";
+import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
 import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
+import { STUCK_MS } from "../../../protocol/lag/lag-report.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
-import { sumLag, toText } from "./group-figures.ts";
+import { toText } from "./group-figures.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
 import type { GroupVisit } from "./group-visit.ts";
 import type { LagTrends } from "./lag-trends.ts";
+import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {
   readonly areMembersHidden: boolean;
 }
 
-type Row = Omit<GroupPartition, "lag"> & { readonly lag: bigint | null };
+type Position = Omit<GroupPartition, "lag" | keyof LagCause> & { readonly lag: bigint | null };
+type Row = Position & LagCause;
 
 export async function readDetail(visit: GroupVisit, groupId: string, trends: LagTrends): Promise<GroupDetail> {
   const { kafka, services } = visit;
   const group = await readVisibleGroup(visit, groupId);
-  const { rows, isComplete } = await readPartitions(visit, group, false);
+  const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(visit, group, false);
   const lag = isComplete ? sumLag(rows) : null;
   // With the id, a topic that was created again is another topic.
   const summed = rows
@@ -46,6 +51,9 @@ export async function readDetail(visit: GroupVisit, groupId: string, trends: Lag
     epoch: group.epoch,
     members: group.areMembersHidden ? null : group.members.length,
     lag: toText(lag),
+    lagMs: isComplete ? lagMs : null,
+    committedAtMs,
+    ...sumCauses(rows),
     topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toText(sumLag(own)) : null })),
     trend: trends.sample(groupId, summed, services.clock.wallMs(), lag),
     isComplete,
@@ -56,8 +64,32 @@ export async function listPartitions(visit: GroupVisit, groupId: string, query: 
   const { rows, isComplete } = await readPartitions(visit, await readVisibleGroup(visit, groupId), true);
   const isFound = matches(query.search);
   const found = rows.filter(({ topic }) => isFound(topic));
-  const sorted = query.sort === "lag" ? sortBy(found, ({ lag }) => lag, query.order) : query.order === "asc" ? found : found.reverse();
-  return { items: takePage(sorted, query).map((row) => ({ ...row, lag: toText(row.lag) })), total: found.length, isComplete };
+  const { sort, order } = query;
+  const sorted = sort !== "partition" ? sortBy(found, (row) => row[sort], order) : order === "asc" ? found : found.reverse();
+  return { items: takePage(sorted, query).map(toPartition), total: found.length, isComplete };
+}
+
+function toPartition({ lag, next, deleted, transaction, stuckMs: _, ...row }: Row): GroupPartition {
+  return {
+    ...row,
+    lag: toText(lag),
+    next: next === null ? null : String(next),
+    deleted: String(deleted),
+    transaction: transaction && toOpenTransaction(transaction),
+  };
+}
+
+function sumCauses(rows: readonly Row[]): Pick<GroupDetail, "deleted" | "stuck" | "transaction" | "heldPartitions"> {
+  const holders = rows.flatMap(({ transaction }) => transaction ?? []).sort((left, right) => right.ageMs - left.ageMs);
+  const [stuck] = rows
+    .filter(({ stuckMs, next }) => stuckMs >= STUCK_MS && next !== null)
+    .sort((left, right) => right.stuckMs - left.stuckMs);
+  return {
+    deleted: String(rows.reduce((sum, { deleted }) => sum + deleted, 0)),
+    stuck: stuck ? { topic: stuck.topic, partition: stuck.partition, offset: String(stuck.next), forMs: stuck.stuckMs } : null,
+    transaction: holders[0] ? toOpenTransaction(holders[0]) : null,
+    heldPartitions: holders.length,
+  };
 }
 
 export async function listMembers(
@@ -95,11 +127,18 @@ async function readVisibleGroup({ kafka, mayDescribeTopic }: GroupVisit, groupId
   }
 }
 
-async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: boolean): Promise<{ rows: Row[]; isComplete: boolean }> {
+async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: boolean) {
   let isComplete = true;
   const onMissing = (): void => {
     isComplete = false;
   };
+  const positions = await readPositions(visit, group, wantsAges, onMissing);
+  // The lag in records is whole also if a broker without any of the group's partitions has not answered.
+  const { partitions, ...times } = await explainLag(visit.kafka, group.group, positions, () => {});
+  return { ...times, rows: positions.map((position, index): Row => ({ ...position, ...partitions[index]! })), isComplete };
+}
+
+async function readPositions(visit: GroupVisit, group: GroupView, wantsAges: boolean, onMissing: () => void): Promise<Position[]> {
   if (group.type === "share") {
     const shared = await readShareRows(
       visit.kafka,
@@ -108,9 +147,9 @@ async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: bo
       visit.services.blockCodecs,
       (topic) => wantsAges && visit.mayReadTopic(topic),
     );
-    return { rows: shared.map(({ start, end, ...row }) => ({ ...row, offset: toText(start), end: toText(end), owner: null })), isComplete };
+    return shared.map(({ start, end, ...row }) => ({ ...row, offset: toText(start), end: toText(end), owner: null }));
   }
-  const rows = (await readRows(visit.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
+  return (await readRows(visit.kafka, group, onMissing)).map(({ committed, end, member, client, host, ...row }) => ({
     ...row,
     offset: toText(committed),
     end: toText(end),
@@ -118,7 +157,6 @@ async function readPartitions(visit: GroupVisit, group: GroupView, wantsAges: bo
     owner: member === null ? null : { member, client: client ?? "", host: host ?? "" },
     oldestAgeSeconds: null,
   }));
-  return { rows, isComplete };
 }
 
 function toMember({

@@ -1,16 +1,13 @@
 /** The list of groups. The number of its requests depends on the brokers, and not on the groups. */
 import { Trouble } from "../../../base/trouble.ts";
-import { type Committed, countLag, fetchOffsets, flattenCommitted } from "../../../client/admin/groups/committed-offsets.ts";
+import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
-import { DESCRIBERS, type Described, type GroupType, type GroupView, keyOf } from "../../../client/admin/groups/group-view.ts";
-import { noteMissing, type OnMissing, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
-import { toShareStarts } from "../../../client/admin/groups/share-offsets.ts";
+import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../../../client/admin/groups/group-view.ts";
+import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
-import { expectNone } from "../../../client/client-troubles.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
-import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
-import { sumLag, toText } from "./group-figures.ts";
+import { toText } from "./group-figures.ts";
 import type { GroupList, GroupQuery, GroupRow } from "./group-schemas.ts";
 import type { GroupVisit } from "./group-visit.ts";
 
@@ -21,8 +18,7 @@ interface Entry {
   readonly type: GroupType;
   readonly topics: Set<string>;
   members: number | null;
-  committed: readonly Committed[];
-  lag: bigint | null;
+  measured: GroupLag | undefined;
 }
 
 export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<GroupList> {
@@ -36,9 +32,9 @@ export async function listGroups(visit: GroupVisit, query: GroupQuery): Promise<
   const listed = new Map((await readListings(visit.kafka, onMissing)).map((listing) => [listing.groupId, listing]));
   const entries = [...listed.values()]
     .filter(({ groupId, groupState }) => isFound(groupId) && (state === undefined || groupState.toLowerCase() === state.toLowerCase()))
-    .map((listing): Entry => ({ listing, type: typeOf(listing), topics: new Set(), members: null, committed: [], lag: null }))
+    .map((listing): Entry => ({ listing, type: typeOf(listing), topics: new Set(), members: null, measured: undefined }))
     .filter((entry) => type === undefined || entry.type === type);
-  const needsAll = topic !== undefined || sort === "members" || sort === "lag";
+  const needsAll = topic !== undefined || !["name", "type", "state"].includes(sort);
   if (needsAll) await fill(visit, entries, onMissing);
   const found = entries.filter(({ topics }) => topic === undefined || topics.has(topic));
   const page = takePage(sortBy(sortBy(found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
@@ -58,10 +54,13 @@ const SORT_KEYS = {
   type: ({ type }: Entry) => type,
   state: ({ listing }: Entry) => listing.groupState,
   members: ({ members }: Entry) => members,
-  lag: ({ lag }: Entry) => lag,
+  lag: ({ measured }: Entry) => measured?.lag ?? null,
+  lagMs: ({ measured }: Entry) => measured?.lagMs ?? null,
+  committedAtMs: ({ measured }: Entry) => measured?.committedAtMs ?? null,
 } as const;
 
-function toRow({ listing, type, members, topics, lag }: Entry): GroupRow {
+function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
+  const { lag = null, lagMs = null, committedAtMs = null } = measured ?? {};
   const { groupId: group, groupState: state, coordinator } = listing;
   return {
     group,
@@ -72,29 +71,24 @@ function toRow({ listing, type, members, topics, lag }: Entry): GroupRow {
     topics: [...topics].sort().slice(0, TOPICS_OF_A_ROW),
     topicCount: topics.size,
     lag: toText(lag),
+    lagMs,
+    committedAtMs,
   };
 }
 
 async function fill(visit: GroupVisit, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   const allowed = entries.filter(({ listing }) => visit.mayDescribeGroup(listing.groupId));
-  const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) => {
-    const coordinator = await visit.kafka.broker(nodeId);
-    const { shared = [], committing = [] } = Object.groupBy(own, ({ type }) => (type === "share" ? "shared" : "committing"));
-    await Promise.all([
-      fillMembers(visit, coordinator, own, onMissing),
-      fillCommitted(coordinator, committing, onMissing),
-      fillShared(coordinator, shared, onMissing),
-    ]);
-  });
-  await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));
-  const bounds = await readBounds(
-    visit.kafka,
-    allowed.flatMap(({ committed }) => committed),
-    onMissing,
+  const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) =>
+    fillMembers(visit, await visit.kafka.broker(nodeId), own, onMissing),
   );
-  for (const entry of allowed) {
-    const isKnown = entry.committed.every((each) => bounds.ends.has(keyOf(each)) || !bounds.topics.has(each.topic));
-    if (entry.type !== "share" && isKnown) entry.lag = sumLag(entry.committed.map((each) => ({ lag: countLag(each, bounds) })));
+  const listings = allowed.map(({ listing }) => listing);
+  const [lags] = await Promise.all([
+    readLags(visit.kafka, listings, onMissing),
+    ...work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))),
+  ]);
+  for (const [index, entry] of allowed.entries()) {
+    entry.measured = lags[index];
+    for (const topic of entry.measured?.topics ?? []) entry.topics.add(topic);
   }
 }
 
@@ -124,34 +118,5 @@ function tryView(described: Described | undefined, onMissing: OnMissing): GroupV
   } catch (error) {
     if (!hidesMembers(error)) noteMissing(error, onMissing);
     return undefined;
-  }
-}
-
-async function fillCommitted(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  if (entries.length === 0) return;
-  const answers = await fetchOffsets(coordinator, idsOf(entries));
-  for (const [index, { groupId, errorCode, topics }] of answers.entries()) {
-    const entry = entries[index]!;
-    try {
-      expectNone(errorCode, `committed offsets of group ${groupId}`);
-      entry.committed = flattenCommitted(topics);
-      for (const { name } of topics) entry.topics.add(name);
-    } catch (error) {
-      noteMissing(error, onMissing);
-    }
-  }
-}
-
-async function fillShared(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  if (entries.length === 0) return;
-  const groups = idsOf(entries).map((groupId) => ({ groupId, topics: null }));
-  for (const [index, answer] of (await coordinator.request(describeShareGroupOffsetsApi, { groups })).groups.entries()) {
-    const entry = entries[index]!;
-    for (const { topicName } of answer.topics) entry.topics.add(topicName);
-    try {
-      entry.lag = sumLag(toShareStarts(answer, undefined));
-    } catch (error) {
-      noteMissing(error, onMissing);
-    }
   }
 }

@@ -23,6 +23,13 @@ const isComplete = z.boolean().openapi({ description: "False: a broker has not a
 const Lag = MaybeInt64.openapi({
   description: "Summed over the topics that the visitor may describe. Null: not known, or there are no offsets.",
 });
+const LagMs = z.number().nullable().openapi({
+  description: "For how long the oldest unread record has waited. Markers and aborted records do not count. Null: not known.",
+});
+const CommittedAtMs = z.number().nullable().openapi({ description: "The time of the last commit. Null in a share group." });
+const Deleted = Int64.openapi({
+  description: "Offsets that were deleted before the group had committed them. They count until an hour after the group has gone on.",
+});
 const Members = Count.nullable().openapi({ description: "Null: the visitor may not see the members, or they cannot be read." });
 
 export const GroupType = z.enum(["classic", "consumer", "share", "streams"]).openapi("GroupType");
@@ -39,7 +46,7 @@ export const GroupQuery = PageQuery.extend({
   type: GroupType.optional(),
   state: z.string().max(100).optional().openapi({ description: "Such as Stable or Empty, in any case." }),
   topic: TopicName.optional().openapi({ description: "Only groups that have offsets or assignments of this topic." }),
-  sort: z.enum(["name", "type", "state", "members", "lag"]).default("name"),
+  sort: z.enum(["name", "type", "state", "members", "lag", "lagMs", "committedAtMs"]).default("name"),
   order: Order,
 });
 export type GroupQuery = z.infer<typeof GroupQuery>;
@@ -54,6 +61,8 @@ export const GroupRow = z
     topics: z.array(z.string()).openapi({ description: "The first five by name." }),
     topicCount: Count,
     lag: Lag,
+    lagMs: LagMs,
+    committedAtMs: CommittedAtMs,
   })
   .openapi("GroupRow");
 export type GroupRow = z.infer<typeof GroupRow>;
@@ -63,25 +72,6 @@ export type GroupList = z.infer<typeof GroupList>;
 
 export const LagSample = z.object({ atMs: z.number(), lag: Int64 }).openapi("LagSample");
 export type LagSample = z.infer<typeof LagSample>;
-
-export const GroupDetail = z
-  .object({
-    group: z.string(),
-    type: GroupType,
-    state: z.string(),
-    coordinator: Count,
-    assignor: z.string(),
-    epoch: Count.nullable(),
-    members: Members,
-    lag: Lag,
-    topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
-    trend: z
-      .array(LagSample)
-      .openapi({ description: "What this route has answered at this broker in the last hour, for the same partitions." }),
-    isComplete,
-  })
-  .openapi("GroupDetail");
-export type GroupDetail = z.infer<typeof GroupDetail>;
 
 export const TransactionQuery = PageQuery.omit({ search: true }).extend({ topic: TopicName.optional() });
 
@@ -107,7 +97,35 @@ export type OpenTransaction = z.infer<typeof OpenTransaction>;
 export const OpenTransactionList = pageOf(OpenTransaction).extend({ isComplete }).openapi("OpenTransactionList");
 export type OpenTransactionList = z.infer<typeof OpenTransactionList>;
 
-export const PartitionQuery = PageQuery.extend({ sort: z.enum(["partition", "lag"]).default("partition"), order: Order });
+export const GroupDetail = z
+  .object({
+    group: z.string(),
+    type: GroupType,
+    state: z.string(),
+    coordinator: Count,
+    assignor: z.string(),
+    epoch: Count.nullable(),
+    members: Members,
+    lag: Lag,
+    lagMs: LagMs,
+    committedAtMs: CommittedAtMs,
+    deleted: Deleted,
+    stuck: z
+      .object({ topic: z.string(), partition: Count, offset: Int64, forMs: z.number() })
+      .nullable()
+      .openapi({ description: "The record that the members have not got past for the longest time, if that is five minutes or more." }),
+    transaction: z.union([OpenTransaction, z.null()]).openapi({ description: "The oldest of those that hold a partition." }),
+    heldPartitions: Count.openapi({ description: "How many partitions an open transaction holds." }),
+    topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
+    trend: z
+      .array(LagSample)
+      .openapi({ description: "What this route has answered at this broker in the last hour, for the same partitions." }),
+    isComplete,
+  })
+  .openapi("GroupDetail");
+export type GroupDetail = z.infer<typeof GroupDetail>;
+
+export const PartitionQuery = PageQuery.extend({ sort: z.enum(["partition", "lag", "lagMs"]).default("partition"), order: Order });
 export type PartitionQuery = z.infer<typeof PartitionQuery>;
 
 export const GroupPartition = z
@@ -117,6 +135,11 @@ export const GroupPartition = z
     offset: MaybeInt64.openapi({ description: "The committed offset, or the start offset of a share group." }),
     end: MaybeInt64,
     lag: MaybeInt64,
+    lagMs: LagMs,
+    committedAtMs: CommittedAtMs,
+    next: MaybeInt64.openapi({ description: "The offset of the oldest unread record." }),
+    deleted: Deleted,
+    transaction: z.union([OpenTransaction, z.null()]).openapi({ description: "It holds a consumer with read_committed at this offset." }),
     members: Count.openapi({ description: "How many the partition is assigned to." }),
     owner: z
       .object({ member: z.string(), client: z.string(), host: z.string() })

@@ -8,8 +8,8 @@ import {
   Button,
   Card,
   ConfirmDialog,
+  formatAgo,
   formatCompact,
-  formatCount,
   formatDuration,
   formatInteger,
   groupUrl,
@@ -24,8 +24,9 @@ import {
   useQuery,
 } from "../kit/kit.ts";
 import { DeadLettersCard } from "./dead-letters-card.tsx";
-import { IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
+import { formatLagTime, IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
 import { MembersCard, PartitionsCard } from "./group-tables.tsx";
+import { LagCauses } from "./lag-causes.tsx";
 import { MembersNotice, ResetDialog } from "./reset-dialog.tsx";
 
 /** Samples that lie further apart are not joined by a line. */
@@ -42,7 +43,7 @@ function describeChange({ trend, lag, isComplete }: GroupDetail): string {
 }
 
 function Summary({ detail }: { detail: GroupDetail }) {
-  const partitions = detail.topics.reduce((sum, topic) => sum + topic.partitions, 0);
+  const lastCommit = detail.committedAtMs === null ? "Of the oldest unread record" : `Last commit ${formatAgo(detail.committedAtMs)}`;
   const assignor = detail.assignor !== "" && (
     <>
       Assignor <UserText text={detail.assignor} />
@@ -51,8 +52,8 @@ function Summary({ detail }: { detail: GroupDetail }) {
   return (
     <Stats>
       <Stat label="Lag" value={formatInteger(detail.lag)} hint={describeChange(detail)} />
+      <Stat label="Lag in time" value={formatLagTime(detail.lagMs)} hint={lastCommit} />
       <Stat label="Members" value={formatInteger(detail.members)} hint={detail.members === null ? "They cannot be shown" : assignor} />
-      <Stat label="Partitions" value={formatInteger(partitions)} hint={`In ${formatCount(detail.topics.length, "topic")}`} />
       <Stat label="Coordinator" value={`Broker ${detail.coordinator}`} hint={detail.epoch !== null && `Group epoch ${detail.epoch}`} />
     </Stats>
   );
@@ -133,6 +134,7 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
               <MembersCard detail={shown} />
             ) : (
               <>
+                <LagCauses detail={shown} />
                 {shown.type === "share" && <DeadLettersCard group={group} onChanged={onChanged} />}
                 {shown.lag !== null && <Trend trend={shown.trend} />}
                 <PartitionsCard key={changes} detail={shown} />

@@ -1,5 +1,5 @@
 /** What the list of groups and the page of one group share. */
-import { Badge, Notice, type Tone, topicUrl, UserText } from "../kit/kit.ts";
+import { Badge, formatInteger, Notice, type Tone, topicUrl, UNKNOWN, UserText } from "../kit/kit.ts";
 
 export const REFRESH_MS = 5000;
 
@@ -14,6 +14,23 @@ export const STATE_TONES: Readonly<Record<string, Tone>> = {
   Reconciling: "info",
   NotReady: "warning",
 };
+
+const UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+] as const;
+
+/** "45 s", "12 min". In whole units, as the commands show it. */
+export function formatLagTime(ms: number | null): string {
+  if (ms === null) return UNKNOWN;
+  const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ["s", 1000];
+  return ms > 0 && ms < 1000 ? "< 1 s" : `${formatInteger(Math.floor(ms / size))} ${unit}`;
+}
+
+export function LagTime({ lagMs }: { lagMs: number | null }) {
+  return <span class={lagMs ? "nowrap" : "muted"}>{formatLagTime(lagMs)}</span>;
+}
 
 export function StateBadge({ state }: { state: string }) {
   return (

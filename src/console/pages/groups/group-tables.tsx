@@ -1,11 +1,20 @@
 /** The partitions and the members of one group. */
-import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList } from "../../api/groups/group-schemas.ts";
+import { useState } from "preact/hooks";
+import type {
+  GroupDetail,
+  GroupMember,
+  GroupMemberList,
+  GroupPartition,
+  GroupPartitionList,
+  OpenTransaction,
+} from "../../api/groups/group-schemas.ts";
 import {
   Await,
   Card,
   type Column,
   Empty,
-  formatDuration,
+  formatAgo,
+  formatCount,
   formatInteger,
   groupUrl,
   Pager,
@@ -16,42 +25,37 @@ import {
   useApi,
   useList,
 } from "../kit/kit.ts";
-import { REFRESH_MS, TopicLink } from "./group-parts.tsx";
+import { LagTime, REFRESH_MS, TopicLink } from "./group-parts.tsx";
+import { HeldBy, TransactionDialog } from "./lag-causes.tsx";
 
 const SHOWN_TOPICS = 20;
 
-function listPartitionColumns(isShare: boolean): readonly Column<GroupPartition>[] {
-  const common: Column<GroupPartition>[] = [
+function listPartitionColumns(isShare: boolean, onShow: (open: OpenTransaction) => void): readonly Column<GroupPartition>[] {
+  const reader: Column<GroupPartition> = isShare
+    ? { title: "Members", numeric: true, wide: true, cell: ({ members }) => members }
+    : { title: "Client", wide: true, cell: ({ owner }) => (owner === null ? UNKNOWN : <UserText text={owner.client} truncate />) };
+  const lastCommit: Column<GroupPartition> = { title: "Last commit", wide: true, cell: ({ committedAtMs }) => formatAgo(committedAtMs) };
+  return [
     { title: "Topic", sort: "partition", cell: ({ topic }) => <TopicLink topic={topic} /> },
+    reader,
     { title: "Partition", numeric: true, cell: ({ partition }) => partition },
-    { title: isShare ? "Start" : "Committed", numeric: true, cell: ({ offset }) => formatInteger(offset) },
+    { title: isShare ? "Start" : "Committed", numeric: true, wide: true, cell: ({ offset }) => formatInteger(offset) },
     { title: "End", numeric: true, wide: true, cell: ({ end }) => formatInteger(end) },
     {
       title: "Lag",
       sort: "lag",
       numeric: true,
-      cell: ({ lag }) => <span class={lag === "0" ? "muted" : "strong"}>{formatInteger(lag)}</span>,
+      cell: ({ lag }) => <span class={(lag ?? "0") === "0" ? "muted" : "strong"}>{formatInteger(lag)}</span>,
     },
-  ];
-  if (!isShare)
-    return common.toSpliced(1, 0, {
-      title: "Client",
-      wide: true,
-      cell: ({ owner }) => (owner === null ? UNKNOWN : <UserText text={owner.client} truncate />),
-    });
-  return [
-    ...common,
-    {
-      title: "Oldest",
-      numeric: true,
-      wide: true,
-      cell: ({ oldestAgeSeconds: age }) => (age === 0 ? "0 s" : formatDuration(age && age * 1000)),
-    },
-    { title: "Members", numeric: true, wide: true, cell: ({ members }) => members },
+    { title: "Lag in time", sort: "lagMs", numeric: true, wide: true, cell: ({ lagMs }) => <LagTime lagMs={lagMs} /> },
+    { title: "Waits at", cell: (row) => <HeldBy row={row} onShow={onShow} /> },
+    ...(isShare ? [] : [lastCommit]),
   ];
 }
 
-export function PartitionsCard({ detail: { group, type } }: { detail: GroupDetail }) {
+export function PartitionsCard({ detail: { group, type, topics } }: { detail: GroupDetail }) {
+  const partitions = topics.reduce((sum, topic) => sum + topic.partitions, 0);
+  const [shown, show] = useState<OpenTransaction>();
   const list = useList({ sort: "partition" });
   const loaded = useApi<GroupPartitionList>(`${groupUrl(group)}/partitions`, { query: list.query, refreshMs: REFRESH_MS });
   const empty = list.search ? (
@@ -62,13 +66,18 @@ export function PartitionsCard({ detail: { group, type } }: { detail: GroupDetai
     </Empty>
   );
   return (
-    <Card flush title="Partitions" actions={<SearchField label="Search topics" value={list.search} onChange={list.setSearch} />}>
+    <Card
+      flush
+      title="Partitions"
+      description={partitions > 0 && `${formatCount(partitions, "partition")} in ${formatCount(topics.length, "topic")}`}
+      actions={<SearchField label="Search topics" value={list.search} onChange={list.setSearch} />}
+    >
       <Await loaded={loaded}>
         {({ items, total }) => (
           <>
             <Table
               label="Partitions"
-              columns={listPartitionColumns(type === "share")}
+              columns={listPartitionColumns(type === "share", show)}
               rows={items}
               rowKey={({ topic, partition }) => `${topic} ${partition}`}
               sorting={list}
@@ -78,6 +87,7 @@ export function PartitionsCard({ detail: { group, type } }: { detail: GroupDetai
           </>
         )}
       </Await>
+      {shown && <TransactionDialog open={shown} onClose={() => show(undefined)} />}
     </Card>
   );
 }

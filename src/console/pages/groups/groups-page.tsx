@@ -5,6 +5,7 @@ import {
   Card,
   type Column,
   Empty,
+  formatAgo,
   formatCount,
   formatInteger,
   groupUrl,
@@ -20,7 +21,7 @@ import {
   useList,
   useQuery,
 } from "../kit/kit.ts";
-import { IncompleteNotice, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
+import { IncompleteNotice, LagTime, REFRESH_MS, STATE_TONES, StateBadge, TopicLink, TYPE_NAMES } from "./group-parts.tsx";
 
 const SHOWN_TOPICS = 2;
 
@@ -47,7 +48,7 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     ),
   },
   { title: "Type", sort: "type", wide: true, cell: ({ type }) => TYPE_NAMES[type] },
-  { title: "State", sort: "state", cell: ({ state }) => <StateBadge state={state} /> },
+  { title: "State", sort: "state", wide: true, cell: ({ state }) => <StateBadge state={state} /> },
   { title: "Topics", wide: true, cell: (row) => <Topics {...row} /> },
   { title: "Members", sort: "members", numeric: true, wide: true, cell: ({ members }) => formatInteger(members) },
   {
@@ -56,6 +57,8 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     numeric: true,
     cell: ({ lag }) => <span class={lag === "0" ? "muted" : undefined}>{formatInteger(lag)}</span>,
   },
+  { title: "Lag in time", sort: "lagMs", numeric: true, cell: ({ lagMs }) => <LagTime lagMs={lagMs} /> },
+  { title: "Last commit", sort: "committedAtMs", numeric: true, wide: true, cell: ({ committedAtMs }) => formatAgo(committedAtMs) },
 ];
 
 export function GroupsPage() {

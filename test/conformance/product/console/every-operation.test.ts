@@ -132,7 +132,7 @@ check("a user without rights changes nothing", async () => {
   const paths = ["/access/users", "/access/acls", "/access/quotas", `/topics/${topic}/settings`];
   const readState = () =>
     Promise.all([
-      ...verbs.map((words) => broker.run(words)),
+      ...verbs.map(async (words) => (await broker.run(words)).replace(/"lagMs":\d+/g, "")),
       ...paths.map((path) => broker.must("GET", path)),
       broker.must<{ total: number }>("GET", "/topics").then(({ total }) => total),
       broker.must<{ copy: object }>("GET", "/topics/secret-copy").then(({ copy }) => copy),

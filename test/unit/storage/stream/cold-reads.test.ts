@@ -193,3 +193,21 @@ test("an object that is missing ahead of a consumer fails only the read that nee
   await idle();
   expect(world.storage.heldBytes).toBe(0);
 });
+
+test("glances read nothing ahead, and leave a consumer's block in the cache", async () => {
+  const { world, store, streams, read, idle } = await openCold(1, 100, 1 << 20);
+  const stream = streams[0]!;
+  await read(stream, 0);
+  await idle();
+  store.rangedReads = 0;
+  expect(stream.estimateTime(50)?.maxTimestampMs).toBe(50);
+  expect(store.rangedReads).toBe(0);
+  for (let offset = 20; offset < 100; offset += 1) {
+    const { bytes, nextOffset } = await drive(world.clock, stream.glance(offset, ONE_BATCH));
+    expect([bytes.length, nextOffset]).toEqual([BATCH_BYTES, offset + 1]);
+  }
+  await idle();
+  expect(store.rangedReads).toBe(80);
+  expect((await drive(world.clock, stream.glance(0, ONE_BATCH))).nextOffset).toBeGreaterThan(0);
+  expect(store.rangedReads).toBe(80);
+});

@@ -1,0 +1,80 @@
+/** `weir transaction list|abort`: the transactions that are open in partitions. */
+import { showElapsed } from "../../../base/text/elapsed.ts";
+import { escapeControls, mistake, Trouble } from "../../../base/trouble.ts";
+import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
+import { abortTransaction, type OpenTransaction, readOpenTransactions } from "../../../client/admin/open-transactions.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { readKnown } from "../known-answers.ts";
+
+export interface TransactionPlace {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+const END_CHECK_MS = 100;
+const END_CHECKS = 300;
+
+export function toTransactionJson(open: OpenTransaction) {
+  const { topic, partition, firstOffset, endOffset, state, transactionalId, producer, ageMs, timesOutInMs } = open;
+  const waiting = endOffset - firstOffset;
+  return { topic, partition, firstOffset, waiting, state, transactionalId, producerId: producer?.id ?? null, ageMs, timesOutInMs };
+}
+
+const unserved = (nodeId: number): Trouble =>
+  mistake("unsupported-version", `broker ${nodeId} cannot list its open transactions`, "upgrade it, or use kafka-transactions.sh");
+
+export async function listTransactions(session: BrokerSession, topic: string | undefined): Promise<number> {
+  const { client, output, print, warn } = session;
+  if (topic !== undefined) await client.retrying(() => client.topics([topic]));
+  const older = new Set<number>();
+  const { found, exitCode } = await readKnown(session, (onMissing) =>
+    readOpenTransactions(client, topic === undefined ? null : [topic], onMissing, (nodeId) => older.add(nodeId)),
+  );
+  for (const nodeId of older) warn(`not everything can be shown: ${unserved(nodeId).message}`);
+  const rows = found.map(toTransactionJson);
+  const header = ["topic", "partition", "first offset", "waiting", "state", "transactional id", "producer", "age", "times out in"];
+  const cells = rows.map(({ ageMs, timesOutInMs, ...row }) => [
+    ...Object.values(row),
+    showElapsed(ageMs),
+    timesOutInMs === null ? null : showElapsed(timesOutInMs),
+  ]);
+  await print(output === "json" ? renderJson(rows) : renderTable(header, cells));
+  return older.size > 0 ? 1 : exitCode;
+}
+
+/** Returns when the transaction has ended in its partition. */
+export async function abortOpenTransaction(session: BrokerSession, place: TransactionPlace, isDryRun: boolean): Promise<number> {
+  const { client, output, print } = session;
+  const { topic, partition, offset } = place;
+  const find = async (): Promise<OpenTransaction | undefined> => {
+    const owner = (await client.owners([topic]))[0]?.partitions[partition]?.leaderId;
+    const open = await readOpenTransactions(client, [topic], undefined, (nodeId) => {
+      if (nodeId === owner) throw unserved(nodeId);
+    });
+    return open.find((each) => each.partition === partition && each.firstOffset === offset);
+  };
+  const open = await client.retrying(async () => {
+    const found = await find();
+    if (found !== undefined && !isDryRun) await abortTransaction(client, found);
+    return found;
+  });
+  if (open === undefined) {
+    const message = `no open transaction begins at offset ${offset} of ${topic}, partition ${partition}`;
+    throw mistake("transaction-not-open", message, `it may have ended; see weir transaction list --topic ${topic}`);
+  }
+  for (let checks = 0; !isDryRun && (await client.retrying(find)) !== undefined; checks++) {
+    if (checks === END_CHECKS) {
+      const message = "the abort has begun, but the transaction is still open in this partition";
+      throw new Trouble({ code: "transaction-ending", message, remedy: "check that all brokers run", retryable: true });
+    }
+    await client.options.clock.sleep(END_CHECK_MS);
+  }
+  const text = isDryRun
+    ? `${describeOpenTransaction(open)}\nNothing was changed.`
+    : `aborted the transaction that began at offset ${offset} of ${topic}, partition ${partition}`;
+  const lines = text.split("\n").map((line) => `${escapeControls(line)}\n`);
+  await print(output === "json" ? renderJson({ ...toTransactionJson(open), aborted: !isDryRun }) : lines.join(""));
+  return 0;
+}

@@ -1,0 +1,102 @@
+/** The lag of many groups. The number of its requests depends on the brokers, and not on the groups. */
+import { codeOf } from "../../../base/trouble.ts";
+import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
+import type { ClientConnection } from "../../client-connection.ts";
+import { expectNone } from "../../client-troubles.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { type Committed, countLag, fetchOffsets, flattenCommitted } from "./committed-offsets.ts";
+import type { Listing } from "./group-listing.ts";
+import { keyOf } from "./group-view.ts";
+import { readGroupLags } from "./lag-causes.ts";
+import { noteMissing, type OnMissing, readBounds } from "./partition-bounds.ts";
+import { toShareStarts } from "./share-offsets.ts";
+
+/** Of the topics that the client may describe. Null: not known, or there are no offsets. */
+export interface GroupLag {
+  /** Those with offsets. */
+  topics: readonly string[];
+  lag: bigint | null;
+  lagMs: number | null;
+  committedAtMs: number | null;
+}
+
+interface Entry extends GroupLag {
+  readonly listing: Listing;
+  committed: readonly Committed[];
+}
+
+/** Null if no part is known. */
+export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigint | null {
+  return parts.reduce<bigint | null>((sum, { lag }) => (lag === null ? sum : (sum ?? 0n) + lag), null);
+}
+
+/** In the order of `listings`. */
+export async function readLags(client: KafkaClient, listings: readonly Listing[], onMissing: OnMissing): Promise<readonly GroupLag[]> {
+  const entries = listings.map((listing): Entry => ({ listing, topics: [], committed: [], lag: null, lagMs: null, committedAtMs: null }));
+  const work = [...Map.groupBy(entries, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) => {
+    const coordinator = await client.broker(nodeId);
+    const { shared = [], committing = [] } = Object.groupBy(own, (entry) => (isShare(entry) ? "shared" : "committing"));
+    await Promise.all([
+      fillCommitted(coordinator, committing, onMissing),
+      fillShared(coordinator, shared, onMissing),
+      fillTimes(coordinator, own),
+    ]);
+  });
+  await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));
+  const bounds = await readBounds(
+    client,
+    entries.flatMap(({ committed }) => committed),
+    onMissing,
+  );
+  for (const entry of entries) {
+    const isKnown = entry.committed.every((each) => bounds.ends.has(keyOf(each)) || !bounds.topics.has(each.topic));
+    if (!isShare(entry) && isKnown) entry.lag = sumLag(entry.committed.map((each) => ({ lag: countLag(each, bounds) })));
+    if (entry.lag === null) entry.lagMs = null;
+  }
+  return entries;
+}
+
+const isShare = ({ listing }: Entry): boolean => listing.groupType.toLowerCase() === "share";
+const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
+
+/** A client with DESCRIBE on the cluster may list groups that it may not describe. */
+function noteUnlessRefused(error: unknown, onMissing: OnMissing): void {
+  if (codeOf(error) !== "group-authorization-failed") noteMissing(error, onMissing);
+}
+
+async function fillTimes(coordinator: ClientConnection, entries: readonly Entry[]): Promise<void> {
+  const lags = await readGroupLags(coordinator, idsOf(entries));
+  for (const entry of entries) {
+    const { lagMs = null, committedAtMs = null } = lags.get(entry.listing.groupId) ?? {};
+    Object.assign(entry, { lagMs, committedAtMs });
+  }
+}
+
+async function fillCommitted(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
+  if (entries.length === 0) return;
+  const answers = await fetchOffsets(coordinator, idsOf(entries));
+  for (const [index, { groupId, errorCode, topics }] of answers.entries()) {
+    const entry = entries[index]!;
+    try {
+      expectNone(errorCode, `committed offsets of group ${groupId}`);
+      entry.committed = flattenCommitted(topics);
+      entry.topics = topics.map(({ name }) => name);
+    } catch (error) {
+      noteUnlessRefused(error, onMissing);
+    }
+  }
+}
+
+async function fillShared(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
+  if (entries.length === 0) return;
+  const groups = idsOf(entries).map((groupId) => ({ groupId, topics: null }));
+  for (const [index, answer] of (await coordinator.request(describeShareGroupOffsetsApi, { groups })).groups.entries()) {
+    const entry = entries[index]!;
+    entry.topics = answer.topics.map(({ topicName }) => topicName);
+    try {
+      entry.lag = sumLag(toShareStarts(answer, undefined));
+    } catch (error) {
+      noteUnlessRefused(error, onMissing);
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** The lag of groups in time, and what holds each partition. With a coordinator that does not know the call, these are not known. */
+import { GROUP_LAG_CALL, type GroupLagFields } from "../../../protocol/lag/lag-report.ts";
+import type { ClientConnection } from "../../client-connection.ts";
+import type { KafkaClient } from "../../kafka-client.ts";
+import { askBroker } from "../../own-calls.ts";
+import { type OpenTransaction, readOpenTransactions } from "../open-transactions.ts";
+import { type AssignedPartition, keyOf } from "./group-view.ts";
+import { noteMissing, type OnMissing } from "./partition-bounds.ts";
+
+/** A healthy producer has a younger transaction open nearly all the time. */
+const HOLDS_FROM_MS = 2_000;
+
+export interface LagCause {
+  /** For how long the oldest unread record has waited. */
+  readonly lagMs: number | null;
+  readonly committedAtMs: number | null;
+  /** The offset of the oldest unread record. */
+  readonly next: number | null;
+  /** For how long the members have not got past it. */
+  readonly stuckMs: number;
+  /** Offsets that were deleted before the group had committed them. */
+  readonly deleted: number;
+  /** A consumer with read_committed cannot go on before it ends. */
+  readonly transaction: OpenTransaction | null;
+}
+
+export interface LagCauses extends Pick<GroupLagFields, "lagMs" | "committedAtMs"> {
+  /** In the order of the rows. */
+  readonly partitions: readonly LagCause[];
+}
+
+export async function readGroupLags(
+  coordinator: ClientConnection,
+  groups: readonly string[],
+  hasPartitions = false,
+): Promise<ReadonlyMap<string, GroupLagFields>> {
+  const answer = await askBroker(coordinator, GROUP_LAG_CALL, { groups, hasPartitions });
+  return new Map(answer?.groups.map((each) => [each.group, each]));
+}
+
+/** A row without a lag is a partition that is assigned and has no offset yet. */
+export async function explainLag(
+  client: KafkaClient,
+  groupId: string,
+  rows: readonly (AssignedPartition & { readonly lag: bigint | null })[],
+  onMissing: OnMissing,
+): Promise<LagCauses> {
+  const lagging = [...new Set(rows.filter(({ lag }) => lag !== 0n).map(({ topic }) => topic))];
+  const [lags, open] = await Promise.all([
+    client
+      .coordinator(groupId)
+      .then((coordinator) => readGroupLags(coordinator, [groupId], true))
+      .catch((error: unknown) => noteMissing(error, onMissing)),
+    readOpenTransactions(client, lagging, onMissing),
+  ]);
+  const group = lags?.get(groupId);
+  const measured = new Map(group?.partitions.map((each) => [keyOf(each), each]));
+  const openIn = Map.groupBy(open, keyOf);
+  const partitions = rows.map((row): LagCause => {
+    const { offset = null, lagMs = null, committedAtMs = null, next = null, stuckMs = 0, deleted = 0 } = measured.get(keyOf(row)) ?? {};
+    const [first] = openIn.get(keyOf(row)) ?? [];
+    // A group that has committed beyond the first offset reads uncommitted records.
+    const isReached = (firstOffset: number): boolean =>
+      offset === null ? row.lag === null : offset <= firstOffset && next !== null && next >= firstOffset;
+    const transaction = first !== undefined && first.ageMs >= HOLDS_FROM_MS && isReached(first.firstOffset) ? first : null;
+    return { lagMs, committedAtMs, next, stuckMs, deleted, transaction };
+  });
+  return { lagMs: group?.lagMs ?? null, committedAtMs: group?.committedAtMs ?? null, partitions };
+}

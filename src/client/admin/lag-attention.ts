@@ -1,0 +1,109 @@
+/** What needs an operator in groups and transactions. The brokers find it in the background, and filter it by the client's rights. */
+import { showElapsed } from "../../base/text/elapsed.ts";
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import {
+  type FindingKind,
+  type GroupFindingFields,
+  LAG_FINDINGS_CALL,
+  type LagFindings,
+  type OpenTransactionFields,
+} from "../../protocol/lag/lag-report.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+import type { Attention } from "./attention.ts";
+import { adviseOnTransaction } from "./open-transactions.ts";
+
+/** Of each kind. */
+const SHOWN = 3;
+/** A broker that does not answer has a finding of its own. */
+const ANSWER_MS = 1_500;
+const NAME_CHARACTERS = 200;
+
+/** The code, and the message and the remedy for those that are left out. */
+const KINDS: Readonly<Record<FindingKind, readonly [string, string, string]>> = {
+  transaction: ["transaction-old", "old open transactions", "Run: weir transaction list"],
+  deleted: ["group-records-deleted", "losses of unread records", "Look at the groups with the greatest lag in time. Run: weir group list"],
+  stuck: ["group-stuck", "stuck groups", "Look at the groups with the greatest lag in time. Run: weir group list"],
+  rebalancing: ["group-rebalancing", "groups that keep rebalancing", "Look at the states of the groups. Run: weir group list"],
+};
+
+/** `brokers` are node ids. */
+export async function readLagAttention(kafka: KafkaClient, brokers: readonly number[]): Promise<Attention[]> {
+  const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAG_FINDINGS_CALL, null);
+  const reports = await Promise.all(brokers.map((id) => withDeadline(kafka.options.clock, ANSWER_MS, ask(id).catch(ignoreTrouble))));
+  return judgeLag(reports.filter((report) => report !== undefined));
+}
+
+export function judgeLag(reports: readonly LagFindings[]): Attention[] {
+  const waiting = ({ firstOffset, endOffset }: OpenTransactionFields): number => endOffset - firstOffset;
+  // Each owner of a transaction's partitions reports it. The partition with most waiting records stands for all.
+  const open = reports.flatMap(({ transactions }) => transactions).sort((left, right) => waiting(right) - waiting(left));
+  const transactions = Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each));
+  const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);
+  const groups = reports.flatMap((report) => report.groups).sort((left, right) => weightOf(right) - weightOf(left));
+  return (Object.keys(KINDS) as FindingKind[]).flatMap((kind) => {
+    const all =
+      kind === "transaction"
+        ? Array.from(transactions.values(), ([first]) => describeTransaction(first!))
+        : groups.filter((finding) => finding.kind === kind).map(describeFinding);
+    const shown = all.toSorted((left, right) => Number(left.severity === "info") - Number(right.severity === "info")).slice(0, SHOWN);
+    const more = reports.reduce((sum, { omitted }) => sum + (omitted[kind] ?? 0), all.length - shown.length);
+    if (more === 0) return shown;
+    const [code, what, remedy] = KINDS[kind];
+    const message = `And ${count(more)} more of these ${what}.`;
+    return [...shown, { severity: shown.at(-1)?.severity ?? "warning", code: `${code}-more`, message, remedy, broker: null }];
+  });
+}
+
+const count = (number: number): string => number.toLocaleString("en");
+const records = (number: number): string => `${count(number)} ${number === 1 ? "record" : "records"}`;
+const quote = (name: string): string => JSON.stringify(name.length > NAME_CHARACTERS ? `${name.slice(0, NAME_CHARACTERS)}…` : name);
+
+/** One sentence for each fact. */
+export function describeOpenTransaction(open: OpenTransactionFields): string {
+  const { transactionalId, producer, topic, partition, firstOffset, endOffset, ageMs, timesOutInMs } = open;
+  const name = transactionalId === null ? "A transaction" : `Transaction ${quote(transactionalId)}`;
+  const who = producer === null ? name : `${name} of producer ${producer.id}`;
+  const timeout = timesOutInMs === null ? "" : ` It times out in ${showElapsed(timesOutInMs)}.`;
+  const held = `It holds back ${records(endOffset - firstOffset)} of ${topic}, partition ${partition}, from consumers with read_committed.`;
+  return `${who} has been open for ${showElapsed(ageMs)}. ${held}${timeout}`;
+}
+
+function describeTransaction(open: OpenTransactionFields): Attention {
+  const { state, topic, partition, transactionalId } = open;
+  const { remedy, command } = adviseOnTransaction(open);
+  return {
+    severity: "warning",
+    code: state === "hanging" ? "transaction-hanging" : KINDS.transaction[0],
+    message: describeOpenTransaction(open),
+    remedy: command === null ? remedy : `${remedy} To abort it, run: ${command}`,
+    broker: null,
+    topic,
+    partition,
+    ...(transactionalId === null ? {} : { transactionalId }),
+  };
+}
+
+function describeFinding(finding: GroupFindingFields): Attention {
+  const { group } = finding;
+  const common = { severity: "warning", code: KINDS[finding.kind][0], broker: null, group } as const;
+  if (finding.kind === "rebalancing") {
+    const message = `Group ${quote(group)} has been rebalancing for ${showElapsed(finding.forMs)}, and makes no progress.`;
+    const remedy = "Look for a member that keeps restarting, or that needs longer than max.poll.interval.ms between two polls.";
+    return { ...common, message, remedy };
+  }
+  const { topic } = finding;
+  if (finding.kind === "stuck") {
+    const { partition, partitions, offset, forMs } = finding;
+    const others = partitions === 1 ? "" : ` It is stuck in ${count(partitions)} partitions of that topic.`;
+    const message = `Group ${quote(group)} has members, but has not got past record ${offset} of ${topic}, partition ${partition}, for ${showElapsed(forMs)}.${others}`;
+    const remedy = "Look at that record and at the consumer's log. To skip the record, stop the consumers and reset the group's offset.";
+    return { ...common, topic, partition, message, remedy };
+  }
+  const message = `${records(finding.records)} of ${topic} ${finding.records === 1 ? "was" : "were"} deleted before group ${quote(group)} had read them.`;
+  const prevent = "Keep the topic's records for longer, or let the group read faster.";
+  if (finding.hasGoneOn) return { ...common, severity: "info", topic, message: `${message} The group has gone on since.`, remedy: prevent };
+  const remedy = `${prevent} Its consumers go on as their auto.offset.reset says. Reset the group to the beginning, so that it skips no more.`;
+  return { ...common, topic, message, remedy };
+}

@@ -1,0 +1,98 @@
+/** Why a group lags: the notices of its page, and what holds one partition. */
+import type { GroupDetail, GroupPartition, OpenTransaction } from "../../api/groups/group-schemas.ts";
+import { Button, Card, Command, Dialog, Facts, formatCount, formatInteger, Notice, UNKNOWN, UserText } from "../kit/kit.ts";
+import { recordUrl } from "../messages/record-urls.ts";
+import { formatLagTime, TopicLink } from "./group-parts.tsx";
+
+const NO_TIMEOUTS: Readonly<Record<OpenTransaction["state"], string>> = {
+  ongoing: "Never",
+  hanging: "Never",
+  ending: "It is ending",
+  copied: "At the source",
+  unknown: "Not known",
+};
+
+function TransactionFacts({ open }: { open: OpenTransaction }) {
+  const { topic, partition, state, transactionalId, timesOutInMs } = open;
+  const isHidden = transactionalId === null && (state === "ongoing" || state === "ending");
+  const missingId = isHidden ? "You may not describe it" : "Not known";
+  const timeout = timesOutInMs === null ? NO_TIMEOUTS[isHidden ? "unknown" : state] : `In ${formatLagTime(timesOutInMs)}`;
+  const place = (
+    <>
+      <TopicLink topic={topic} />, partition {partition}
+    </>
+  );
+  return (
+    <div class="stack">
+      <Facts
+        items={[
+          ["Transactional id", transactionalId === null ? missingId : <UserText text={transactionalId} mono />],
+          ["Producer id", open.producerId ?? UNKNOWN],
+          ["Topic", place],
+          ["First offset", formatInteger(open.firstOffset)],
+          ["Open for", formatLagTime(open.ageMs)],
+          ["Times out", timeout],
+        ]}
+      />
+      <p>
+        {open.remedy}
+        {open.command !== null && " To abort it, run:"}
+      </p>
+      {open.command !== null && <Command text={open.command} />}
+    </div>
+  );
+}
+
+const describeWait = ({ waiting }: OpenTransaction): string =>
+  `Consumers with read_committed receive nothing more until it ends. It holds back ${formatCount(waiting, "record")}.`;
+
+export function LagCauses({ detail: { transaction, heldPartitions, deleted, stuck } }: { detail: GroupDetail }) {
+  const others = heldPartitions > 1 ? ` Transactions also hold ${formatCount(heldPartitions - 1, "other partition")}.` : "";
+  return (
+    <>
+      {deleted !== "0" && (
+        <Notice tone="warning" title={`${formatCount(deleted, "record was", "records were")} deleted before this group had read them`}>
+          Keep the records of its topics for longer, or let the group read faster.
+        </Notice>
+      )}
+      {stuck !== null && (
+        <Notice tone="warning" title={`This group has not got past a record for ${formatLagTime(stuck.forMs)}`}>
+          Look at{" "}
+          <a href={recordUrl(stuck.topic, stuck)}>
+            record {formatInteger(stuck.offset)} of <UserText text={stuck.topic} />, partition {stuck.partition}
+          </a>
+          , and at the consumer's log. To skip the record, stop the consumers and reset the offset.
+        </Notice>
+      )}
+      {transaction !== null && (
+        <Card title="An open transaction holds this group" description={describeWait(transaction) + others}>
+          <TransactionFacts open={transaction} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+export function TransactionDialog({ open, onClose }: { open: OpenTransaction; onClose: () => void }) {
+  return (
+    <Dialog title="Open transaction" onClose={onClose}>
+      <p>{describeWait(open)}</p>
+      <TransactionFacts open={open} />
+    </Dialog>
+  );
+}
+
+export function HeldBy({ row, onShow }: { row: GroupPartition; onShow: (open: OpenTransaction) => void }) {
+  const { topic, partition, offset, lag, lagMs, next, transaction } = row;
+  if (transaction !== null) {
+    return (
+      <Button small onClick={() => onShow(transaction)}>
+        Transaction
+      </Button>
+    );
+  }
+  if (offset === null) return <span class="muted">No commit yet</span>;
+  if (lag === "0") return <span class="muted">{UNKNOWN}</span>;
+  if (next !== null) return <a href={recordUrl(topic, { partition, offset: next })}>Record {formatInteger(next)}</a>;
+  return <span class="muted">{lagMs === 0 ? "Nothing to read" : UNKNOWN}</span>;
+}

@@ -1,0 +1,141 @@
+import { expect, test } from "bun:test";
+import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
+import { LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
+import { leaveGroupApi } from "../../../../src/protocol/messages/leave-group.ts";
+import { commit, joinAndSync, leaveRequest } from "../../api/groups-harness.ts";
+import { LagWorld, MINUTE_MS } from "./lag-world.ts";
+
+const LONG_SESSIONS = { "group.consumer.session.timeout.ms": "3600000", "group.consumer.max.session.timeout.ms": "3600000" };
+
+const findAll = async (world: LagWorld, ...hidden: string[]) => judgeLag([await world.ask(LAG_FINDINGS_CALL, null, hidden)]);
+const findCodes = async (world: LagWorld, ...hidden: string[]) => (await findAll(world, ...hidden)).map(({ code }) => code);
+
+/** Returns what commits as that member. */
+async function join(world: LagWorld, topic = "t"): Promise<(offset: number) => Promise<void>> {
+  const member = { groupId: "g", memberId: "m", rebalanceTimeoutMs: 60_000, subscribedTopicNames: [topic], topicPartitions: [] };
+  const { errorCode, memberEpoch } = await world.h.callOverWire(consumerGroupHeartbeatApi, 1, newConsumerGroupHeartbeatRequest(member));
+  expect(errorCode).toBe(0);
+  return async (offset) => expect(await commit(world.h, BigInt(offset), { memberId: "m", generationIdOrMemberEpoch: memberEpoch })).toBe(0);
+}
+
+test("a group with members is stuck after five minutes at one record, also if it keeps committing", async () => {
+  const world = await LagWorld.start(LONG_SESSIONS);
+  for (const _ of [0, 1, 2]) await world.produce(0);
+  await world.commit(0, "abandoned");
+  const commitAsMember = await join(world);
+  await world.run(5 * MINUTE_MS, () => commitAsMember(1));
+  expect(await findAll(world)).toEqual([]);
+  await world.run(10_000);
+  const message = 'Group "g" has members, but has not got past record 1 of t, partition 1, for 5 min.';
+  expect(await findAll(world)).toMatchObject([{ code: "group-stuck", group: "g", topic: "t", partition: 1, message }]);
+  expect([await findAll(world, "t"), await findAll(world, "g")]).toEqual([[], []]);
+  await world.run(10_000, () => commitAsMember(2));
+  expect(await findAll(world)).toEqual([]);
+});
+
+test("a group is not stuck at a marker, or in a topic that it no longer reads", async () => {
+  for (const [offset, topic] of [
+    [1, "t"],
+    [0, "other"],
+  ] as const) {
+    const world = await LagWorld.start(LONG_SESSIONS);
+    await (await world.beginTransaction())(true);
+    await world.commit(offset);
+    await join(world, topic);
+    await world.run(6 * MINUTE_MS);
+    expect([topic, await findAll(world)]).toEqual([topic, []]);
+  }
+});
+
+test("an old transaction is reported with its command, and the group behind it is not", async () => {
+  const world = await LagWorld.start(LONG_SESSIONS);
+  await world.commit(0);
+  await join(world);
+  const end = await world.beginTransaction("pay\nments");
+  await world.produce(0);
+  await world.run(50_000);
+  expect(await findAll(world)).toEqual([]);
+  await world.run(310_000);
+  const [finding, ...others] = await findAll(world);
+  expect([finding, others]).toMatchObject([{ code: "transaction-old", transactionalId: "pay\nments", topic: "t", partition: 1 }, []]);
+  expect(finding?.message).toMatch(
+    /^Transaction "pay\\nments" of producer \d+ has been open for 6 min. It holds back 2 records .* in 9 min.$/,
+  );
+  expect(finding?.remedy).toEndWith("weir transaction abort --topic t --partition 1 --offset 0");
+  expect(JSON.stringify(await findAll(world, "pay\nments"))).not.toContain("ments");
+  expect(await findAll(world, "t")).toEqual([]);
+  await end(true);
+  expect(await findAll(world)).toEqual([]);
+});
+
+test("a transaction hangs only if every coordinator has answered", async () => {
+  const world = await LagWorld.start();
+  await world.beginTransaction();
+  const { topicId } = world.h.metadata.image.getTopic("__transaction_state")!;
+  const listStates = async () => (await world.ask(OPEN_TRANSACTIONS_CALL, { topics: ["t"] })).transactions.map(({ state }) => state);
+  await world.h.clock.advance(2 * MINUTE_MS);
+  expect(await listStates()).toEqual(["ongoing"]);
+  world.h.metadata.setPartition(topicId, 0, { ownerNodeId: 2, term: 1 });
+  expect(await listStates()).toEqual(["unknown"]);
+  await world.h.metadata.deleteTopics([topicId]);
+  expect([await listStates(), await findCodes(world)]).toEqual([["hanging"], ["transaction-hanging"]]);
+});
+
+test("a group whose member keeps leaving is reported after five minutes, until it settles", async () => {
+  const world = await LagWorld.start();
+  const restart = async () => {
+    const { memberId } = await joinAndSync(world.h);
+    await world.sample();
+    await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
+  };
+  await world.run(4 * MINUTE_MS, restart);
+  expect(await findCodes(world)).toEqual([]);
+  await world.run(2 * MINUTE_MS, restart);
+  expect(await findCodes(world)).toEqual(["group-rebalancing"]);
+  await world.run(70_000);
+  expect(await findCodes(world)).toEqual([]);
+});
+
+test("deleted unread records are reported, and for an hour after the group has gone on", async () => {
+  const world = await LagWorld.start();
+  for (let count = 0; count < 6; count++) await world.produce(0);
+  await world.commit(1);
+  await world.sample();
+  for (const start of [2, 4]) {
+    world.deleteBelow(start);
+    await world.sample();
+  }
+  const message = '3 records of t were deleted before group "g" had read them.';
+  expect(await findAll(world)).toMatchObject([{ severity: "warning", code: "group-records-deleted", message }]);
+  await world.commit(6);
+  await world.sample();
+  await world.h.clock.advance(59 * MINUTE_MS);
+  await world.sample();
+  expect(await findAll(world)).toMatchObject([{ severity: "info", message: `${message} The group has gone on since.` }]);
+  await world.run(2 * MINUTE_MS);
+  expect(await findAll(world)).toEqual([]);
+});
+
+test("a deleted marker is no loss, and an abandoned group is not reported", async () => {
+  const world = await LagWorld.start();
+  await world.produce(0);
+  await (await world.beginTransaction())(true);
+  await world.commit(0, "abandoned");
+  world.h.clock.wallOffsetMs += 25 * 60 * MINUTE_MS;
+  await world.commit(2);
+  world.deleteBelow(3);
+  await world.sample();
+  expect(await findAll(world)).toEqual([]);
+});
+
+test("the list is bounded, and counts the rest", async () => {
+  const world = await LagWorld.start();
+  for (const _ of [0, 1]) await world.produce(0);
+  for (let group = 0; group < 60; group++) await world.commit(0, `group-${group}`);
+  world.deleteBelow(2);
+  await world.sample();
+  const findings = await findAll(world, "group-7");
+  expect(findings).toHaveLength(4);
+  expect(findings[3]?.message).toContain("56 more");
+});
