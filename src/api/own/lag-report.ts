@@ -11,6 +11,7 @@ import {
   OPEN_TRANSACTIONS_CALL,
   type OpenTransactionFields,
   type PartitionLagFields,
+  weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, RIGHTS } from "../rights.ts";
@@ -65,12 +66,12 @@ export const LAG_FINDINGS_SERVICE: OwnService<null, LagFindings> = {
     const old = (await services.lag.transactions.list(isVisible, OLD_TRANSACTION_MS)).sort((left, right) => right.ageMs - left.ageMs);
     // A transaction with many partitions is one finding. A hanging one must be ended in each partition.
     const byTransaction = Map.groupBy(old, (each) => each.transactionalId ?? each);
-    const worst = Array.from(byTransaction.values(), (parts) => parts.reduce((a, b) => (countWaiting(b) > countWaiting(a) ? b : a)));
+    const worst = Array.from(byTransaction.values(), (parts) =>
+      parts.reduce((a, b) => (weighTransaction(b) > weighTransaction(a) ? b : a)),
+    );
     return { groups, transactions: cut("transaction", worst).map((each) => hideProducer(services, context, each)), omitted };
   },
 };
-
-const countWaiting = ({ firstOffset, endOffset }: OpenTransactionFields): number => endOffset - firstOffset;
 
 /** By the rights of DescribeTransactions and DescribeProducers. */
 function hideProducer(services: ApiServices, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {

@@ -8,6 +8,7 @@ import {
   LAG_FINDINGS_CALL,
   type LagFindings,
   type OpenTransactionFields,
+  weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
@@ -36,9 +37,8 @@ export async function readLagAttention(kafka: KafkaClient, brokers: readonly num
 }
 
 export function judgeLag(reports: readonly LagFindings[]): Attention[] {
-  const waiting = ({ firstOffset, endOffset }: OpenTransactionFields): number => endOffset - firstOffset;
-  // Each owner of a transaction's partitions reports it. The partition with most waiting records stands for all.
-  const open = reports.flatMap(({ transactions }) => transactions).sort((left, right) => waiting(right) - waiting(left));
+  // Each owner of a transaction's partitions reports it.
+  const open = reports.flatMap(({ transactions }) => transactions).sort((left, right) => weighTransaction(right) - weighTransaction(left));
   const transactions = Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each));
   const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);
   const groups = reports.flatMap((report) => report.groups).sort((left, right) => weightOf(right) - weightOf(left));

@@ -57,7 +57,7 @@ export function adviseOnTransaction(open: OpenTransactionFields): { readonly rem
 }
 
 /**
- * An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced. That can take a retry. A hanging one
+ * An ongoing transaction is aborted by its coordinator in all partitions, and its producer is fenced. A hanging one
  * gets a marker in this partition. Rejects with a Trouble.
  */
 export async function abortTransaction(client: KafkaClient, open: OpenTransaction): Promise<void> {
@@ -70,7 +70,7 @@ export async function abortTransaction(client: KafkaClient, open: OpenTransactio
       throw mistake("transactional-id-authorization-failed", failure, "you need WRITE on its transactional id");
     const request = newInitProducerIdRequest({ transactionalId, transactionTimeoutMs: FENCING_TIMEOUT_MS });
     const { errorCode } = await (await client.broker(coordinator)).request(initProducerIdApi, request, { max: 5 });
-    // This answer says that the abort has begun. A retry could fence the producer's successor.
+    // The coordinator answers this when it begins the abort. A blind retry could fence the producer's successor.
     if (errorCode !== ErrorCodes.CONCURRENT_TRANSACTIONS) expectNone(errorCode, failure);
     return;
   }

@@ -25,7 +25,7 @@ const PAUSE_MS_PER_OFFSET = 1;
 const LONGEST_PAUSE_MS = 50_000;
 const SHARE_STATE_MS = 3_000;
 
-export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets">;
+export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets" | "pending">;
 
 export interface LagSamplerOptions extends PeriodicOptions, PartitionProbesOptions, Pick<StateCallsOptions, "shareState" | "shareOwners"> {
   readonly topicRules: Pick<TopicRulesCache, "get">;
@@ -178,7 +178,7 @@ export class LagSampler {
     const planned: Planned[] = [];
     await forEach(({ shard, group, watched }) => {
       const offsets = group.kind === "share" ? shared.get(watched) : shard.offsets.ofGroup(group.groupId);
-      if (offsets !== undefined) this.#update(watched, offsets, isWatched, planned);
+      if (offsets !== undefined) this.#update(shard, watched, offsets, isWatched, planned);
     });
     const found = await this.#probes.findUnread(planned.map(({ search }) => search));
     for (const [at, { position, search, compactedEnd }] of planned.entries()) {
@@ -240,7 +240,7 @@ export class LagSampler {
   }
 
   /** Offsets of a topic that is gone or was created again have no position. Neither have negative ones, which clients read as none. */
-  #update(watched: WatchedGroup, offsets: Offsets, isWatched: boolean, planned: Planned[]): void {
+  #update(shard: LagShard, watched: WatchedGroup, offsets: Offsets, isWatched: boolean, planned: Planned[]): void {
     const { metadata, topicRules, clock } = this.#options;
     const { image } = metadata;
     const nowMs = clock.monotonicMs();
@@ -259,6 +259,8 @@ export class LagSampler {
           continue;
         }
         let position = positions.get(number);
+        // Kafka Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
+        if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) continue;
         if (position?.partition !== partition) {
           position = new Position(partition);
           positions.set(number, position);

@@ -65,6 +65,11 @@ export interface OpenTransactionFields {
   readonly timesOutInMs: number | null;
 }
 
+/** Of the partitions of a transaction, the one with the greatest weight stands for all. Consumers read no committed offsets as records. */
+export function weighTransaction({ topic, firstOffset, endOffset }: OpenTransactionFields): number {
+  return topic === "__consumer_offsets" ? 0 : endOffset - firstOffset;
+}
+
 export type GroupFindingFields = { readonly group: string } & (
   | { readonly kind: "rebalancing"; readonly forMs: number }
   /** `partition` is the worst of `partitions`. */

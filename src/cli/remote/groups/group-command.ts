@@ -1,7 +1,7 @@
 /** `weir group list|describe|delete`: groups of every type, with the lag of each partition they have committed or are assigned. */
 
 import { showElapsed } from "../../../base/text/elapsed.ts";
-import { escapeControls, Trouble } from "../../../base/trouble.ts";
+import { escapeControls, keepTrouble, Trouble } from "../../../base/trouble.ts";
 import { type GroupRow, readRows } from "../../../client/admin/groups/committed-offsets.ts";
 import { readLags } from "../../../client/admin/groups/group-lags.ts";
 import { deleteGroup, readListings } from "../../../client/admin/groups/group-listing.ts";
@@ -21,13 +21,15 @@ const TRANSACTIONS_SHOWN = 3;
 
 export async function listGroups(session: BrokerSession): Promise<number> {
   const { client, output, print } = session;
-  const { found, exitCode } = await readKnown(session, async (onMissing) => {
-    const listed = await readListings(client, onMissing);
-    return { listed, lags: await readLags(client, listed, onMissing) };
-  });
-  const groups = found.listed
+  const { found: listed, exitCode } = await readKnown(session, (onMissing) => readListings(client, onMissing));
+  // The list is whole without the lag, so an offline partition neither delays it nor changes the exit code.
+  const reasons: string[] = [];
+  const onMissing = ({ message }: Trouble): void => void reasons.push(message);
+  const lags = await readLags(client, listed, onMissing).catch((error: unknown) => onMissing(keepTrouble(error)));
+  if (reasons.length > 0) session.warn(`the lag of some groups is not known: ${reasons[0]}`);
+  const groups = listed
     .map(({ groupId, groupState, groupType, protocolType }, index) => {
-      const { lag, lagMs, committedAtMs } = found.lags[index]!;
+      const { lag = null, lagMs = null, committedAtMs = null } = lags?.[index] ?? {};
       return { group: groupId, state: groupState, type: groupType, protocol: protocolType, lag, lagMs, committedAtMs };
     })
     .sort((left, right) => (left.group < right.group ? -1 : 1));

@@ -55,16 +55,19 @@ export async function abortOpenTransaction(session: BrokerSession, place: Transa
     });
     return open.find((each) => each.partition === partition && each.firstOffset === offset);
   };
-  const open = await client.retrying(async () => {
-    const found = await find();
-    if (found !== undefined && !isDryRun) await abortTransaction(client, found);
-    return found;
-  });
+  // A busy coordinator answers as if the abort had begun. So it is repeated while the same transaction is ongoing.
+  const abort = (isFirst: boolean) =>
+    client.retrying(async () => {
+      const found = await find();
+      if (found !== undefined && !isDryRun && (isFirst || found.state === "ongoing")) await abortTransaction(client, found);
+      return found;
+    });
+  const open = await abort(true);
   if (open === undefined) {
     const message = `no open transaction begins at offset ${offset} of ${topic}, partition ${partition}`;
     throw mistake("transaction-not-open", message, `it may have ended; see weir transaction list --topic ${topic}`);
   }
-  for (let checks = 0; !isDryRun && (await client.retrying(find)) !== undefined; checks++) {
+  for (let checks = 0; !isDryRun && (await abort(false)) !== undefined; checks++) {
     if (checks === END_CHECKS) {
       const message = "the abort has begun, but the transaction is still open in this partition";
       throw new Trouble({ code: "transaction-ending", message, remedy: "check that all brokers run", retryable: true });

@@ -1,5 +1,6 @@
 /** The lag of groups in time, and what holds each partition. With a coordinator that does not know the call, these are not known. */
 import { GROUP_LAG_CALL, type GroupLagFields } from "../../../protocol/lag/lag-report.ts";
+import { describeClusterApi } from "../../../protocol/messages/describe-cluster.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
@@ -34,6 +35,7 @@ export async function readGroupLags(
   groups: readonly string[],
   hasPartitions = false,
 ): Promise<ReadonlyMap<string, GroupLagFields>> {
+  if (!coordinator.serves(describeClusterApi)) return new Map();
   const answer = await askBroker(coordinator, GROUP_LAG_CALL, { groups, hasPartitions });
   return new Map(answer?.groups.map((each) => [each.group, each]));
 }

@@ -15,7 +15,7 @@ import { explainLag, type LagCause } from "../../../client/admin/groups/lag-caus
 import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
-import { STUCK_MS } from "../../../protocol/lag/lag-report.ts";
+import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { toText } from "./group-figures.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
@@ -80,7 +80,9 @@ function toPartition({ lag, next, deleted, transaction, stuckMs: _, ...row }: Ro
 }
 
 function sumCauses(rows: readonly Row[]): Pick<GroupDetail, "deleted" | "stuck" | "transaction" | "heldPartitions"> {
-  const holders = rows.flatMap(({ transaction }) => transaction ?? []).sort((left, right) => right.ageMs - left.ageMs);
+  const holders = rows
+    .flatMap(({ transaction }) => transaction ?? [])
+    .sort((left, right) => weighTransaction(right) - weighTransaction(left));
   const [stuck] = rows
     .filter(({ stuckMs, next }) => stuckMs >= STUCK_MS && next !== null)
     .sort((left, right) => right.stuckMs - left.stuckMs);

@@ -114,7 +114,9 @@ export const GroupDetail = z
       .object({ topic: z.string(), partition: Count, offset: Int64, forMs: z.number() })
       .nullable()
       .openapi({ description: "The record that the members have not got past for the longest time, if that is five minutes or more." }),
-    transaction: z.union([OpenTransaction, z.null()]).openapi({ description: "The oldest of those that hold a partition." }),
+    transaction: z
+      .union([OpenTransaction, z.null()])
+      .openapi({ description: "Of those that hold a partition, the one with most records behind it." }),
     heldPartitions: Count.openapi({ description: "How many partitions an open transaction holds." }),
     topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
     trend: z

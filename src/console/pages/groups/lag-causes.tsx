@@ -47,7 +47,7 @@ const describeWait = ({ waiting }: OpenTransaction): string =>
   `Consumers with read_committed receive nothing more until it ends. It holds back ${formatCount(waiting, "record")}.`;
 
 export function LagCauses({ detail: { transaction, heldPartitions, deleted, stuck } }: { detail: GroupDetail }) {
-  const others = heldPartitions > 1 ? ` Transactions also hold ${formatCount(heldPartitions - 1, "other partition")}.` : "";
+  const others = heldPartitions > 1 ? ` ${formatCount(heldPartitions - 1, "other partition is", "other partitions are")} held too.` : "";
   return (
     <>
       {deleted !== "0" && (

@@ -14,7 +14,7 @@ testIf(canBrowse, browserMissing)(
   async () => {
     await using cluster = await LocalBrokers.start([1, 2, 3], SETTINGS);
     await using clients = new AsyncDisposableStack();
-    await cluster.run(1, ["topic", "create", "orders", "--partitions", "3"]);
+    await cluster.run(1, ["topic", "create", "orders", "--partitions", "4"]);
     const kafka = new Kafka({ clientId: "billing-1", brokers: [cluster.get(1).bootstrap], logLevel: logLevel.NOTHING });
     const createPartitioner = Partitioners.DefaultPartitioner;
     const plain = kafka.producer({ createPartitioner });
@@ -26,6 +26,8 @@ testIf(canBrowse, browserMissing)(
     for (const partition of [0, 1]) await plain.send({ topic: "orders", messages: toMessages(partition, 5, "before") });
     const transaction = await checkout.transaction();
     await transaction.send({ topic: "orders", messages: toMessages(0, 10, "undecided") });
+    // There the group has nothing to commit.
+    await transaction.send({ topic: "orders", messages: toMessages(3, 1, "undecided") });
     await plain.send({ topic: "orders", messages: toMessages(0, 2990, "behind") });
     const received: string[] = [];
     await consumer.subscribe({ topic: "orders", fromBeginning: true });
@@ -46,7 +48,7 @@ testIf(canBrowse, browserMissing)(
     await page.getByRole("link", { name: "billing" }).click();
     const card = page.locator("section", { has: page.getByRole("heading", { name: "An open transaction holds this group" }) });
     await card.getByText("checkout-7").waitFor();
-    expect(await card.textContent()).toMatch(/holds back 3,000 records.*First offset5Open for.*Times outIn [\d.]+ min/);
+    expect(await card.textContent()).toMatch(/holds back 3,000 records.*1 other partition.*First offset5Open for.*Times outIn [\d.]+ min/);
     await page.getByRole("row", { name: /orders billing-1 2 .*No commit yet/ }).waitFor();
     expect(await tab.findAxeViolations()).toEqual([]);
     await tab.screenshot("lag-group");
@@ -54,13 +56,17 @@ testIf(canBrowse, browserMissing)(
     await page.setViewportSize({ width: 390, height: 844 });
     expect(await tab.overflows()).toBe(false);
     await tab.screenshot("lag-group-narrow");
-    await page.getByRole("button", { name: "Transaction" }).click();
+    await page.getByRole("button", { name: "Transaction" }).first().click();
     const command = await page.getByRole("dialog").getByRole("code").textContent();
     await page.emulateMedia({ colorScheme: "dark" });
     await tab.screenshot("lag-transaction-narrow-dark");
     await page.keyboard.press("Escape");
     await page.getByRole("link", { name: "Record 5" }).click();
     await page.getByText("not read yet").first().waitFor();
+    await page.emulateMedia({ colorScheme: "light" });
+    await page.goto("/groups");
+    await page.getByRole("link", { name: "billing" }).waitFor();
+    await tab.screenshot("lag-groups-narrow");
 
     expect(await cluster.run(1, ["group", "list"])).toMatch(/billing +Stable +classic +consumer +3002 +\d+ s +\d+ s ago/);
     expect(await cluster.run(1, ["group", "describe", "billing"])).toContain(`To abort it, run: ${command}\n`);

@@ -4,6 +4,7 @@ import { LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/proto
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { leaveGroupApi } from "../../../../src/protocol/messages/leave-group.ts";
 import { commit, joinAndSync, leaveRequest } from "../../api/groups-harness.ts";
+import { end, init, rounds } from "../../support/transaction-world.ts";
 import { LagWorld, MINUTE_MS } from "./lag-world.ts";
 
 const LONG_SESSIONS = { "group.consumer.session.timeout.ms": "3600000", "group.consumer.max.session.timeout.ms": "3600000" };
@@ -52,7 +53,7 @@ test("an old transaction is reported with its command, and the group behind it i
   const world = await LagWorld.start(LONG_SESSIONS);
   await world.commit(0);
   await join(world);
-  const end = await world.beginTransaction("pay\nments");
+  const endTransaction = await world.beginTransaction("pay\nments");
   await world.produce(0);
   await world.run(50_000);
   expect(await findAll(world)).toEqual([]);
@@ -65,7 +66,7 @@ test("an old transaction is reported with its command, and the group behind it i
   expect(finding?.remedy).toEndWith("weir transaction abort --topic t --partition 1 --offset 0");
   expect(JSON.stringify(await findAll(world, "pay\nments"))).not.toContain("ments");
   expect(await findAll(world, "t")).toEqual([]);
-  await end(true);
+  await endTransaction(true);
   expect(await findAll(world)).toEqual([]);
 });
 
@@ -127,6 +128,23 @@ test("a deleted marker is no loss, and an abandoned group is not reported", asyn
   world.deleteBelow(3);
   await world.sample();
   expect(await findAll(world)).toEqual([]);
+});
+
+test("records that are deleted while their commit waits for its marker are no loss", async () => {
+  const world = await LagWorld.start();
+  for (const _ of [0, 1, 2]) await world.produce(0);
+  await world.commit(0);
+  await world.sample();
+  world.h.metadata.features.set("transaction.version", 2);
+  const who = await init(world.h);
+  const offsets = [{ topic: "t", topicId: world.topicId, partition: 1, offset: 3n, leaderEpoch: -1, metadata: "" }];
+  const committer = { groupId: "g", memberId: "", groupInstanceId: undefined, generation: -1, transactionalId: "x", ...who };
+  await world.h.services.groups.commitTransactional({ ...committer, addsPartition: true, isVerified: true, isNewClient: true, offsets });
+  world.deleteBelow(3);
+  await world.sample();
+  await end(world.h, who, true);
+  await rounds(10);
+  expect([await world.sample(), await findAll(world)]).toEqual([[0, 0], []]);
 });
 
 test("the list is bounded, and counts the rest", async () => {
