@@ -5,6 +5,7 @@
  * comes near its end. Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
  */
 
+import { allocateUnfilled } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
@@ -68,6 +69,7 @@ interface Waiting {
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 /** 4 is the first that names features whose lowest level is 0; 3 is the first with features at all; every broker answers 0. */
 const API_VERSIONS_TRIES = [4, 3, 0];
+const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
 
@@ -80,8 +82,11 @@ export class ClientConnection {
   readonly #unsent: Uint8Array[] = [];
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
   #socket: TransportConnection | undefined;
-  #chunks: Uint8Array[] = [];
-  #receivedBytes = 0;
+  /** The first bytes of the next answer's length. */
+  #head: Uint8Array = NO_BYTES;
+  /** The answer that is arriving. */
+  #frame: Uint8Array | undefined;
+  #filledBytes = 0;
   #correlationId = 0;
   #answerCount = 0;
   #isClosed = false;
@@ -311,10 +316,8 @@ export class ClientConnection {
   }
 
   #take(chunk: Uint8Array): void {
-    this.#chunks.push(chunk);
-    this.#receivedBytes += chunk.length;
-    if (this.#receivedBytes < this.#wantedBytes()) return;
-    let bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    let bytes = this.#head.length === 0 ? chunk : Buffer.concat([this.#head, chunk]);
+    if (this.#frame !== undefined) bytes = this.#fillFrame(this.#frame, bytes);
     while (bytes.length >= 4) {
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {
@@ -322,19 +325,33 @@ export class ClientConnection {
         this.#socket?.terminate();
         return;
       }
-      if (bytes.length < end) break;
-      this.#answerCount++;
-      this.#waiting.shift()?.resolve(bytes.subarray(4, end));
-      bytes = bytes.subarray(end);
+      if (bytes.length < end) {
+        this.#frame = allocateUnfilled(end - 4);
+        this.#filledBytes = 0;
+        bytes = this.#fillFrame(this.#frame, bytes.subarray(4));
+      } else {
+        this.#answer(bytes.subarray(4, end));
+        bytes = bytes.subarray(end);
+      }
     }
-    this.#chunks = bytes.length === 0 ? [] : [bytes];
-    this.#receivedBytes = bytes.length;
+    this.#head = bytes.length === 0 ? NO_BYTES : bytes;
   }
 
-  /** Bytes that must be there before it is worth joining chunks. */
-  #wantedBytes(): number {
-    const first = this.#chunks[0];
-    return first === undefined || first.length < 4 ? 4 : 4 + frameLength(first);
+  /** Chunk by chunk, because one copy of a large answer would hold a broker's event loop. Gives the bytes that follow the frame. */
+  #fillFrame(frame: Uint8Array, bytes: Uint8Array): Uint8Array {
+    const part = bytes.subarray(0, frame.length - this.#filledBytes);
+    frame.set(part, this.#filledBytes);
+    this.#filledBytes += part.length;
+    if (this.#filledBytes === frame.length) {
+      this.#frame = undefined;
+      this.#answer(frame);
+    }
+    return bytes.subarray(part.length);
+  }
+
+  #answer(frame: Uint8Array): void {
+    this.#answerCount++;
+    this.#waiting.shift()?.resolve(frame);
   }
 
   /** A listener with TLS or a login closes the connection of who asks for something else first. */

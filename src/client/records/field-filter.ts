@@ -12,6 +12,7 @@ const MAX_DEPTH = 1000;
 const MAX_TOKEN_BYTES = 8000;
 /** A place that the path does not lead to. */
 const ASTRAY = -1;
+const NO_STRING = -1;
 
 const [SPACE, QUOTE, COMMA, DOT, COLON, BACKSLASH] = [0x20, 0x22, 0x2c, 0x2e, 0x3a, 0x5c];
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
@@ -23,6 +24,31 @@ interface Level {
   readonly reached: number;
   readonly isArray: boolean;
   index: number;
+}
+
+interface Walk {
+  at: number;
+  readonly levels: Level[];
+  /** Objects and arrays that are open beside the path. */
+  astrayDepth: number;
+  /** Of the next value. */
+  reached: number;
+  /** The next string is the name of a field. */
+  isName: boolean;
+  stringStart: number;
+  hasEscapes: boolean;
+}
+
+function findLiteralEnd(bytes: Uint8Array, start: number): number {
+  const limit = Math.min(bytes.length, start + MAX_TOKEN_BYTES);
+  let at = start;
+  while (at < limit && bytes[at]! > SPACE && bytes[at] !== COMMA && bytes[at] !== CLOSE_OBJECT && bytes[at] !== CLOSE_ARRAY) at++;
+  return at;
+}
+
+function isPlainInteger(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) if (bytes[at] === DOT || bytes[at]! > 0x39) return false;
+  return true;
 }
 
 /** The same text for 1.50, 1.5 and 15e-1. */
@@ -53,6 +79,7 @@ class FieldFinder {
   readonly #text: Uint8Array;
   readonly #isQuoted: boolean;
   readonly #number: string | undefined;
+  readonly #isInteger: boolean;
 
   constructor(path: string, value: string) {
     const dotted = path.replace(/\[\*?\]/g, "").replace(/\[(\d+)\]/g, ".$1");
@@ -62,68 +89,78 @@ class FieldFinder {
     this.#isQuoted = typeof unquoted === "string";
     this.#text = Buffer.from(typeof unquoted === "string" ? unquoted : value);
     this.#number = tryNormalizeNumber(value);
+    this.#isInteger = /^-?[1-9]\d*$/.test(value);
   }
 
   *find(bytes: Uint8Array): Generator<void, "match" | "none"> {
+    const walk: Walk = { at: 0, levels: [], astrayDepth: 0, reached: 0, isName: false, stringStart: NO_STRING, hasEscapes: false };
+    while (!this.#walkPiece(bytes, walk)) {
+      if (walk.at >= bytes.length) return "none";
+      yield;
+    }
+    return "match";
+  }
+
+  /** True: found. A loop runs much faster outside a generator. */
+  #walkPiece(bytes: Uint8Array, walk: Walk): boolean {
     const goal = this.#path.length;
-    const levels: Level[] = [];
-    /** Objects and arrays that are open beside the path. */
-    let astrayDepth = 0;
-    /** Of the next value. */
-    let reached = 0;
-    let isName = false;
-    let pauseAt = PIECE_BYTES;
-    for (let at = 0; at < bytes.length; ) {
-      if (at >= pauseAt) {
-        pauseAt = at + PIECE_BYTES;
-        yield;
+    const limit = Math.min(bytes.length, walk.at + PIECE_BYTES);
+    const { levels } = walk;
+    let { at } = walk;
+    while (at < limit) {
+      if (walk.stringStart !== NO_STRING) {
+        for (; at < limit && bytes[at] !== QUOTE; at++) {
+          if (bytes[at] !== BACKSLASH) continue;
+          walk.hasEscapes = true;
+          at++;
+        }
+        if (at < limit && this.#endString(bytes, at++, walk)) return true;
+        continue;
       }
       const byte = bytes[at++]!;
       if (byte <= SPACE || byte === COLON) continue;
       if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
-        if (astrayDepth > 0 || reached === ASTRAY || levels.length === MAX_DEPTH) {
-          astrayDepth++;
-          continue;
-        }
-        if (reached === goal && this.#isAnyValue) return "match";
-        isName = byte === OPEN_OBJECT;
-        levels.push({ reached, isArray: !isName, index: 0 });
-        if (!isName) reached = this.#followIndex(reached, 0);
-      } else if (levels.length === 0) return "none";
+        if (this.#open(byte === OPEN_ARRAY, walk)) return true;
+      } else if (levels.length === 0) at = bytes.length;
+      else if (byte === QUOTE) walk.stringStart = at;
       else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
-        if (astrayDepth > 0) astrayDepth--;
+        if (walk.astrayDepth > 0) walk.astrayDepth--;
         else levels.pop();
-      } else if (byte === COMMA) {
-        if (astrayDepth > 0) continue;
+      } else if (walk.astrayDepth > 0) continue;
+      else if (byte === COMMA) {
         const level = levels[levels.length - 1]!;
-        isName = !level.isArray;
-        if (level.isArray) reached = this.#followIndex(level.reached, ++level.index);
-      } else if (byte === QUOTE) {
-        const start = at;
-        let hasEscapes = false;
-        for (; at < bytes.length && bytes[at] !== QUOTE; at++) {
-          if (bytes[at] === BACKSLASH) {
-            hasEscapes = true;
-            at++;
-          }
-          if (at < pauseAt) continue;
-          pauseAt = at + PIECE_BYTES;
-          yield;
-        }
-        const end = at++;
-        if (astrayDepth > 0) continue;
-        if (isName) reached = this.#followName(levels[levels.length - 1]!.reached, bytes, start, end, hasEscapes);
-        else if (reached === goal && this.#isString(bytes, start, end, hasEscapes)) return "match";
-        isName = false;
-      } else if (astrayDepth === 0 && reached === goal) {
-        const start = at - 1;
-        const limit = Math.min(bytes.length, start + MAX_TOKEN_BYTES);
-        while (at < limit && bytes[at]! > SPACE && bytes[at] !== COMMA && bytes[at] !== CLOSE_OBJECT && bytes[at] !== CLOSE_ARRAY) at++;
-        if (this.#isLiteral(bytes, start, at)) return "match";
-        reached = ASTRAY;
+        walk.isName = !level.isArray;
+        if (level.isArray) walk.reached = this.#followIndex(level.reached, ++level.index);
+      } else if (walk.reached === goal) {
+        if (this.#isLiteral(bytes, at - 1, findLiteralEnd(bytes, at))) return true;
+        walk.reached = ASTRAY;
       }
     }
-    return "none";
+    walk.at = at;
+    return false;
+  }
+
+  #open(isArray: boolean, walk: Walk): boolean {
+    const { levels, reached } = walk;
+    if (walk.astrayDepth > 0 || reached === ASTRAY || levels.length === MAX_DEPTH) {
+      walk.astrayDepth++;
+      return false;
+    }
+    levels.push({ reached, isArray, index: 0 });
+    walk.isName = !isArray;
+    if (isArray) walk.reached = this.#followIndex(reached, 0);
+    return reached === this.#path.length && this.#isAnyValue;
+  }
+
+  #endString(bytes: Uint8Array, end: number, walk: Walk): boolean {
+    const { levels, stringStart, hasEscapes, isName } = walk;
+    walk.stringStart = NO_STRING;
+    walk.hasEscapes = false;
+    if (walk.astrayDepth > 0) return false;
+    if (!isName) return walk.reached === this.#path.length && this.#isString(bytes, stringStart, end, hasEscapes);
+    walk.reached = this.#followName(levels[levels.length - 1]!.reached, bytes, stringStart, end, hasEscapes);
+    walk.isName = false;
+    return false;
   }
 
   #followName(reached: number, bytes: Uint8Array, start: number, end: number, hasEscapes: boolean): number {
@@ -155,7 +192,10 @@ class FieldFinder {
   #isLiteral(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#isQuoted) return false;
     if (this.#isString(bytes, start, end, false)) return true;
-    return this.#number !== undefined && tryNormalizeNumber(toText(bytes.subarray(start, end))) === this.#number;
+    if (this.#number === undefined) return false;
+    // JSON writes an integer in one way, unless it has a fraction or an exponent.
+    if (this.#isInteger && isPlainInteger(bytes, start, end)) return false;
+    return tryNormalizeNumber(toText(bytes.subarray(start, end))) === this.#number;
   }
 }
 

@@ -10,7 +10,9 @@ const PUNCTUATION = /[:,{}[\]]/;
 /** In other texts, such as "Doe, Jane", a space counts. */
 const LOOKS_LIKE_JSON = /"\s*[:,}\]]|[:,{[]\s*"|[{[]/;
 
-export const toText = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export const toText = (bytes: Uint8Array): string => UTF8.decode(bytes);
 
 function resolveEscapes(text: string): string {
   if (!text.includes("\\")) return text;

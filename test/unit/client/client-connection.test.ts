@@ -1,4 +1,4 @@
-/** A login that lasts for a time only (KIP-368), against a broker that answers when the test says so. */
+/** Answers in pieces, and a login that lasts for a time only (KIP-368), against a broker that answers when the test says so. */
 import { expect, test } from "bun:test";
 import type { ConnectionEvents, Transport, TransportConnection } from "../../../src/base/transport.ts";
 import { ClientConnection } from "../../../src/client/client-connection.ts";
@@ -22,6 +22,8 @@ class FakeBroker implements Transport {
   /** Answers wait. */
   isSilent = false;
   loginError = 0;
+  /** If set, it collects the answers for `sendHeld`. */
+  held: Uint8Array[] | undefined;
   #events: ConnectionEvents | undefined;
   #unanswered: (() => void)[] = [];
 
@@ -43,6 +45,11 @@ class FakeBroker implements Transport {
     for (const answer of this.#unanswered.splice(0)) answer();
   }
 
+  sendHeld(chunkBytes: number): void {
+    const bytes = Buffer.concat(this.held!.splice(0));
+    for (let at = 0; at < bytes.length; at += chunkBytes) this.#events?.data(bytes.subarray(at, at + chunkBytes));
+  }
+
   #take(frame: Uint8Array): void {
     const view = new DataView(frame.buffer, frame.byteOffset);
     const [key, version, correlationId] = [view.getInt16(0), view.getInt16(2), view.getInt32(4)];
@@ -57,7 +64,8 @@ class FakeBroker implements Transport {
       api.writeResponse(writer, this.#answerTo(key), version);
       const bytes = Buffer.from(writer.toBytes());
       bytes.writeInt32BE(bytes.length - 4, 0);
-      this.#events?.data(bytes);
+      if (this.held === undefined) this.#events?.data(bytes);
+      else this.held.push(bytes);
     };
     if (this.isSilent) this.#unanswered.push(answer);
     else queueMicrotask(answer);
@@ -123,4 +131,16 @@ test("requests that wait for a login fail with it, and another connection can be
   await expect(ask()).rejects.toMatchObject({ code: "broker-unreachable", retryable: true });
   expect(connection.isOpen).toBe(false);
   expect(broker.seen).toEqual(["SaslHandshake", "SaslAuthenticate"]);
+});
+
+test("answers are put together wherever their chunks end", async () => {
+  const { broker, ask } = await open();
+  const whole = await ask();
+  broker.held = [];
+  for (let chunkBytes = 1; chunkBytes < 80; chunkBytes++) {
+    const asked = Promise.all([ask(), ask(), ask()]);
+    await settle();
+    broker.sendHeld(chunkBytes);
+    expect(await asked).toEqual([whole, whole, whole]);
+  }
 });

@@ -18,7 +18,7 @@ import type { RecordPage } from "./record-schemas.ts";
 
 const WINDOW_GROWTH = 16;
 /** Of the room in a fetch. Records differ in size. */
-const WINDOW_SHARE = 0.8;
+const WINDOW_SHARE = 0.9;
 const MAX_PIECES_WHEN_LATE = 1000;
 /** Of decompressed batches whose records wait for the decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
@@ -109,7 +109,7 @@ export class PartitionScan {
     const bytes = window.reduce((sum, batch) => sum + batch.bytes.length, 1);
     // A window begins within a batch, and all of that batch is fetched.
     const growth = (WINDOW_SHARE * (roomBytes - bytes / Math.max(1, window.length))) / bytes;
-    this.#windowOffsets = Math.max(1, Math.floor(offsets * Math.min(WINDOW_GROWTH, growth)));
+    this.#windowOffsets = Math.max(1, Math.floor(offsets * (this.#rules.filter === undefined ? Math.min(WINDOW_GROWTH, growth) : growth)));
     if (await this.#scanBatches(window.reverse())) this.#moveTo(fetchOffset);
   }
 

@@ -27,7 +27,6 @@ const MAX_BATCH_CONTENT_BYTES = 64 * MEBIBYTE;
 const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
-const FIRST_SEARCH_BYTES = 128 * 1024;
 /** For records that are known to exist, and may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
 /** Beyond its budget, for a read that has not moved yet. */
@@ -84,7 +83,7 @@ class RecordRead {
   readonly #replicas = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   #answerRoomBytes: number;
-  #partitionBytes: number;
+  #partitionBytes = FIRST_PARTITION_BYTES;
   #endMs: number;
   #throttleMs = 0;
   #hasFetched = false;
@@ -99,7 +98,6 @@ class RecordRead {
     this.#start = start;
     this.#answerRoomBytes = maxAnswerBytes;
     this.#endMs = clock.monotonicMs() + query.scanMs;
-    this.#partitionBytes = reading.filter === undefined ? FIRST_PARTITION_BYTES : FIRST_SEARCH_BYTES;
     this.#rules = {
       isBackwards: query.order === "newest",
       limit: query.limit,
@@ -250,7 +248,8 @@ class RecordRead {
   };
 
   async #take(answers: readonly Fetched[]): Promise<void> {
-    this.#partitionBytes = Math.min(2 * this.#partitionBytes, FETCH_BYTES);
+    // A search that goes on after its first fetch will probably read much.
+    this.#partitionBytes = this.#rules.filter === undefined ? Math.min(2 * this.#partitionBytes, FETCH_BYTES) : FETCH_BYTES;
     answers.forEach(this.#check);
     for (const { partitions } of answers)
       for (const data of partitions) {

@@ -38,7 +38,7 @@ test("a text is found wherever the pieces of a long value end", () => {
   }
 });
 
-const ORDER = String.raw`{"note": "a \"city\": {[", "id": 9007199254740993, "total": 19.90, "paid": true, "gift": null, "zip": "10115",
+const ORDER = String.raw`{"note": "a \"city\": {[", "id": 9007199254740993, "total": 19.90, "count": 1.2e3, "paid": true, "gift": null, "zip": "10115",
   "other": {"customer": {"address": {"city": "Rome"}}}, "customer": {"tags": [], "n\u0061me": "M\u00fcller", "address": {"city": "Berlin"}},
   "items": [{"sku": "tea", "sizes": [[1, 2], [3]]}, {}, {"sku": "cup"}], "service.name": "shop", "empty": ""}`;
 
@@ -56,6 +56,7 @@ test.each([
   ["total", "19.9", true],
   ["total", "1.99e1", true],
   ["total", "199", false],
+  ["count", "1200", true],
   ["zip", "10115", true],
   ["paid", "true", true],
   ["gift", "null", true],
@@ -71,6 +72,14 @@ test.each([
   ["customer.phone", "", false],
 ])("the field %s with %s: %p", (name, text, isFound) => {
   expect(finds({ type: "field", name, text }, { value: Buffer.from(ORDER) })).toBe(isFound);
+});
+
+test("a field is found wherever the pieces of a long value end", () => {
+  for (let before = 64 * 1024 - 50; before < 64 * 1024; before++) {
+    const value = Buffer.from(String.raw`{"b":"${"x".repeat(before)}\"","n":1234,"name":"M\u00fcller"}`);
+    expect(finds({ type: "field", name: "name", text: "Müller" }, { value })).toBe(true);
+    expect(["1234", "234", "12"].map((text) => finds({ type: "field", name: "n", text }, { value }))).toEqual([true, false, false]);
+  }
 });
 
 test("a field search pauses within a long record, and survives what is not JSON", () => {
