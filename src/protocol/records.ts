@@ -4,6 +4,7 @@
  * Record: length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key and value as varint length (-1 for null) and
  * bytes, then a varint count of headers: key as varint length and UTF-8, value as varint length (-1 for null) and bytes.
  */
+import { isUtf8 } from "node:buffer";
 import type { Crc32c } from "../base/crc32c.ts";
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
@@ -26,6 +27,8 @@ import { Writer } from "./writer.ts";
 
 export interface RecordHeader {
   readonly key: string;
+  /** Only of a name that is not UTF-8. It is written instead of `key`. */
+  readonly keyBytes?: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
@@ -60,7 +63,7 @@ export function* iterateRecords(
     if (length < 0 || length > reader.remaining) throw new DecodeError(`record of ${length} bytes, ${reader.remaining} left`);
     const end = reader.pos + length;
     reader.readInt8();
-    const timestamp = baseTimestamp + reader.readVarlong();
+    const timestamp = BigInt.asIntN(64, baseTimestamp + reader.readVarlong());
     const offset = baseOffset + BigInt(reader.readVarint());
     const { key, value, headers } = readBody(reader, end, maxHeaders);
     yield { offset, timestamp: appendTime ?? timestamp, key, value, headers };
@@ -112,7 +115,8 @@ export function readBody(reader: Reader, end: number, maxHeaders: number): Recor
   for (let i = 0; i < headerCount; i++) {
     const name = readVarBytes(reader);
     if (name === null) throw new DecodeError("record header without a key");
-    headers.push({ key: UTF8.decode(name), value: readVarBytes(reader) });
+    const header = { key: UTF8.decode(name), value: readVarBytes(reader) };
+    headers.push(header.key.includes("\uFFFD") && !isUtf8(name) ? { ...header, keyBytes: name } : header);
   }
   if (reader.pos !== end) throw new DecodeError(`record ends at ${reader.pos}, its length says ${end}`);
   return { key, value, headers };
@@ -159,7 +163,7 @@ export function buildBatch(options: BatchOptions, crc32c: Crc32c): Uint8Array {
   records.forEach((record, index) => {
     lastOffsetDelta = record.offsetDelta ?? index;
     if (record.timestamp > maxTimestamp) maxTimestamp = record.timestamp;
-    writeRecord(payload, record, record.timestamp - baseTimestamp, lastOffsetDelta);
+    writeRecord(payload, record, BigInt.asIntN(64, record.timestamp - baseTimestamp), lastOffsetDelta);
   });
   const content = codec === undefined ? payload.toBytes() : codec.compress(payload.toBytes());
   const writer = new Writer(BATCH_HEADER_BYTES + content.length);
@@ -202,7 +206,7 @@ function writeRecord(writer: Writer, record: RecordInput, timestampDelta: bigint
   const headers = record.headers ?? [];
   body.writeVarint(headers.length);
   for (const header of headers) {
-    writeVarBytes(body, new TextEncoder().encode(header.key));
+    writeVarBytes(body, header.keyBytes ?? Buffer.from(header.key));
     writeVarBytes(body, header.value);
   }
   const bytes = body.toBytes();

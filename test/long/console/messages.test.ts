@@ -95,8 +95,9 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   const save = async (click: () => Promise<void>) =>
     Bun.file(await (await Promise.all([page.waitForEvent("download"), click()]))[0].path()).text();
   expect((await save(() => page.getByRole("link", { name: "Download the value" }).last().click())) === large).toBe(true);
-  const lines = (await save(() => page.getByRole("button", { name: "Download list" }).click())).split("\n");
-  expect(JSON.parse(lines[2]!).value.data === large).toBe(true);
+  await page.getByRole("button", { name: "Export" }).click();
+  const lines = (await save(() => page.getByRole("dialog").getByRole("button", { name: "Export" }).click())).split("\n");
+  expect(JSON.parse(lines[0]!).value === large).toBe(true);
 });
 
 check("numbers and UUIDs are shown as such, and the user's decoder is remembered for the topic", async () => {

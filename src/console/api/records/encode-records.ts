@@ -6,7 +6,7 @@ import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
 import { askAsVisitor, type Visit } from "../schemas/visit-registry.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
-import type { GivenRecord } from "./parse-records.ts";
+import type { GivenRecord } from "../../../client/records/record-lines.ts";
 import type { ProduceQuery } from "./record-schemas.ts";
 
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */

@@ -4,12 +4,13 @@ import { Turns } from "../../../base/turns.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { partitionOfKey } from "../../../client/partitioner.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
+import { describeMissingPartition } from "../../../client/records/record-lines.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
 import { encodeRecords } from "./encode-records.ts";
-import { ARRAY_TYPE, type GivenRecord, LINES_TYPE, parseRecords } from "./parse-records.ts";
+import { ARRAY_TYPE, LINES_TYPE, type NamedRecord, parseRecords } from "./parse-records.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
 import { NewProducer, NewRecord, NotProduced, Produced, ProduceHeaders, ProduceQuery, TopicPath } from "./record-schemas.ts";
 import { type PlacedRecord, RecordWriter, type Sequence } from "./write-records.ts";
@@ -82,7 +83,9 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const type = context.req.header("content-type")?.split(";")[0]?.trim().toLowerCase();
     const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
     const encoded = (["key", "value"] as const).filter((part) => query[`${part}Subject`] !== undefined);
-    const given = isMany ? await parseRecords(body, type, new Turns(clock), encoded) : [{ value: isTombstone ? null : body }];
+    const given = isMany
+      ? await parseRecords(body, { type, turns: new Turns(clock), encoded, firstLine: query.firstLine })
+      : [{ value: isTombstone ? null : body }];
     const records = place(await encodeRecords(context.var, query, given, shared.key), shared, topic, services);
     if (sequence !== undefined) {
       expectOnePartition(records, shared, topic);
@@ -90,6 +93,8 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
       if (records.reduce((sum, record) => sum + estimateBytes(record), 0) > services.config.sizeLimits.largestBatchBytes)
         throw new ApiProblem(413, "message-too-large", "the records of a request with a producer id must fit into one batch");
     }
+    if (query.dryRun === "true")
+      return context.json({ records: records.map(({ partition }) => ({ status: "not-stored" as const, partition, code: "dry-run" })) }, 200);
     const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
     await writer.write(records);
     if (writer.failure === undefined) return context.json({ records: writer.outcomes }, 200);
@@ -99,7 +104,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
 }
 
 /** What the query and the HTTP headers say about all records. */
-type Shared = Pick<GivenRecord, "key" | "partition"> & { readonly headers: readonly RecordHeader[] };
+type Shared = Pick<NamedRecord, "key" | "partition"> & Pick<ProduceQuery, "keepPartitions" | "keepTimestamps"> & { readonly headers: readonly RecordHeader[] };
 
 function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): Shared {
   const headers = [query.header ?? []].flat().map((text) => {
@@ -114,7 +119,8 @@ function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): S
   if (headerKey !== undefined && !headerKey.equals(key!)) throw contradiction("key", "Weir-Key");
   if (query.partition !== undefined && (known["weir-partition"] ?? query.partition) !== query.partition)
     throw contradiction("partition", "Weir-Partition");
-  return { key, partition: query.partition ?? known["weir-partition"], headers };
+  const { keepPartitions, keepTimestamps } = query;
+  return { key, partition: query.partition ?? known["weir-partition"], headers, keepPartitions, keepTimestamps };
 }
 
 function contradiction(parameter: string, header: string): ApiProblem {
@@ -131,17 +137,21 @@ function readSequence({ "weir-producer-id": producerId, "weir-sequence": baseSeq
 }
 
 /** Records without key and partition stay together, in a random partition. */
-function place(given: readonly GivenRecord[], shared: Shared, topic: TopicInfo, { clock, random }: ConsoleServices): PlacedRecord[] {
+function place(given: readonly NamedRecord[], shared: Shared, topic: TopicInfo, { clock, random }: ConsoleServices): PlacedRecord[] {
   const count = topic.partitions.length;
   const anyPartition = random.nextInt(count);
   const nowMs = BigInt(clock.latestWallMs());
   return given.map((record, index) => {
     const key = record.key === undefined ? (shared.key ?? null) : record.key;
-    const partition = record.partition ?? shared.partition ?? (key === null ? anyPartition : partitionOfKey(key, count));
-    if (partition >= count)
-      throw new ApiProblem(404, "unknown-topic-or-partition", `topic ${topic.name} has the partitions 0 to ${count - 1}, not ${partition}`);
+    const named = shared.keepPartitions === "true" ? record.partition : undefined;
+    const partition = named ?? shared.partition ?? (key === null ? anyPartition : partitionOfKey(key, count));
+    if (partition >= count) {
+      const message = `${named === undefined ? "" : `${record.name}: `}${describeMissingPartition(topic.name, count, partition)}`;
+      throw new ApiProblem(404, "unknown-topic-or-partition", message, { field: "partition" });
+    }
     const headers = [...shared.headers, ...(record.headers ?? [])];
-    return { index, partition, key, value: record.value, headers, timestamp: record.timestamp ?? nowMs };
+    const timestamp = (shared.keepTimestamps === "true" ? record.timestamp : undefined) ?? nowMs;
+    return { index, partition, key, value: record.value, headers, timestamp };
   });
 }
 

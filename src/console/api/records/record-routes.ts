@@ -7,6 +7,7 @@ import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS, StreamEvent } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { RecordDecoding } from "./decode-records.ts";
+import { addExportRoutes } from "./export-routes.ts";
 import { GoneProblem } from "./find-start.ts";
 import { addProduceRoutes } from "./produce-routes.ts";
 import { type Reading, readRecords } from "./read-records.ts";
@@ -74,6 +75,8 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
     const decoding = new RecordDecoding(context.var, topic);
     return { services, limits, kafka: openKafka(signal), openKafka, signal, topic, filter, decoding };
   };
+
+  addExportRoutes(api, (context, topic, ended, query) => beginReading(context, topic, ended, makeFilter(query)));
 
   const readOne = async (context: Context<ApiEnv>, path: z.infer<typeof RecordPath>, isolation: string): Promise<ConsumedRecord> => {
     const { topic, partition, offset } = path;

@@ -6,6 +6,8 @@ import { FILTER_PLACES, FILTER_TYPES } from "../../../client/records/record-filt
 import { Int64, Problem, TopicName, wholeNumber } from "../api-router.ts";
 
 export const MAX_RECORDS = 10_000;
+/** A header takes two bytes in a batch, and about a hundred as an object. */
+export const MAX_RECORD_HEADERS = 10_000;
 const MEBIBYTE = 1024 * 1024;
 const INT32_MAX = 2 ** 31 - 1;
 
@@ -133,10 +135,20 @@ export const ReadQuery = OneRecordQuery.extend({
 });
 export type ReadQuery = z.infer<typeof ReadQuery>;
 
-const Text = z.string().refine((text) => text.isWellFormed(), "has half of a surrogate pair");
+const NOT_FOR_EXPORTS = { cursor: true, from: true, last: true, order: true, limit: true, cut: true, waitMs: true, maxLag: true } as const;
+
+export const ExportQuery = ReadQuery.omit({ ...NOT_FOR_EXPORTS, scanBytes: true, scanMs: true }).extend({
+  format: z.enum(["ndjson", "csv"]).default("ndjson").openapi({ description: "`ndjson` keeps every byte, and is never decoded." }),
+  endOffset: Unsigned64.optional().openapi({ description: "Ends before this offset in each partition." }),
+  endTime: wholeNumber(0, Number.MAX_SAFE_INTEGER).optional().openapi({ description: "Ends before the first record of this time." }),
+});
+
+const Text = z.string();
 const Base64 = z.base64();
+const Ignored = z.unknown().optional().openapi({ description: "An export has it. It is ignored." });
 const AnyJson = z.unknown().optional().openapi({ description: "A string is stored as UTF-8. Other JSON is stored as it was written." });
 
+/** It describes what `client/records/record-lines.ts` parses. */
 export const NewRecord = z
   .strictObject({
     key: AnyJson,
@@ -144,11 +156,14 @@ export const NewRecord = z
     value: AnyJson,
     valueBase64: Base64.optional(),
     headers: z
-      .array(z.strictObject({ key: Text, value: Text.nullable().optional(), valueBase64: Base64.optional() }))
-      .max(1000)
+      .array(z.strictObject({ key: Text.optional(), keyBase64: Base64.optional(), value: Text.nullable().optional(), valueBase64: Base64.optional() }))
+      .max(MAX_RECORD_HEADERS)
       .optional(),
     partition: Partition.optional(),
-    timestamp: z.union([z.number().int().min(0), Unsigned64]).optional(),
+    timestamp: z.union([z.number().int(), Int64]).optional(),
+    topic: Ignored,
+    offset: Ignored,
+    deliveryCount: Ignored,
   })
   .openapi("NewRecord");
 export type NewRecord = z.infer<typeof NewRecord>;
@@ -180,6 +195,10 @@ export const ProduceQuery = z.object({
     .optional()
     .openapi({ description: "NAME:VALUE, added to each record. It can be repeated." }),
   tombstone: Flag.default("false").openapi({ description: "With an empty body, the value is null." }),
+  keepPartitions: Flag.default("true").openapi({ description: "With `false`, the partitions that the records name are ignored." }),
+  keepTimestamps: Flag.default("true").openapi({ description: "With `false`, all records get the present time." }),
+  firstLine: wholeNumber(1, 1e15).optional().openapi({ description: "The body begins with this line of a file. Errors then name lines." }),
+  dryRun: Flag.default("false").openapi({ description: "Checks the form and the partitions of the records, and stores none." }),
   keySubject: Subject,
   keyVersion: Version,
   keySchemaId: SchemaId,

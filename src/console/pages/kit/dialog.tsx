@@ -10,11 +10,13 @@ import { toVisibleText, UserText } from "./user-text.tsx";
 interface DialogProps {
   title: string;
   onClose: () => void;
+  /** While work is under way: Escape and the close button call this, and the dialog stays open. */
+  onKeep?: (() => void) | undefined;
   wide?: boolean | undefined;
   children?: ComponentChildren;
 }
 
-export function Dialog({ title, onClose, wide, children }: DialogProps) {
+export function Dialog({ title, onClose, onKeep, wide, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
@@ -32,13 +34,17 @@ export function Dialog({ title, onClose, wide, children }: DialogProps) {
       ref={dialog}
       class={wide ? "wide-dialog" : undefined}
       aria-labelledby={id}
+      onCancel={(event) => {
+        if (onKeep !== undefined) event.preventDefault();
+        onKeep?.();
+      }}
       onClose={(event) => event.currentTarget.isConnected && onClose()}
     >
       <div class="dialog-head">
         <h2 id={id}>
           <UserText text={title} />
         </h2>
-        <Button kind="quiet" small icon="close" label="Close" onClick={onClose} />
+        <Button kind="quiet" small icon="close" label="Close" onClick={onKeep ?? onClose} />
       </div>
       <div class="stack">{children}</div>
     </dialog>

@@ -23,6 +23,7 @@ const PATHS = {
   edit: "M3.5 16.5l.8-3.5L14 3.3 16.7 6 7 15.7z",
   copy: "M7 7h10v10H7zM13 4V3H3v10h1",
   download: "M10 3v10M6 9l4 4 4-4M3.5 16.5h13",
+  upload: "M10 13V3M6 7l4-4 4 4M3.5 16.5h13",
   send: "M17 3L3 8.5l6 2.5 2.5 6zM17 3l-8 8",
   refresh: "M16.5 10a6.5 6.5 0 1 1-2-4.7L16.5 7M16.5 3v4h-4",
   play: "M6 4l10 6-10 6z",

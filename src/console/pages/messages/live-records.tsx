@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
 import { ApiError, apiUrl, Badge, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query } from "../kit/kit.ts";
-import { DownloadButton } from "./download-button.tsx";
+import { ExportButton } from "./export-dialog.tsx";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
 import { UncommittedNotice } from "./uncommitted-notice.tsx";
@@ -96,7 +96,7 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
         <Button small icon={isOn ? "pause" : "play"} onClick={() => setState(isOn ? "paused" : "connecting")}>
           {isOn ? "Pause" : "Resume"}
         </Button>
-        <DownloadButton topic={topic} records={records} />
+        <ExportButton topic={topic} query={query} />
       </div>
       <ErrorNotice error={error} />
       {records.length === 0 && uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={uncommitted} />}

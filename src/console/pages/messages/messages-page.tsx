@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { Button, Card, Empty, formatTime, type Query, Segmented, Select, TextField, useQuery } from "../kit/kit.ts";
 import { TopicFrame } from "../topics/topic-frame.tsx";
+import { ImportButton } from "./import-dialog.tsx";
 import { LiveRecords } from "./live-records.tsx";
 import { OneRecord } from "./one-record.tsx";
 import { ProduceDialog } from "./produce-dialog.tsx";
@@ -50,9 +51,12 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
   const query = toQuery(view);
   const key = JSON.stringify(query);
   const produceButton = allowed.write && (copy === null || (copy.forwards && !copy.isStopped)) && (
+    <div class="row">
+      <ImportButton topic={name} onImported={refresh} />
     <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
       Produce a record
     </Button>
+    </div>
   );
   return (
     <Card flush>

@@ -1,6 +1,6 @@
 /** Pages of stored records, and the progress of a search through them. */
 import { Button, Empty, ErrorNotice, ErrorState, formatCount, Loading, Meter, type Query } from "../kit/kit.ts";
-import { DownloadButton } from "./download-button.tsx";
+import { ExportButton } from "./export-dialog.tsx";
 import { RecordList } from "./record-list.tsx";
 import type { Search } from "./search-bar.tsx";
 import { GapNotices, KeyNotice, NoMatch } from "./search-notices.tsx";
@@ -57,7 +57,7 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
         <Button small icon="refresh" onClick={onRefresh}>
           Refresh
         </Button>
-        <DownloadButton topic={topic} records={records} />
+        <ExportButton topic={topic} query={query} />
       </div>
       {keySearch && <KeyNotice keySearch={keySearch} count={partitions} onSearchAll={() => onChange({ everywhere: "1" })} />}
       {last.uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={last.uncommitted} onShow={showUncommitted} />}

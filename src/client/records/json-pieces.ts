@@ -1,0 +1,59 @@
+/** Cuts JSON into its members without parsing them, so that they stay as they were written. */
+
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
+
+const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+
+export function trimJson(bytes: Buffer): Buffer {
+  let [start, end] = [0, bytes.length];
+  while (isSpace(bytes[start])) start++;
+  while (end > start && isSpace(bytes[end - 1])) end--;
+  return bytes.subarray(start, end);
+}
+
+/** Undefined: it is no array. The items are not checked. */
+export function trySplitArray(json: Buffer): Iterable<Buffer> | undefined {
+  return json[0] === OPEN_LIST && json.at(-1) === CLOSE_LIST ? splitInside(json, false) : undefined;
+}
+
+/** Of a valid object. As in JSON.parse, the last member of that name counts. */
+export function findMember(json: Buffer, name: string): Buffer | undefined {
+  const parts = [...splitInside(json, true)];
+  return parts.findLast((_, index) => index % 2 === 1 && JSON.parse(parts[index - 1]!.toString()) === name);
+}
+
+/** What parsing it costs, in bytes. A string counts as its quotes, because its content is only copied. */
+export function measureStructure(json: Buffer): number {
+  let bytes = 0;
+  for (let at = 0; at < json.length; at++, bytes++) {
+    if (json[at] !== QUOTE) continue;
+    at = findStringEnd(json, at);
+    bytes++;
+  }
+  return bytes;
+}
+
+function findStringEnd(json: Buffer, opening: number): number {
+  let at = opening + 1;
+  while (at < json.length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1;
+  return at;
+}
+
+/** The items of an array, or in turn the names and values of an object. */
+function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
+  const end = json.length - 1;
+  let start = 1;
+  let depth = 0;
+  for (let at = 1; at < end; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) at = findStringEnd(json, at);
+    else if (byte === OPEN_LIST || byte === OPEN_OBJECT) depth++;
+    else if (byte === CLOSE_LIST || byte === CLOSE_OBJECT) depth--;
+    else if (depth === 0 && (byte === COMMA || (isObject && byte === COLON))) {
+      yield trimJson(json.subarray(start, at));
+      start = at + 1;
+    }
+  }
+  const last = trimJson(json.subarray(start, end));
+  if (start > 1 || last.length > 0) yield last;
+}

@@ -1,0 +1,61 @@
+/**
+ * Records as CSV (RFC 4180), for spreadsheets. Whoever produces a record chooses its text, so no cell may become a formula.
+ * It is for reading and cannot be imported. `record-lines.ts` keeps every byte.
+ */
+import { isUtf8 } from "node:buffer";
+import { asBuffer, escapeFragile, type ShownPart, type ShownRecord, writeHeaders } from "./record-lines.ts";
+
+/** Without the byte order mark, Excel does not read the file as UTF-8. */
+export const CSV_HEAD = "\uFEFFpartition,offset,timestamp,key,value,headers,notes\r\n";
+
+/** Excel has room for 32,767 characters in a cell, and puts the rest into the next rows. */
+const MAX_CELL_CHARACTERS = 32_000;
+const LAST_TIME_MS = 8_640_000_000_000_000n;
+const CONTROL = /[^\P{Cc}\t\r\n]/u;
+/** A first apostrophe gets one too, so that a program can always remove one. */
+const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
+/** A spreadsheet that splits at semicolons does not see the quotes of a cell, and begins new cells within it. */
+const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^\s;]{0,100}[(|]))/g;
+/** A spreadsheet would round it, drop its zeros, or take it for a date. */
+const LIKE_NUMBER = /^\s*[($€£]?[\d.,][\d\s.,:/-]*(?:e[+-]?\d+|[%)]|[ap]m)?\s*$/i;
+const SAFE_NUMBER = /^(?=.{1,11}$)(?:0|[1-9]\d*)(?:\.\d*[1-9])?$/;
+
+function toCell(text: string): string {
+  const isChanged = FORMULA.test(text) || (text.length < 400 && LIKE_NUMBER.test(text) && !SAFE_NUMBER.test(text));
+  const cell = (isChanged ? "'" : "") + text.replace(INNER_FORMULA, "'");
+  return /[",;\t\r\n]|^ | $/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
+}
+
+/** With its line end. The last cell says what the others cannot: "key is base64, value is null". */
+export function writeCsvRow(record: ShownRecord): string {
+  const notes: string[] = [];
+  const fit = (name: string, text: string): string => {
+    const guarded = text.replace(INNER_FORMULA, "'");
+    if (guarded.length <= MAX_CELL_CHARACTERS) return guarded;
+    notes.push(`${name} is cut`);
+    return guarded.slice(0, MAX_CELL_CHARACTERS).toWellFormed();
+  };
+  const show = (name: string, bytes: Uint8Array | null, shown: ShownPart | undefined): string => {
+    if (bytes === null) {
+      notes.push(`${name} is null`);
+      return "";
+    }
+    const decoded = shown?.isJson ? escapeFragile(shown.text) : shown?.text;
+    const text = decoded ?? (isUtf8(bytes) ? asBuffer(bytes).toString() : undefined);
+    if (text !== undefined && !CONTROL.test(text)) return fit(name, text);
+    notes.push(`${name} is base64`);
+    return fit(name, asBuffer(bytes).toString("base64"));
+  };
+  const { partition, offset, timestamp } = record;
+  const cells = [
+    `${partition}`,
+    `${offset}`,
+    timestamp >= 0n && timestamp <= LAST_TIME_MS ? new Date(Number(timestamp)).toISOString() : `${timestamp}`,
+    show("key", record.key, record.shownKey),
+    show("value", record.value, record.shownValue),
+    record.headers.length === 0 ? "" : fit("headers", escapeFragile(writeHeaders(record))),
+  ];
+  return `${[...cells, notes.join(", ")].map(toCell).join(",")}\r\n`;
+}
+
+export const writeFailureRow = (reason: string): string => `${toCell(`The export broke off here: ${reason}`)}\r\n`;

@@ -1,0 +1,234 @@
+/**
+ * The one format of export and import: a record is a line of JSON. `weir consume`, `weir produce` and the HTTP API all use this file.
+ * docs/export-import.md describes it for users.
+ *
+ * | Field | Written | Read |
+ * |---|---|---|
+ * | `topic`, `offset`, `deliveryCount` | where the record was | ignored |
+ * | `partition`, `timestamp` | a number, or decimal text beyond 2^53 | optional |
+ * | `key`, `value` | null, or the bytes as UTF-8 | also other JSON, which is cut out of the line, so no number passes through a double |
+ * | `keyBase64`, `valueBase64` | beside the text, if the bytes are not UTF-8 | the bytes; a text beside them must be unchanged |
+ * | `headers` | a list of objects with these four fields | optional |
+ * | `keySchema`, `valueSchema`, `keyDecoder`, `valueDecoder` | the part is decoded, so its bytes are not in the line | refused, unless a schema encodes the part |
+ * | `exportFailed` | alone in the last line of an export that broke off | refused |
+ *
+ * The parser also reads the HTTP API's `TopicRecord`, which earlier releases of the console have saved.
+ */
+import { isUtf8 } from "node:buffer";
+import { isObject, type JsonObject } from "../../base/text/json.ts";
+import { escapeControls, messageOf, Trouble } from "../../base/trouble.ts";
+import { findMistypedKey } from "../../config/sources/nearest-key.ts";
+import type { RecordHeader } from "../../protocol/records.ts";
+import type { RecordPart } from "../../schema/wire-format.ts";
+import type { ConsumedRecord } from "../consumer.ts";
+import { findMember, trimJson } from "./json-pieces.ts";
+
+/** A key or a value after a decoder. */
+export interface ShownPart {
+  readonly text: string;
+  /** `text` is valid JSON on one line. */
+  readonly isJson: boolean;
+  /** The schema, or the name of another decoder. */
+  readonly by: { readonly id: number | string; readonly type: string } | string;
+}
+
+export interface ShownRecord extends ConsumedRecord {
+  readonly deliveryCount?: number;
+  readonly shownKey?: ShownPart | undefined;
+  readonly shownValue?: ShownPart | undefined;
+  /** By the index of the header. */
+  readonly shownHeaders?: readonly (ShownPart | undefined)[] | undefined;
+}
+
+/** Undefined: the line does not say. */
+export interface GivenRecord {
+  readonly key?: Uint8Array | null | undefined;
+  readonly value: Uint8Array | null;
+  readonly headers?: readonly RecordHeader[] | undefined;
+  readonly partition?: number | undefined;
+  readonly timestamp?: bigint | undefined;
+}
+
+const PART_FIELDS = ["key", "keyBase64", "value", "valueBase64"];
+const HEADER_FIELDS = new Set([...PART_FIELDS, "valueDecoder"]);
+const FIELDS = new Set([
+  ...["partition", "timestamp", "headers", "topic", "offset", "deliveryCount"],
+  ...[...PART_FIELDS, "keySchema", "valueSchema", "keyDecoder", "valueDecoder"],
+]);
+const MARK = Buffer.from("\uFEFF");
+/** JSON allows these in a string. Terminals obey some, and editors drop others or take them for the end of a line. */
+const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
+const MAX_PARTITION = 2 ** 31 - 1;
+
+export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** The value stays the same. */
+export const escapeFragile = (json: string): string =>
+  json.replace(FRAGILE, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+const writeInteger = (value: bigint): string => (Number.isSafeInteger(Number(value)) ? `${value}` : `"${value}"`);
+
+function writeText(bytes: Uint8Array | null, shown: ShownPart | undefined): string {
+  if (shown !== undefined) return shown.isJson ? shown.text : JSON.stringify(shown.text);
+  return bytes === null ? "null" : JSON.stringify(asBuffer(bytes).toString());
+}
+
+/** The field that says what the text does not. */
+function writeNote(name: RecordPart, bytes: Uint8Array | null | undefined, shown?: ShownPart): string {
+  if (shown !== undefined) return `,"${name}${typeof shown.by === "string" ? "Decoder" : "Schema"}":${JSON.stringify(shown.by)}`;
+  return bytes === null || bytes === undefined || isUtf8(bytes) ? "" : `,"${name}Base64":"${asBuffer(bytes).toString("base64")}"`;
+}
+
+export function writeHeaders({ headers, shownHeaders }: ShownRecord): string {
+  const items = headers.map(({ key, keyBytes, value }, at) => {
+    const shown = shownHeaders?.[at];
+    return `{"key":${JSON.stringify(key)},"value":${writeText(value, shown)}${writeNote("key", keyBytes)}${writeNote("value", value, shown)}}`;
+  });
+  return `[${items.join(",")}]`;
+}
+
+/** With its line feed. */
+export function writeRecordLine(topic: string, record: ShownRecord): string {
+  const { partition, offset, timestamp, key, value, shownKey, shownValue, deliveryCount } = record;
+  const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${writeInteger(offset)},"timestamp":${writeInteger(timestamp)}`;
+  const texts = `"key":${writeText(key, shownKey)},"value":${writeText(value, shownValue)}`;
+  const notes = writeNote("key", key, shownKey) + writeNote("value", value, shownValue);
+  const delivery = deliveryCount === undefined ? "" : `,"deliveryCount":${deliveryCount}`;
+  return escapeFragile(`{${place},${texts}${notes},"headers":${writeHeaders(record)}${delivery}}\n`);
+}
+
+export const writeFailureLine = (reason: string): string => `${JSON.stringify({ exportFailed: reason })}\n`;
+
+/** Whether a line begins as those of `writeRecordLine` do. */
+export function looksExported(line: Uint8Array): boolean {
+  return /^\{"topic":"[^"]+","partition":\d+,"offset":"?\d+"?,"timestamp":/.test(asBuffer(line).toString("latin1", 0, 400));
+}
+
+export function describeMissingPartition(topic: string, count: number, partition: number): string {
+  return `topic ${topic} has ${count === 1 ? "only the partition 0" : `the partitions 0 to ${count - 1}`}, not ${partition}`;
+}
+
+const invalid = (message: string): Trouble => new Trouble({ code: "invalid-record", message: escapeControls(message), retryable: false });
+
+/** Without space, and without the byte order marks that joined files have in any line. An empty result is no record. */
+export function trimLine(line: Uint8Array): Buffer {
+  let rest = asBuffer(line);
+  while (rest[0] === MARK[0] && rest.subarray(0, MARK.length).equals(MARK)) rest = rest.subarray(MARK.length);
+  return trimJson(rest);
+}
+
+/**
+ * `json` is a result of `trimLine`. `encoded`: the parts that a schema will encode. There a string stays JSON, with its quotes.
+ * Throws Trouble "invalid-record", whose message follows the number of the line.
+ */
+export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = []): GivenRecord {
+  const parsed = parseObject(json);
+  if (parsed.exportFailed !== undefined)
+    throw invalid(`the file is incomplete, because its export broke off: ${JSON.stringify(parsed.exportFailed).slice(0, 300)}`);
+  const fields = parsed.headerCount === undefined ? parsed : fromTopicRecord(parsed);
+  checkNames(fields, FIELDS, "");
+  const readPart = (name: RecordPart): Uint8Array | null | undefined => {
+    const isEncoded = encoded.includes(name);
+    if (fields[`${name}Decoder`] !== undefined || (fields[`${name}Schema`] !== undefined && !isEncoded)) throw decodedOnly(name);
+    const plain = fields[name];
+    const isJson = plain !== undefined && plain !== null && (typeof plain !== "string" || isEncoded);
+    return isJson && fields === parsed && fields[`${name}Base64`] === undefined ? findMember(json, name) : readBytes(fields, name, "");
+  };
+  const [key, value] = [readPart("key"), readPart("value")];
+  // A forgotten value must not delete a key of a compacted topic.
+  if (value === undefined) throw invalid('it has no value; a tombstone has "value": null');
+  return {
+    key,
+    value,
+    headers: readHeaders(fields.headers),
+    partition: readPartition(fields.partition),
+    timestamp: readTimestamp(fields.timestamp),
+  };
+}
+
+const decodedOnly = (what: string): Trouble =>
+  invalid(`the ${what} was decoded, so the line lacks its bytes; export the records again without decoding`);
+
+function parseObject(json: Buffer): JsonObject {
+  if (!isUtf8(json)) throw invalid("it is not UTF-8");
+  const text = json.toString();
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch (error) {
+    if (/^"?partition"?[,;\t]/.test(text)) throw invalid("it begins a CSV file, and only lines of JSON can be imported");
+    if (/^\[?\s*\{?$/.test(text)) throw invalid("it is only the start of JSON; each record must be on one line, as from `jq -c`");
+    if (text.startsWith("{") && !text.endsWith("}")) throw invalid("it ends within a record, so the file may be incomplete");
+    throw invalid(`it is not JSON: ${messageOf(error).slice(0, 200)}`);
+  }
+  if (isObject(parsed)) return parsed;
+  throw invalid('it is not a record such as {"key": "k", "value": "v"}');
+}
+
+/** Names that begin with `_` are ignored, as everywhere in the HTTP API. */
+function checkNames(fields: JsonObject, known: ReadonlySet<string>, path: string): void {
+  for (const given in fields) {
+    if (known.has(given) || given.startsWith("_")) continue;
+    const name = given.slice(0, 100).toWellFormed();
+    const meant = findMistypedKey(name, known);
+    const hint = meant === undefined ? "a record has key, value, headers, partition and timestamp" : `did you mean ${meant}?`;
+    throw invalid(`unknown field ${JSON.stringify(path + name)}; ${hint}`);
+  }
+}
+
+function readBytes(fields: JsonObject, name: RecordPart, path: string): Uint8Array | null | undefined {
+  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+  if (base64 === undefined) {
+    if (text === undefined || text === null) return text;
+    if (typeof text !== "string") throw invalid(`${path}${name} must be text`);
+    if (!text.isWellFormed()) throw invalid(`${path}${name} has half of a surrogate pair`);
+    return Buffer.from(text);
+  }
+  if (typeof base64 !== "string" || base64.length % 4 !== 0 || /[^A-Za-z0-9+/=]|=[^=]|===/.test(base64))
+    throw invalid(`${path}${name}Base64 is not base64`);
+  const bytes = Buffer.from(base64, "base64");
+  // Otherwise a change of the text would be lost without a word.
+  if (text !== undefined && text !== bytes.toString()) throw invalid(`${path}${name} and ${name}Base64 differ; remove one of them`);
+  return bytes;
+}
+
+function readHeaders(headers: unknown): readonly RecordHeader[] | undefined {
+  if (headers === undefined) return undefined;
+  if (!Array.isArray(headers) || !headers.every(isObject)) throw invalid('headers must be a list such as [{"key": "k", "value": "v"}]');
+  return headers.map((header, at): RecordHeader => {
+    const path = `headers.${at}.`;
+    checkNames(header, HEADER_FIELDS, path);
+    if (header.valueDecoder !== undefined) throw decodedOnly("value of a header");
+    const name = readBytes(header, "key", path);
+    if (name === undefined || name === null) throw invalid(`${path}key is missing`);
+    const [key, value] = [asBuffer(name).toString(), readBytes(header, "value", path) ?? null];
+    return isUtf8(name) ? { key, value } : { key, keyBytes: name, value };
+  });
+}
+
+function readPartition(partition: unknown): number | undefined {
+  if (partition === undefined) return undefined;
+  if (typeof partition === "number" && Number.isInteger(partition) && partition >= 0 && partition <= MAX_PARTITION) return partition;
+  throw invalid("partition must be a whole number from 0");
+}
+
+/** -1 is Kafka's "no timestamp". */
+function readTimestamp(timestamp: unknown): bigint | undefined {
+  if (timestamp === undefined) return undefined;
+  const isInteger = Number.isSafeInteger(timestamp) || (typeof timestamp === "string" && /^-?\d{1,19}$/.test(timestamp));
+  const value = isInteger ? BigInt(timestamp as number | string) : undefined;
+  if (value !== undefined && BigInt.asIntN(64, value) === value) return value;
+  throw invalid("timestamp must be whole milliseconds since 1970");
+}
+
+function fromTopicRecord({ partition, timestamp, key, value, headers, headerCount }: JsonObject): JsonObject {
+  const cut = (): Trouble => invalid("it holds only a part of its record; export the records again");
+  const toFields = (name: RecordPart, bytes: unknown): JsonObject => {
+    if (!isObject(bytes)) return { [name]: bytes };
+    if (bytes.isCut !== false) throw cut();
+    return { [bytes.encoding === "text" ? name : `${name}Base64`]: bytes.data };
+  };
+  if (!Array.isArray(headers) || !headers.every(isObject) || headers.length !== headerCount) throw cut();
+  const list = headers.map((header) => ({ key: header.key, ...toFields("value", header.value) }));
+  return { partition, timestamp, ...toFields("key", key), ...toFields("value", value), headers: list };
+}

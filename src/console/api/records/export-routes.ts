@@ -1,0 +1,207 @@
+/**
+ * A selection of records as a file. The next page is read only when the connection has taken the last one, and each page checks rights.
+ *
+ * A file that breaks off must not look complete, also behind a proxy that hides the break. So the last two bytes of each piece wait for
+ * the next piece, and a lost broker leaves a line without its end. After any other failure, a last line names it, and the connection is reset.
+ */
+import { createRoute, type z } from "@hono/zod-openapi";
+import type { Context } from "hono";
+import { Turns } from "../../../base/turns.ts";
+import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
+import type { Decoded } from "../../../client/registry/record-codec.ts";
+import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
+import { type ShownPart, type ShownRecord, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
+import { Places } from "../../access/places.ts";
+import type { Visitor } from "../../visits/visitor.ts";
+import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
+import { ApiProblem, toProblem } from "../problems.ts";
+import { parseCursor, writeCursor } from "./cursor.ts";
+import { LINES_TYPE } from "./parse-records.ts";
+import { type RawPage, type Reading, readRecords } from "./read-records.ts";
+import { ExportQuery, ReadQuery, TopicPath } from "./record-schemas.ts";
+
+const PAGE_RECORDS = 5000;
+const HELD_BYTES = 2;
+/** A search without matches sends a blank so often, or a proxy would close its connection. */
+const QUIET_MS = 20_000;
+/** Pages in a row without progress. Each has waited for records. */
+const MAX_STUCK_PAGES = 10;
+const LAST_LINE_MS = 200;
+
+const EXPORT = createRoute({
+  method: "get",
+  path: "/topics/{topic}/export",
+  operationId: "exportRecords",
+  summary: "Download records as a file",
+  tags: ["Records"],
+  request: { params: TopicPath, query: ExportQuery },
+  responses: {
+    200: {
+      description: "The records up to the present end, oldest first. If the export breaks off, so does the connection.",
+      content: { [LINES_TYPE]: { schema: { type: "string" } }, "text/csv": { schema: { type: "string" } } },
+    },
+    ...PROBLEMS,
+  },
+});
+
+type Selection = z.infer<typeof ExportQuery>;
+/** It checks the query. */
+type BeginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, query: ReadQuery) => Reading;
+
+export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): void {
+  const exports = new Places("running exports", { each: 4, all: 16 });
+  api.openapi(EXPORT, async (context) => {
+    const selection = context.req.valid("query");
+    if (selection.offset !== undefined && selection.time !== undefined)
+      throw new ApiProblem(400, "invalid-start", "offset and time exclude each other");
+    const { topic } = context.req.valid("param");
+    const { visitor } = context.var;
+    const query: ReadQuery = { ...ReadQuery.parse({ limit: PAGE_RECORDS }), ...selection };
+    const ended = new AbortController();
+    ended.signal.addEventListener("abort", exports.take(visitor.principal), { once: true });
+    try {
+      const reading = beginReading(context, topic, ended, query);
+      const pages = readSelection(reading, query, await findEnds(reading, selection), visitor);
+      // The first page is read before the answer begins, so that its problems have a status.
+      const first = (await pages.next()).value ?? [];
+      const isCsv = selection.format === "csv";
+      const headers = {
+        "content-type": isCsv ? "text/csv; charset=utf-8" : LINES_TYPE,
+        "content-disposition": `attachment; filename="${topic}.${selection.format}"`,
+        "x-accel-buffering": "no",
+      };
+      if (context.req.raw.method !== "HEAD")
+        return new Response(
+          streamFile(reading, selection, first, pages, () => ended.abort()),
+          { headers },
+        );
+      ended.abort();
+      return new Response(null, { headers });
+    } catch (error) {
+      ended.abort();
+      throw error;
+    }
+  });
+}
+
+/** They are fixed at the start, or the export of a busy topic would never end. */
+function findEnds({ kafka, topic: name }: Reading, { isolation, endOffset, endTime }: Selection): Promise<ReadonlyMap<number, bigint>> {
+  return kafka.retrying(async () => {
+    const topic = (await kafka.topics([name]))[0]!;
+    const isCommitted = isolation === "read_committed";
+    const ends = await readOffsets(kafka, topic, LATEST, isCommitted);
+    const byTime = endTime === undefined ? undefined : await readOffsets(kafka, topic, BigInt(endTime), isCommitted);
+    for (const [partition, end] of ends) {
+      const limits = [byTime?.get(partition) ?? -1n, BigInt(endOffset ?? -1)].filter((limit) => limit >= 0n);
+      ends.set(partition, limits.reduce(earlierOf, end));
+    }
+    return ends;
+  });
+}
+
+/** Throws rather than leave out a record. */
+async function* readSelection(
+  reading: Reading,
+  query: ReadQuery,
+  ends: ReadonlyMap<number, bigint>,
+  visitor: Visitor,
+): AsyncGenerator<readonly ConsumedRecord[], undefined> {
+  const isWanted = (partition: number, offset: bigint): boolean => offset < (ends.get(partition) ?? 0n);
+  let cursor: string | undefined;
+  for (let stuckPages = 0; stuckPages < MAX_STUCK_PAGES; ) {
+    const page = await readRecords(reading, { ...query, cursor }).catch(async (error: unknown) => {
+      if (cursor === undefined || !(error instanceof ApiProblem) || error.status !== 429) throw error;
+      await reading.services.clock.sleep(Math.min(QUIET_MS, 1000 * Number(error.headers["retry-after"])), reading.signal);
+    });
+    if (!visitor.isValid()) throw new ApiProblem(401, "login-ended", "the login has expired, or its user has changed");
+    if (page !== undefined) expectWhole(page, isWanted);
+    yield page?.records.filter(({ partition, offset }) => isWanted(partition, offset)) ?? [];
+    if (page === undefined) continue;
+    const { topicId, offsets } = parseCursor(page.cursor);
+    const unfinished = new Map([...offsets].filter(([partition, offset]) => isWanted(partition, offset)));
+    if (unfinished.size === 0) return;
+    const next = writeCursor({ topicId, isOfAll: false, offsets: unfinished });
+    stuckPages = next === cursor ? stuckPages + 1 : 0;
+    cursor = next;
+  }
+  throw new ApiProblem(503, "broker-busy", "the topic does not deliver its next records");
+}
+
+function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number, offset: bigint) => boolean): void {
+  const gap = skipped.find(({ partition, start }) => isWanted(partition, BigInt(start)));
+  if (gap !== undefined) {
+    const message = `the batch at offset ${gap.start} of partition ${gap.partition} is damaged, or too large for the console`;
+    throw new ApiProblem(422, "unreadable-batch", message, { remedy: "export the records with `weir consume`" });
+  }
+  if (scanned.undecoded) throw new ApiProblem(503, "not-decoded", "the search would miss records, because their schemas are unavailable");
+}
+
+const toShown = (part: Decoded | undefined): ShownPart | undefined =>
+  part?.kind === "decoded" ? { text: part.json, isJson: true, by: { id: part.id, type: part.type } } : undefined;
+
+async function render({ services, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
+  const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
+  const turns = new Turns(services.clock);
+  const lines: Buffer[] = [];
+  for (const [at, record] of records.entries()) {
+    if (turns.isOver) await turns.next();
+    const shown: ShownRecord = { ...record, shownKey: toShown(decoded[at]?.key), shownValue: toShown(decoded[at]?.value) };
+    lines.push(Buffer.from(format === "csv" ? writeCsvRow(shown) : writeRecordLine(topic, record)));
+  }
+  return lines;
+}
+
+function streamFile(
+  reading: Reading,
+  selection: Selection,
+  first: readonly ConsumedRecord[],
+  pages: AsyncIterator<readonly ConsumedRecord[], undefined>,
+  end: () => void,
+): ReadableStream<Uint8Array> {
+  const { services, signal } = reading;
+  const { clock } = services;
+  const isCsv = selection.format === "csv";
+  let records: readonly ConsumedRecord[] | undefined = first;
+  let held = Buffer.from(isCsv ? CSV_HEAD : "");
+  let failure: ApiProblem | undefined;
+
+  /** Undefined: only `held` is left. */
+  const readPiece = async (): Promise<Uint8Array | undefined> => {
+    for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS; ) {
+      const next = records ?? (await pages.next()).value;
+      records = undefined;
+      if (next === undefined) return undefined;
+      const bytes = Buffer.concat([held, ...(await render(reading, selection, next))]);
+      held = Buffer.from(bytes.subarray(-HELD_BYTES));
+      if (bytes.length > HELD_BYTES) return bytes.subarray(0, -HELD_BYTES);
+    }
+    return Buffer.from(isCsv ? "\r\n" : " ");
+  };
+
+  return new ReadableStream<Uint8Array>(
+    {
+      async pull(stream) {
+        if (failure !== undefined) {
+          // A reset discards what the connection has not sent.
+          await clock.sleep(LAST_LINE_MS);
+          return stream.error();
+        }
+        try {
+          const piece = await readPiece();
+          signal.throwIfAborted();
+          stream.enqueue(piece ?? held);
+          if (piece !== undefined) return;
+          stream.close();
+        } catch (error) {
+          if (signal.aborted) return stream.error();
+          failure = toProblem(error, services);
+          stream.enqueue(Buffer.concat([held, Buffer.from((isCsv ? writeFailureRow : writeFailureLine)(failure.message))]));
+        }
+        end();
+      },
+      cancel: end,
+    },
+    { highWaterMark: 0 },
+  );
+}

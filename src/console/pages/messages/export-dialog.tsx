@@ -1,0 +1,59 @@
+/** Saves all records that the page selects. The browser downloads them, so their size has no limit, and it reports a file that breaks off. */
+import { useState } from "preact/hooks";
+import { apiUrl, Button, FormDialog, formatInteger, formatTime, type Query, Select, TextField, topicUrl } from "../kit/kit.ts";
+
+const FORMATS = [
+  ["ndjson", "Lines of JSON"],
+  ["csv", "CSV"],
+] as const;
+type Format = (typeof FORMATS)[number][0];
+const HINTS = {
+  ndjson: "Keeps every byte. It can be imported here, or with weir produce --format json.",
+  csv: "For spreadsheets. Records with a schema are decoded. It cannot be imported.",
+};
+
+interface ExportProps {
+  topic: string;
+  /** As the page reads its records. */
+  query: Query;
+}
+
+function describe({ partitions, offset, time, filter, filterName }: Query): string {
+  const which = filter || filterName ? "All records that match the search" : "All records";
+  const where = partitions ? `partition ${partitions}` : "this topic";
+  const from = offset ? ` from offset ${formatInteger(`${offset}`)}` : time ? ` from ${formatTime(`${time}`)}` : "";
+  return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are left out.`;
+}
+
+function ExportDialog({ topic, query, onClose }: ExportProps & { onClose: () => void }) {
+  const [format, setFormat] = useState<Format>("ndjson");
+  const [end, setEnd] = useState("");
+  const isByOffset = "offset" in query;
+  const save = () => {
+    const bound = end === "" ? {} : isByOffset ? { endOffset: end } : { endTime: Math.max(0, Date.parse(end)) };
+    const href = apiUrl(`${topicUrl(topic)}/export`, { ...query, cursor: "", order: "", cut: "", format, ...bound });
+    Object.assign(document.createElement("a"), { href, download: "" }).click();
+  };
+  return (
+    <FormDialog title="Export records" submitLabel="Export" onSubmit={save} onClose={onClose}>
+      <p>{describe(query)}</p>
+      <Select label="Format" value={format} onChange={setFormat} options={FORMATS} hint={HINTS[format]} />
+      {isByOffset && <TextField label="End before offset" value={end} onChange={setEnd} pattern="\d{1,18}" placeholder="The present end" />}
+      {"time" in query && (
+        <TextField label="End before" type="datetime-local" step={1} value={end} onChange={setEnd} hint="Empty: the present end" />
+      )}
+    </FormDialog>
+  );
+}
+
+export function ExportButton(props: ExportProps) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button small icon="download" onClick={() => setOpen(true)}>
+        Export
+      </Button>
+      {isOpen && <ExportDialog {...props} onClose={() => setOpen(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,88 @@
+/** Imports a file piece by piece, and knows for each line whether it is stored. After a failure it can go on with the others. */
+import type { RecordOutcome } from "../../api/records/record-schemas.ts";
+import { joinLines, type Piece, readPieces } from "./file-pieces.ts";
+
+export interface Answer {
+  /** For each record of the body. Undefined with an error: none is stored, or with `mayBeStored` nobody knows. */
+  readonly outcomes?: readonly Pick<RecordOutcome, "status" | "code">[] | undefined;
+  readonly error?: Error;
+  readonly mayBeStored?: boolean;
+}
+
+export type SendPiece = (body: Uint8Array<ArrayBuffer>, firstLine: number, isCheck: boolean) => Promise<Answer>;
+
+export interface ImportRun {
+  readonly send: SendPiece;
+  /** The request that is under way is still answered. */
+  readonly signal: AbortSignal;
+  readonly onProgress: (step: "checking" | "importing", share: number) => void;
+}
+
+const NONE = new Uint8Array();
+
+/** "3, 7 to 9" of ascending numbers. */
+export function listLines(lines: readonly number[]): string {
+  const starts = lines.filter((line, at) => lines[at - 1] !== line - 1);
+  const ends = lines.filter((line, at) => lines[at + 1] !== line + 1);
+  return starts.map((start, at) => (start === ends[at] ? `${start}` : `${start} to ${ends[at]}`)).join(", ");
+}
+
+const listRecordLines = ({ firstLine, lines }: Piece): number[] => lines.flatMap((line, at) => (line.length > 0 ? [firstLine + at] : []));
+
+export class FileImport {
+  /** Of the file. Undefined until all of it is checked. */
+  total: number | undefined;
+  stored = 0;
+  /** All records before this line are stored. */
+  nextLine = 1;
+  /** Stored lines after it. Each partition goes on until its own failure. */
+  readonly storedLater = new Set<number>();
+  /** Lines that may be stored. */
+  readonly unknown = new Set<number>();
+  readonly #file: Blob;
+
+  constructor(file: Blob) {
+    this.#file = file;
+  }
+
+  /** Nothing is stored before the whole file is checked. False: it was stopped. Rejects with the first failure. */
+  async run({ send, signal, onProgress }: ImportRun): Promise<boolean> {
+    if (this.total === undefined) {
+      let total = 0;
+      for await (const piece of readPieces(this.#file)) {
+        if (signal.aborted) return false;
+        const count = listRecordLines(piece).length;
+        const { error } = count === 0 ? {} : await send(joinLines(piece.lines), piece.firstLine, true);
+        if (error !== undefined) throw error;
+        total += count;
+        onProgress("checking", piece.share);
+      }
+      if (total === 0) throw new Error("the file has no records");
+      this.total = total;
+    }
+    for await (const whole of readPieces(this.#file)) {
+      const isLeft = (line: number): boolean => line >= this.nextLine && !this.storedLater.has(line);
+      const piece = { ...whole, lines: whole.lines.map((line, at) => (isLeft(whole.firstLine + at) ? line : NONE)) };
+      const numbers = listRecordLines(piece);
+      if (numbers.length === 0) continue;
+      if (signal.aborted) return false;
+      this.#note(piece, numbers, await send(joinLines(piece.lines), piece.firstLine, false));
+      onProgress("importing", this.stored / this.total);
+    }
+    return true;
+  }
+
+  #note({ firstLine, lines }: Piece, numbers: readonly number[], { outcomes, error, mayBeStored }: Answer): void {
+    for (const [at, line] of numbers.entries()) {
+      const status = outcomes?.[at]?.status ?? (mayBeStored ? "unknown" : "not-stored");
+      if (status === "unknown") this.unknown.add(line);
+      if (status !== "stored") continue;
+      this.stored++;
+      this.storedLater.add(line);
+      this.unknown.delete(line);
+    }
+    this.nextLine = numbers.find((line) => !this.storedLater.has(line)) ?? firstLine + lines.length;
+    for (const line of this.storedLater) if (line < this.nextLine) this.storedLater.delete(line);
+    if (error !== undefined) throw error;
+  }
+}

@@ -1,0 +1,82 @@
+/** Cuts a file of lines into the bodies of requests. It holds one piece at a time. The broker parses the lines. */
+
+const LINE_FEED = 0x0a;
+const MARK = [0xef, 0xbb, 0xbf];
+const PIECE_BYTES = 1024 * 1024;
+const PIECE_LINES = 2000;
+/** No broker takes a longer body. */
+const MAX_LINE_BYTES = 140 * 1024 * 1024;
+
+export interface Piece {
+  /** From 1. */
+  readonly firstLine: number;
+  /** Without their line feeds. One without a record is empty. */
+  readonly lines: readonly Uint8Array<ArrayBuffer>[];
+  /** How much of the file has been read, from 0 to 1. */
+  readonly share: number;
+}
+
+/** JSON begins with an ASCII character, so a zero beside it shows UTF-16 also without a byte order mark. */
+function findUtf16([first, second]: Uint8Array): string | undefined {
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
+  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? "utf-16be" : undefined;
+}
+
+async function* readAsUtf8(file: Blob): AsyncGenerator<readonly [bytes: Uint8Array<ArrayBuffer>, share: number]> {
+  let decoder: TextDecoder | undefined;
+  for (let at = 0; at < file.size; at += PIECE_BYTES) {
+    const read = await file
+      .slice(at, at + PIECE_BYTES)
+      .arrayBuffer()
+      .catch(() => Promise.reject(new Error("the file cannot be read. If it has changed, choose it again")));
+    let bytes = new Uint8Array(read);
+    const encoding = at === 0 ? findUtf16(bytes) : undefined;
+    if (encoding !== undefined) decoder = new TextDecoder(encoding as "utf-16", { fatal: true });
+    try {
+      if (decoder !== undefined) bytes = new TextEncoder().encode(decoder.decode(bytes, { stream: at + PIECE_BYTES < file.size }));
+    } catch {
+      throw new Error("the file begins as UTF-16 and does not go on so. Save it as UTF-8");
+    }
+    yield [bytes, Math.min(1, (at + PIECE_BYTES) / file.size)];
+  }
+}
+
+/** As `trimLine` of the broker decides it. */
+function isBlank(line: Uint8Array): boolean {
+  let at = 0;
+  while (MARK.every((byte, index) => line[at + index] === byte)) at += MARK.length;
+  return line.subarray(at).every((byte) => byte === 0x20 || byte === 0x0d || byte === 0x09);
+}
+
+export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
+  let firstLine = 1;
+  /** Of a line that goes on. */
+  let parts: Uint8Array<ArrayBuffer>[] = [];
+  for await (const [bytes, share] of readAsUtf8(file)) {
+    const lines: Uint8Array<ArrayBuffer>[] = [];
+    for (let from = 0; from <= bytes.length; ) {
+      const found = bytes.indexOf(LINE_FEED, from);
+      const end = found < 0 ? bytes.length : found;
+      parts.push(bytes.subarray(from, end));
+      from = end + 1;
+      if (found < 0 && share < 1) break;
+      const line = parts.length === 1 ? parts[0]! : new Uint8Array(await new Blob(parts).arrayBuffer());
+      lines.push(isBlank(line) ? line.subarray(0, 0) : line);
+      parts = [];
+    }
+    for (let at = 0; at < lines.length; at += PIECE_LINES)
+      yield { firstLine: firstLine + at, lines: lines.slice(at, at + PIECE_LINES), share };
+    firstLine += lines.length;
+    if (parts.reduce((sum, part) => sum + part.length, 0) > MAX_LINE_BYTES) throw new Error(`line ${firstLine} is too long for a record`);
+  }
+}
+
+export function joinLines(lines: Piece["lines"]): Uint8Array<ArrayBuffer> {
+  const body = new Uint8Array(lines.reduce((sum, line) => sum + line.length + 1, 0)).fill(LINE_FEED);
+  let at = 0;
+  for (const line of lines) {
+    body.set(line, at);
+    at += line.length + 1;
+  }
+  return body;
+}
