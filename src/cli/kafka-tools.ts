@@ -110,6 +110,15 @@ const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
     return [own === undefined ? option("--command-property", text) : option(own, value)];
   });
 
+const HEADER_OPTIONS = ["--headers-delimiter", "--headers-separator", "--headers-key-separator"];
+
+/** Kafka reads the value as a regular expression. */
+function toLiteral(name: string, pattern: string): string {
+  if (pattern.length === 1 || /^(?:\\[\Wt]|[^\\[(*+?|])*$/.test(pattern))
+    return pattern.replace(/\\(.)/gs, (_, escaped: string) => (escaped === "t" ? "\t" : escaped));
+  throw invalidValue(name, pattern, "use a plain text instead of a pattern");
+}
+
 const readerProperty = withValue((text) => {
   const [name, value] = readProperty(text);
   if (name === "parse.key")
@@ -117,7 +126,12 @@ const readerProperty = withValue((text) => {
       ? [{ at: DEFAULTS, words: ["--key-separator", "\t"] }]
       : [{ at: DEFAULTS, words: [], cancels: "--key-separator" }];
   if (name === "key.separator") return [option("--key-separator", value)];
-  throw usage(`Weir does not support the property ${name}`, "a record has a value, and a key with --key-separator");
+  if (name === "parse.headers")
+    return isTrue(name, value) ? [option("--parse-headers")] : HEADER_OPTIONS.map((cancels) => ({ at: DEFAULTS, words: [], cancels }));
+  if (name === "headers.separator") return [option("--headers-separator", toLiteral(name, value))];
+  if (["headers.delimiter", "headers.key.separator", "null.marker"].includes(name)) return [option(`--${name.replaceAll(".", "-")}`, value)];
+  if (name === "ignore.error" && !isTrue(name, value)) return [];
+  throw usage(`Weir does not support the property ${name}`, "`weir produce --help` shows how a line is split");
 });
 
 const PRODUCER: KafkaTool = {
@@ -150,14 +164,20 @@ const PRODUCER: KafkaTool = {
 const formatterProperty = withValue((text) => {
   const [name, value] = readProperty(text);
   if (name === "key.separator") return [option("--key-separator", value)];
+  if (name === "null.literal") return [option("--null-marker", value)];
   if (name === "print.key") return isTrue(name, value) ? [option("--format", "key-value")] : [];
   if (name.startsWith("print.") && isTrue(name, value) === (name === "print.value")) return [];
   throw usage(`Weir does not support the property ${text}`, "use --format json, which has every field of a record");
 });
-const deserializer = withValue((name) => {
-  if (name.endsWith("StringDeserializer")) return [];
-  throw usage(`Weir does not support the deserializer ${name}`, "keys and values are printed as text, or as JSON with --decode");
-});
+const DECODERS = new Map(Object.entries({ Short: "int16", Integer: "int32", Long: "int64", Double: "double" }));
+const deserializer = (decoderOption: string): Flag =>
+  withValue((name) => {
+    // Kafka writes a UUID as text.
+    if (/(String|UUID)Deserializer$/.test(name)) return [];
+    const decoder = DECODERS.get(/(\w+)Deserializer$/.exec(name)?.[1] ?? "");
+    if (decoder !== undefined) return [option(decoderOption, decoder)];
+    throw usage(`Weir does not support the deserializer ${name}`, `use ${decoderOption}, or --decode for records with a schema`);
+  });
 
 const CONSUMER: KafkaTool = {
   script: "kafka-console-consumer.sh",
@@ -168,25 +188,19 @@ const CONSUMER: KafkaTool = {
     "--offset": asOption("--from"),
     "--property": formatterProperty,
     "--formatter-property": formatterProperty,
-    "--key-deserializer": deserializer,
-    "--value-deserializer": deserializer,
-    "--consumer-property": clientProperty({ "auto.offset.reset": "--from" }),
+    "--key-deserializer": deserializer("--key-decoder"),
+    "--value-deserializer": deserializer("--value-decoder"),
+    "--consumer-property": clientProperty({ "auto.offset.reset": "--from", "isolation.level": "--isolation" }),
     "--consumer.config": asOption("--command-config"),
     "--skip-message-on-error": needless,
-    "--isolation-level": withValue((level) => {
-      if (level === "read_uncommitted") return [];
-      throw usage(
-        `Weir does not support --isolation-level ${level}`,
-        "use kafka-console-consumer.sh, which leaves out the records of aborted transactions",
-      );
-    }),
+    "--isolation-level": asOption("--isolation"),
     "--group": unserved(
       "`weir consume` joins no consumer group; use --from to choose where it begins, or --share-group for a queue",
       "a value",
     ),
     "--include": unserved("name one topic", "a value"),
-    "--formatter": unserved("use --format value, key-value or json", "a value"),
-    "--formatter-config": unserved("use --format value, key-value or json", "a value"),
+    "--formatter": unserved("use --format, and --decode for schemas and internal topics", "a value"),
+    "--formatter-config": unserved("use --format value, key-value, json or csv", "a value"),
     "--enable-systest-events": unserved("use --format json"),
   },
 };

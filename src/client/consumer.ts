@@ -172,13 +172,17 @@ export interface ConsumedRecord extends DecodedRecord {
 export class Consumer {
   readonly #client: KafkaClient;
   readonly #blocks: BlockCodecs;
+  readonly #isCommitted: boolean;
+  readonly #heldAt = new Map<number, bigint>();
   #topic: TopicInfo;
   /** Partition -> next offset. */
   readonly #positions: Map<number, bigint>;
   /** By partition: the broker that an answer has named to read from (KIP-392). After a failure the leaders are asked again. */
   readonly #replicas = new Map<number, number>();
 
-  constructor(client: KafkaClient, topic: TopicInfo, positions: ReadonlyMap<number, bigint>, blocks: BlockCodecs) {
+  /** `isCommitted`: read_committed. */
+  constructor(client: KafkaClient, topic: TopicInfo, positions: ReadonlyMap<number, bigint>, blocks: BlockCodecs, isCommitted = false) {
+    this.#isCommitted = isCommitted;
     this.#client = client;
     this.#topic = topic;
     this.#positions = new Map(positions);
@@ -189,8 +193,14 @@ export class Consumer {
     return this.#positions;
   }
 
+  /** With read_committed: the partitions that are read up to an open transaction, and its first offset. */
+  get heldAt(): ReadonlyMap<number, bigint> {
+    return this.#heldAt;
+  }
+
   /** No longer read. */
   drop(partition: number): void {
+    this.#heldAt.delete(partition);
     this.#positions.delete(partition);
   }
 
@@ -226,22 +236,27 @@ export class Consumer {
     partitionMaxBytes: number,
   ): Promise<readonly PartitionData[]> {
     const offsets = partitions.map((partition) => [partition, this.#positions.get(partition) ?? 0n] as const);
-    const ask = { topic: this.#topic.name, offsets, maxWaitMs, maxBytes: MAX_FETCH_BYTES, partitionMaxBytes, isCommitted: false };
+    const ask = { topic: this.#topic.name, offsets, maxWaitMs, maxBytes: MAX_FETCH_BYTES, partitionMaxBytes, isCommitted: this.#isCommitted };
     return (await fetchFrom(this.#client, leaderId, ask)).partitions;
   }
 
-  #takeRecords({ partitionIndex: partition, records: bytes }: PartitionData): readonly ConsumedRecord[] {
-    if (!(bytes instanceof Uint8Array)) return [];
+  #takeRecords(data: PartitionData): readonly ConsumedRecord[] {
+    const { partitionIndex: partition, records: bytes, lastStableOffset, highWatermark } = data;
     const position = this.#positions.get(partition) ?? 0n;
-    const { records, next } = decodeRecords(bytes, this.#blocks);
-    this.#positions.set(partition, next > position ? next : position);
+    const aborted = this.#isCommitted ? data.abortedTransactions : null;
+    const { records, next } = decodeRecords(bytes instanceof Uint8Array ? bytes : new Uint8Array(), this.#blocks, aborted);
+    const reached = next > position ? next : position;
+    this.#positions.set(partition, reached);
+    const isHeld = this.#isCommitted && lastStableOffset >= 0n && reached >= lastStableOffset && lastStableOffset < highWatermark;
+    if (isHeld) this.#heldAt.set(partition, lastStableOffset);
+    else this.#heldAt.delete(partition);
     return records.filter(({ offset }) => offset >= position).map((record) => ({ ...record, partition }));
   }
 }
 
 /** Without control batches. A fetch may end within a batch: that one comes whole with the next. `next`: the offset after the last whole batch, or 0. */
-export function decodeRecords(bytes: Uint8Array, blocks: BlockCodecs): { readonly records: DecodedRecord[]; readonly next: bigint } {
-  const batches = listBatches({ records: bytes, abortedTransactions: null });
+export function decodeRecords(bytes: Uint8Array, blocks: BlockCodecs, abortedTransactions: PartitionData["abortedTransactions"] = null): { readonly records: DecodedRecord[]; readonly next: bigint } {
+  const batches = listBatches({ records: bytes, abortedTransactions });
   const expand = (codec: number, payload: Uint8Array) => decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blocks);
   const records = batches.flatMap((batch) => (batch.isHidden ? [] : [...iterateRecords(batch.bytes, 0, expand)]));
   return { records, next: batches.at(-1)?.nextOffset ?? 0n };

@@ -8,7 +8,8 @@ import { addUserVerbs } from "./access/user-verbs.ts";
 import type { BrokerFlags } from "./broker-session.ts";
 import { addGroupVerbs, addTransactionVerbs } from "./groups/group-verbs.ts";
 import { addLinkVerbs } from "./links/link-verbs.ts";
-import { addRecordVerbs } from "./records/record-verbs.ts";
+import { addConsumeVerb } from "./records/consume-verb.ts";
+import { addProduceVerb } from "./records/produce-verb.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
 import type { DeleteOptions } from "./topic-command.ts";
 import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./verb-options.ts";
@@ -314,7 +315,8 @@ function addClusterVerbs(program: Command, finish: Finish): void {
 /** `finish` gets the exit code of the command that ran. */
 export function addBrokerVerbs(program: Command, finish: Finish): void {
   addTopicVerbs(program, finish);
-  addRecordVerbs(program, finish);
+  addProduceVerb(program, finish);
+  addConsumeVerb(program, finish);
   addSchemaVerbs(program, finish);
   addGroupVerbs(program, finish);
   addTransactionVerbs(program, finish);

@@ -32,7 +32,7 @@ export interface ForkArguments {
 
 export async function forkTopic({ client, output, print, warn }: BrokerSession, args: ForkArguments): Promise<number> {
   const { source, name, groups, isUncleaned } = args;
-  const point = parsePlace("--at", args.at);
+  const point = parsePlace("--at", args.at, client.options.clock.wallMs());
   const time = showTimeOf(point);
   const fork = await client.retrying(() => forkAsAsked(client, args, point));
   if (fork.lacksSettings) {

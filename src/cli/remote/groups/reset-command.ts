@@ -15,7 +15,7 @@ export interface ResetArguments {
 }
 
 export async function resetGroup({ client, output, print, warn }: BrokerSession, args: ResetArguments): Promise<number> {
-  const to = parsePlace("--to", args.to);
+  const to = parsePlace("--to", args.to, client.options.clock.wallMs());
   const chosen = args.topics.map(parseChoice);
   const { group, partitions, ends } = await client.retrying(() =>
     planReset(client, args.group, chosen, to, {

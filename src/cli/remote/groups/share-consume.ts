@@ -6,9 +6,10 @@ import { AcknowledgeType } from "../../../client/share-session.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { onStopSignal } from "../../stop-signals.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { type ConsumeArguments, findTopic, openPrinter, POLL_MS } from "../records/consume-command.ts";
+import { type ConsumeLimits, findTopic, POLL_MS } from "../records/consume-command.ts";
+import { RecordPrinter, type Rendering } from "../records/print-records.ts";
 
-export interface ShareConsumeArguments extends Omit<ConsumeArguments, "partitions" | "from" | "untilEnd"> {
+export interface ShareConsumeArguments extends Rendering, ConsumeLimits {
   readonly group: string;
   readonly acknowledge: string;
 }
@@ -25,7 +26,7 @@ export function parseAcknowledge(text: string): AcknowledgeType {
 export async function consumeShared(session: BrokerSession, args: ShareConsumeArguments): Promise<number> {
   const { client, warn } = session;
   const { clock } = client.options;
-  const print = await openPrinter(session, args);
+  const printer = new RecordPrinter(session, args);
   const type = parseAcknowledge(args.acknowledge);
   const consumer = new ShareConsumer(client, args.group, await client.retrying(() => findTopic(client, args.topic)), loadAddon());
   let isStopping = false;
@@ -44,7 +45,7 @@ export async function consumeShared(session: BrokerSession, args: ShareConsumeAr
       const polled = await consumer.poll(Math.min(POLL_MS, Math.ceil(restMs)), Math.min(left, roundRecords));
       const records = polled.slice(0, Math.min(left, polled.length));
       left -= records.length;
-      const isRead = await print(records);
+      const isRead = await printer.print(records);
       const printed = new Set(isRead ? records : []);
       const troubles = await consumer.acknowledge((record) => (printed.has(record) ? type : AcknowledgeType.release));
       for (const { message } of troubles) warn(`records were not acknowledged, and can be delivered again: ${message}`);

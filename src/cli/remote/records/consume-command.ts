@@ -1,158 +1,64 @@
 /**
- * `weir consume TOPIC`: records of assigned partitions to stdout, as text or JSON lines. Ends at --max-messages, after --timeout-ms without a record, at the end as it was at the start
- * with --until-end, or when nobody reads its output. Records of a partition come in order; those of several are interleaved.
+ * `weir consume TOPIC`: records of assigned partitions to stdout. It ends at --max-messages, after --timeout-ms without a record, at the
+ * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are interleaved.
  */
-import { isUtf8 } from "node:buffer";
-import { invalidValue, usage } from "../../../base/trouble.ts";
+import { usage } from "../../../base/trouble.ts";
+import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer, LATEST, readOffsets } from "../../../client/consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
-import { noSuchPartition, renderJson } from "../../output.ts";
+import { noSuchPartition } from "../../output.ts";
+import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import type { DecodedPart } from "../schemas/decode-records.ts";
+import { findLast, type Ranges } from "./last-records.ts";
 import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./places.ts";
+import { RecordPrinter, type Rendering } from "./print-records.ts";
 
-export interface ConsumeArguments {
-  readonly topic: string;
+export interface ConsumeLimits {
+  readonly maxMessages: number | undefined;
+  /** Ends after so long without a record; undefined: never. */
+  readonly timeoutMs: number | undefined;
+}
+
+export interface ConsumeArguments extends Rendering, ConsumeLimits {
   /** Empty: all. */
   readonly partitions: readonly number[];
   readonly from: string;
-  readonly maxMessages: number | undefined;
+  readonly to: string | undefined;
+  readonly last: number | undefined;
+  /** Otherwise it waits for new records. */
   readonly untilEnd: boolean;
-  /** Ends after so long without a record; undefined: never. */
-  readonly timeoutMs: number | undefined;
-  readonly format: string;
-  readonly keySeparator: string;
-  /** Whether records that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
-  readonly decoding: "needed" | "optional" | undefined;
+  /** read_committed */
+  readonly isCommitted: boolean;
 }
-
-export type Format = "value" | "key-value" | "json";
 
 /** The longest that a round waits for records. */
 export const POLL_MS = 500;
-const DECODED_AT_ONCE = 2_000;
-
-export function parseFormat(text: string): Format {
-  if (text === "value" || text === "key-value" || text === "json") return text;
-  throw invalidValue("--format", text, "use value, key-value or json");
-}
-
-const text = (bytes: Uint8Array | null): string =>
-  bytes === null ? "" : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
-const nullableText = (bytes: Uint8Array | null): string | null => (bytes === null ? null : text(bytes));
-
-type ShownRecord = ConsumedRecord & { readonly deliveryCount?: number };
-type Rendering = Pick<ConsumeArguments, "topic" | "keySeparator" | "decoding" | "format">;
-
-const NEWLINE = Buffer.from("\n");
-const NO_KEY = Buffer.from("null");
-
-/** JSON can hold only text, so other bytes get a second field. */
-const toBase64 = (bytes: Uint8Array | null): string | undefined =>
-  bytes === null || isUtf8(bytes) ? undefined : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-
-function renderAsJson(record: ShownRecord, topic: string, key?: DecodedPart, value?: DecodedPart): string {
-  const before = { topic, partition: record.partition, offset: record.offset, timestamp: record.timestamp };
-  const after = {
-    keyBase64: key === undefined ? toBase64(record.key) : undefined,
-    valueBase64: value === undefined ? toBase64(record.value) : undefined,
-    keySchema: key && { id: key.id, type: key.type },
-    valueSchema: value && { id: value.id, type: value.type },
-    headers: record.headers.map((header) => ({ key: header.key, value: nullableText(header.value), valueBase64: toBase64(header.value) })),
-    deliveryCount: record.deliveryCount,
-  };
-  if ((key ?? value) === undefined)
-    return renderJson({ ...before, key: nullableText(record.key), value: nullableText(record.value), ...after });
-  // Decoded text is put in as it is, because parsing it would round its numbers.
-  const toJson = (bytes: Uint8Array | null, decoded: DecodedPart | undefined): string =>
-    decoded?.json ?? JSON.stringify(nullableText(bytes));
-  return `${renderJson(before).slice(0, -2)},"key":${toJson(record.key, key)},"value":${toJson(record.value, value)},${renderJson(after).slice(1)}`;
-}
-
-type DecodedParts = readonly (DecodedPart | undefined)[];
-
-/** Keys and values that are not decoded are printed byte for byte. */
-function renderRecords(
-  records: readonly ShownRecord[],
-  { topic, keySeparator }: Rendering,
-  format: Format,
-  keys: DecodedParts = [],
-  values: DecodedParts = [],
-): string | Uint8Array {
-  if (format === "json") return records.map((record, at) => renderAsJson(record, topic, keys[at], values[at])).join("");
-  const separator = Buffer.from(keySeparator);
-  const toBytes = (bytes: Uint8Array | null, decoded: DecodedPart | undefined) =>
-    decoded === undefined ? bytes : Buffer.from(decoded.json);
-  const pieces: Uint8Array[] = [];
-  for (const [at, record] of records.entries()) {
-    if (format === "key-value") pieces.push(toBytes(record.key, keys[at]) ?? NO_KEY, separator);
-    const value = toBytes(record.value, values[at]);
-    if (value !== null) pieces.push(value);
-    pieces.push(NEWLINE);
-  }
-  return Buffer.concat(pieces);
-}
-
-/** Prints records. Its answer is that of `session.print`. Both reject with a Trouble. */
-export async function openPrinter(session: BrokerSession, args: Rendering): Promise<(records: readonly ShownRecord[]) => Promise<boolean>> {
-  const asked = parseFormat(args.format);
-  const format = session.output === "json" ? "json" : asked;
-  if (args.decoding === undefined) return (records) => session.print(renderRecords(records, args, format));
-  const [{ decodeWith }, { openCodec }] = await Promise.all([
-    import("../schemas/decode-records.ts"),
-    import("../schemas/open-registry.ts"),
-  ]);
-  const decode = decodeWith(openCodec(session), args.topic, args.decoding === "needed", session.warn);
-  return async (records) => {
-    // JSON can be many times larger than its record.
-    for (let start = 0; start < records.length; start += DECODED_AT_ONCE) {
-      const slice = records.slice(start, start + DECODED_AT_ONCE);
-      const [keys, values] = [format === "value" ? [] : await decode("key", slice), await decode("value", slice)];
-      if (!(await session.print(renderRecords(slice, args, format, keys, values)))) return false;
-    }
-    return session.print("");
-  };
-}
+/** With `--last`, so many records are held in memory and printed in the order of time. */
+const MAX_SORTED = 10_000;
+/** Most transactions end sooner, and are not worth a warning. */
+const HELD_WARNING_MS = 3000;
+const ENDLESS = 2n ** 63n - 1n;
 
 export async function consume(session: BrokerSession, args: ConsumeArguments): Promise<number> {
-  const { client } = session;
-  const print = await openPrinter(session, args);
-  const from = parsePlace("--from", args.from);
-  const zoneNote = explainZone(args.from);
-  if (zoneNote !== undefined) session.warn(zoneNote);
-  const found = await client.retrying(async () => {
-    const topic = await findTopic(client, args.topic);
-    const [ends, starts] = await Promise.all([readOffsets(client, topic, LATEST), findStarts(session, topic, from)]);
-    return { topic, ends, starts };
-  });
-  const positions = choosePositions(found.topic, args.partitions, found.starts, found.ends);
-  const ends = [...positions.keys()].map((partition) => found.ends.get(partition) ?? 0n);
-  refuseTimeAsOffset("--from", from, ends);
-  if (from.kind === "offset" && args.untilEnd && ends.every((end) => end < from.offset))
-    session.warn(`no partition has reached offset ${from.offset}`);
-  const consumer = new Consumer(client, found.topic, positions, loadAddon());
-  const dropFinished = (): void => {
-    for (const [partition, offset] of consumer.positions) if (offset >= (found.ends.get(partition) ?? 0n)) consumer.drop(partition);
-  };
+  const printer = new RecordPrinter(session, args);
+  const { topic, ranges } = await findRanges(session, args);
+  const reader = new RangeReader(session, args, topic, printer);
+  let rounds: AsyncIterable<readonly ConsumedRecord[]>;
+  if (args.last !== undefined) rounds = reader.readLast(ranges, args.last);
+  else rounds = reader.read(args.untilEnd ? ranges : toEndless(ranges, "start"), args.timeoutMs);
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
-  if (args.untilEnd) dropFinished();
-  const { clock } = client.options;
-  let lastRecordMs = clock.monotonicMs();
-  while (left > 0 && consumer.positions.size > 0) {
-    const restMs = lastRecordMs + (args.timeoutMs ?? Number.POSITIVE_INFINITY) - clock.monotonicMs();
-    if (restMs <= 0) break;
-    const polled = await consumer.poll(Math.min(POLL_MS, Math.ceil(restMs)));
-    const wanted = args.untilEnd ? polled.filter((record) => record.offset < (found.ends.get(record.partition) ?? 0n)) : polled;
-    const records = wanted.slice(0, Math.min(left, wanted.length));
+  if (!(await printer.print([]))) return 0;
+  for await (const records of rounds) {
+    if (!(await printer.print(records.length > left ? records.slice(0, left) : records))) break;
     left -= records.length;
-    const isRead = await print(records);
-    if (!isRead) return 0;
-    if (polled.length > 0) lastRecordMs = clock.monotonicMs();
-    if (args.untilEnd) dropFinished();
+    if (left <= 0) break;
   }
   return 0;
 }
+
+const toEndless = (ranges: Ranges, from: "start" | "end"): Ranges =>
+  new Map([...ranges].map(([partition, range]) => [partition, { start: range[from], end: ENDLESS }]));
 
 export async function findTopic(client: KafkaClient, name: string): Promise<TopicInfo> {
   const [topic] = await client.topics([name]);
@@ -160,26 +66,133 @@ export async function findTopic(client: KafkaClient, name: string): Promise<Topi
   return topic;
 }
 
-async function findStarts({ client }: BrokerSession, topic: TopicInfo, from: Place): Promise<ReadonlyMap<number, bigint>> {
-  if (from.kind === "place") return readOffsets(client, topic, from.timestamp);
-  return new Map(topic.partitions.map(({ partition }) => [partition, from.offset]));
+/** A time that no record reaches is at the end. */
+async function findRanges({ client, warn }: BrokerSession, args: ConsumeArguments): Promise<{ topic: TopicInfo; ranges: Ranges }> {
+  const nowMs = client.options.clock.wallMs();
+  const [from, to] = [parsePlace("--from", args.from, nowMs), args.to === undefined ? undefined : parsePlace("--to", args.to, nowMs)];
+  for (const note of [explainZone(args.from), explainZone(args.to ?? "")]) if (note !== undefined) warn(note);
+  if (to !== undefined && isAfter(from, to)) throw usage(`--from ${args.from} is not before --to ${args.to}`, "no record lies between them");
+  const { topic, starts, stops, ends, logEnds } = await client.retrying(async () => {
+    const topic = await findTopic(client, args.topic);
+    const locate = (place: Place): Promise<ReadonlyMap<number, bigint>> | ReadonlyMap<number, bigint> =>
+      place.kind === "place"
+        ? readOffsets(client, topic, place.timestamp, args.isCommitted)
+        : new Map(topic.partitions.map(({ partition }) => [partition, place.offset]));
+    // The log's end is read first, so that a stable end below it proves an open transaction.
+    const logEnds = await readOffsets(client, topic, LATEST);
+    const [starts, stops, ends] = await Promise.all([
+      locate(from),
+      to && locate(to),
+      args.isCommitted ? readOffsets(client, topic, LATEST, true) : logEnds,
+    ]);
+    return { topic, starts, stops, ends, logEnds };
+  });
+  const all = topic.partitions.map(({ partition }) => partition);
+  const unknown = args.partitions.find((partition) => !all.includes(partition));
+  if (unknown !== undefined) throw noSuchPartition(unknown, topic.name, all.length);
+  const wanted = args.partitions.length === 0 ? all : [...new Set(args.partitions)];
+  const reached = wanted.map((partition) => logEnds.get(partition) ?? 0n);
+  refuseTimeAsOffset("--from", from, reached);
+  if (to !== undefined) refuseTimeAsOffset("--to", to, reached);
+  if (from.kind === "offset" && args.untilEnd && reached.every((end) => end < from.offset))
+    warn(`no partition has reached offset ${from.offset}`);
+  const ranges = new Map<number, { start: bigint; end: bigint }>();
+  const held: string[] = [];
+  for (const partition of wanted) {
+    const [start, stop, end, logEnd] = [starts.get(partition) ?? -1n, stops?.get(partition) ?? -1n, ends.get(partition) ?? 0n, logEnds.get(partition) ?? 0n];
+    ranges.set(partition, { start: start < 0n ? end : start, end: stop < 0n ? end : earlierOf(stop, end) });
+    if (end < (stop < 0n ? logEnd : earlierOf(stop, logEnd))) held.push(`partition ${partition} from offset ${end}`);
+  }
+  if (args.untilEnd && held.length > 0) warn(`records behind an open transaction are left out: ${listSome(held)}`);
+  return { topic, ranges };
 }
 
-/** A time that no record reaches begins at the end. */
-function choosePositions(
-  topic: TopicInfo,
-  chosen: readonly number[],
-  starts: ReadonlyMap<number, bigint>,
-  ends: ReadonlyMap<number, bigint>,
-): ReadonlyMap<number, bigint> {
-  const all = topic.partitions.map(({ partition }) => partition);
-  const unknown = chosen.find((partition) => !all.includes(partition));
-  if (unknown !== undefined) throw noSuchPartition(unknown, topic.name, all.length);
-  const wanted = chosen.length === 0 ? all : chosen;
-  return new Map(
-    wanted.map((partition) => {
-      const start = starts.get(partition) ?? -1n;
-      return [partition, start < 0n ? (ends.get(partition) ?? 0n) : start];
-    }),
-  );
+function isAfter(from: Place, to: Place): boolean {
+  if (from.kind === "offset" && to.kind === "offset") return from.offset >= to.offset;
+  return from.kind === "place" && to.kind === "place" && to.timestamp >= 0n && from.timestamp >= to.timestamp;
 }
+
+const listSome = (items: readonly string[]): string =>
+  items.slice(0, 3).join(", ") + (items.length > 3 ? `, and ${items.length - 3} more` : "");
+
+class RangeReader {
+  readonly #session: BrokerSession;
+  readonly #args: ConsumeArguments;
+  readonly #topic: TopicInfo;
+  readonly #printer: RecordPrinter;
+  readonly #showProgress: ShowProgress;
+  /** By partition: the stable end that it waits at. */
+  readonly #waits = new Map<number, { readonly offset: bigint; warnAtMs: number }>();
+  #readRecords = 0;
+
+  constructor(session: BrokerSession, args: ConsumeArguments, topic: TopicInfo, printer: RecordPrinter) {
+    this.#session = session;
+    this.#args = args;
+    this.#topic = topic;
+    this.#printer = printer;
+    this.#showProgress = makeProgress(session.client.options.clock);
+  }
+
+  /** The matches of each round. */
+  async *read(ranges: Ranges, timeoutMs = Number.POSITIVE_INFINITY): AsyncGenerator<readonly ConsumedRecord[]> {
+    const { client } = this.#session;
+    const { clock } = client.options;
+    const positions = new Map([...ranges].map(([partition, { start }]) => [partition, start]));
+    const consumer = new Consumer(client, this.#topic, positions, loadAddon(), this.#args.isCommitted);
+    let lastRecordMs = clock.monotonicMs();
+    for (;;) {
+      for (const [partition, offset] of consumer.positions) if (offset >= ranges.get(partition)!.end) consumer.drop(partition);
+      const restMs = lastRecordMs + timeoutMs - clock.monotonicMs();
+      if (consumer.positions.size === 0) return;
+      this.#warnOfWaits(consumer, restMs <= 0);
+      if (restMs <= 0) return;
+      const before = sumOf(consumer.positions.values());
+      const polled = await consumer.poll(Math.min(POLL_MS, Math.ceil(restMs)));
+      const records = polled.filter(({ partition, offset }) => offset < ranges.get(partition)!.end);
+      this.#readRecords += records.length;
+      yield await this.#printer.select(records);
+      // Aborted records are progress too.
+      if (sumOf(consumer.positions.values()) > before) lastRecordMs = clock.monotonicMs();
+      this.#showProgress(() => this.#describe(ranges, consumer.positions));
+    }
+  }
+
+  async *readLast(ranges: Ranges, count: number): AsyncGenerator<readonly ConsumedRecord[]> {
+    const places = await findLast(ranges, count, (windows) => this.read(windows));
+    const chosen = new Map<number, { start: bigint; end: bigint }>();
+    for (const { partition, offset } of places) chosen.set(partition, { start: chosen.get(partition)?.start ?? offset, end: offset + 1n });
+    if (places.length > MAX_SORTED) yield* this.read(chosen);
+    else {
+      const found = new Map<string, ConsumedRecord>();
+      for await (const records of this.read(chosen)) for (const record of records) found.set(`${record.partition} ${record.offset}`, record);
+      yield places.flatMap(({ partition, offset }) => found.get(`${partition} ${offset}`) ?? []);
+    }
+    if (!this.#args.untilEnd) yield* this.read(toEndless(ranges, "end"), this.#args.timeoutMs);
+  }
+
+  #describe(ranges: Ranges, positions: ReadonlyMap<number, bigint>): string {
+    const read = `${this.#readRecords.toLocaleString("en-US")} records read`;
+    if ([...ranges.values()].some(({ end }) => end === ENDLESS))
+      return this.#readRecords === 0 && this.#args.from === "latest"
+        ? "waiting for new records; --from beginning or --last 10 shows earlier ones"
+        : `${read}; Ctrl-C ends`;
+    const left = sumOf([...positions].map(([partition, offset]) => laterOf(0n, ranges.get(partition)!.end - offset)));
+    return `${read}, ${left.toLocaleString("en-US")} offsets left`;
+  }
+
+  /** `isLast`: the command ends now. */
+  #warnOfWaits({ heldAt }: Consumer, isLast: boolean): void {
+    const nowMs = this.#session.client.options.clock.monotonicMs();
+    const due: string[] = [];
+    for (const [partition, offset] of heldAt) {
+      if (this.#waits.get(partition)?.offset !== offset) this.#waits.set(partition, { offset, warnAtMs: nowMs + HELD_WARNING_MS });
+      const wait = this.#waits.get(partition)!;
+      if (wait.warnAtMs === Number.POSITIVE_INFINITY || (nowMs < wait.warnAtMs && !isLast)) continue;
+      wait.warnAtMs = Number.POSITIVE_INFINITY;
+      due.push(`partition ${partition} from offset ${offset}`);
+    }
+    if (due.length > 0) this.#session.warn(`records wait behind an open transaction: ${listSome(due)}`);
+  }
+}
+
+const sumOf = (offsets: Iterable<bigint>): bigint => [...offsets].reduce((sum, offset) => sum + offset, 0n);

@@ -1,13 +1,16 @@
 /** Sends the records of `weir produce` and counts them, so that a failure can name its line and say what is stored. */
 import { Trouble } from "../../../base/trouble.ts";
 import { type Producer, splitBySize } from "../../../client/producer.ts";
-import type { RecordInput } from "../../../protocol/records.ts";
+import type { RecordHeader, RecordInput } from "../../../protocol/records.ts";
 
 export interface LineRecord {
   /** From 1. */
   readonly line: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
+  readonly headers?: readonly RecordHeader[] | undefined;
+  readonly partition?: number | undefined;
+  readonly timestamp?: bigint | undefined;
 }
 
 export interface BadLine {

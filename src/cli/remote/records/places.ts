@@ -1,6 +1,7 @@
 /** Places in a log and times, as `--from`, `--to`, `--at` and `--deliver-at` take them. All functions throw Trouble "usage". */
 
 import { invalidValue } from "../../../base/trouble.ts";
+import { parseAmount } from "../../../base/units.ts";
 import { EARLIEST, LATEST } from "../../../client/consumer.ts";
 
 /** The timestamp is a time in ms, `EARLIEST` or `LATEST`. */
@@ -12,12 +13,22 @@ const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[AP]M)? ?(Z|UTC|GMT|[ECMP][SD]T|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)?)?$/i;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 
-/** "beginning", "latest", an offset ("17") or a time. */
-export function parsePlace(option: string, text: string): Place {
+/** "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
+export function parsePlace(option: string, text: string, nowMs: number): Place {
+  if (/^-\d/.test(text)) return { kind: "place", timestamp: parseAgo(option, text, nowMs) };
   if (text === "beginning" || text === "earliest") return { kind: "place", timestamp: EARLIEST };
   if (text === "latest" || text === "end") return { kind: "place", timestamp: LATEST };
   if (/^\d{1,18}$/.test(text)) return { kind: "offset", offset: BigInt(text) };
-  return { kind: "place", timestamp: parseTime(option, text, `use beginning, latest, an offset, ${TIME_FORMS}`) };
+  return { kind: "place", timestamp: parseTime(option, text, `use beginning, latest, an offset, a time ago such as -1h, ${TIME_FORMS}`) };
+}
+
+function parseAgo(option: string, text: string, nowMs: number): bigint {
+  // Other tools take it for a number of records.
+  if (/^-\d+$/.test(text))
+    throw invalidValue(option, text, `add a unit, as in ${text}min; \`weir consume --last ${text.slice(1)}\` prints the newest records`);
+  const amount = parseAmount(text.slice(1), "ms");
+  if ("problem" in amount) throw invalidValue(option, text, amount.problem);
+  return amount.value < nowMs ? BigInt(Math.floor(nowMs)) - amount.value : 0n;
 }
 
 /** "2026-05-01T12:00:00Z" or "@1767225600000", as milliseconds. A time without a zone is local, and a date alone is in UTC. */

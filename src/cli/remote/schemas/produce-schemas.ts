@@ -4,7 +4,7 @@ import { usage } from "../../../base/trouble.ts";
 import type { SchemaChoice } from "../../../client/registry/record-codec.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { LineEncoder } from "./encode-lines.ts";
+import { type KeepsPart, LineEncoder } from "./encode-lines.ts";
 import { openCodec, openRegistry } from "./open-registry.ts";
 import { parseVersionName, readSchemaFile } from "./schema-input.ts";
 import type { PartSchema, RecordSchemas } from "./schema-options.ts";
@@ -14,7 +14,7 @@ export async function openLineEncoder(
   session: BrokerSession,
   topic: string,
   schemas: RecordSchemas,
-  separator: Uint8Array | undefined,
+  isKept?: KeepsPart,
 ): Promise<LineEncoder> {
   const registry = openRegistry(session);
   const codec = openCodec(session, registry);
@@ -33,5 +33,5 @@ export async function openLineEncoder(
     if (wanted.message === undefined || encoder.type === "PROTOBUF") return encoder;
     throw usage(`--${part}-message is for Protobuf, and schema ${encoder.id} has the type ${encoder.type}`, "leave it out");
   };
-  return new LineEncoder({ key: await open("key"), value: await open("value") }, separator);
+  return new LineEncoder({ key: await open("key"), value: await open("value") }, isKept);
 }

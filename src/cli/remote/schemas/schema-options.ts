@@ -68,14 +68,9 @@ function readPart(part: RecordPart, flags: RecordSchemaFlags): PartSchema | unde
   return count === 0 ? undefined : { name, id: id === undefined ? undefined : Number(id), file, message };
 }
 
-/** Undefined: lines are written as they are. Throws Trouble "usage". */
-export function readRecordSchemas(
-  flags: RecordSchemaFlags & { readonly keySeparator?: string; readonly schemaRegistry?: string },
-): RecordSchemas | undefined {
+/** Undefined: the options name no schema. Throws Trouble "usage". */
+export function readRecordSchemas(flags: RecordSchemaFlags, hasKeys: boolean): RecordSchemas | undefined {
   const [key, value] = [readPart("key", flags), readPart("value", flags)];
-  if (key !== undefined && flags.keySeparator === undefined)
-    throw usage("the key has a schema, and lines have no key", "add --key-separator");
-  if ((key ?? value) !== undefined) return { key, value };
-  if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no use without a schema", "add --value-schema");
-  return undefined;
+  if (key !== undefined && !hasKeys) throw usage("the key has a schema, and lines have no key", "add --key-separator");
+  return (key ?? value) === undefined ? undefined : { key, value };
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { explainZone, parsePlace, refuseTimeAsOffset } from "../../../../../src/cli/remote/records/places.ts";
 
-const parse = (text: string) => parsePlace("--from", text);
+const parse = (text: string) => parsePlace("--from", text, 10_000_000);
 const withRemedy = (remedy: string) => expect.objectContaining({ code: "usage", remedy: expect.stringContaining(remedy) });
 
 test("places to consume from", () => {
@@ -39,4 +39,9 @@ test("a number that looks like a time is an offset only where a partition has re
   expect(check("20260501", 5n)).toThrow(withRemedy("write 2026-05-01"));
   expect(check("1798300000", 1_798_300_000n)).not.toThrow();
   expect(check("999999999999", 5n)).not.toThrow();
+});
+
+test("a duration with a minus is a time ago, and a bare number is refused", () => {
+  expect(["-1h", "-1h30m", "-3 days"].map(parse)).toEqual([6_400_000n, 4_600_000n, 0n].map((timestamp) => ({ kind: "place", timestamp })));
+  for (const text of ["-5", "-1M", "-1x"]) expect(() => parse(text)).toThrow("--from");
 });

@@ -1,0 +1,213 @@
+/** `weir consume`: its options and help, and which of them go together. What it does is loaded when it is run. */
+
+import type { Command } from "commander";
+import { invalidValue, usage } from "../../../base/trouble.ts";
+import { DECODER_CHOICES, type DecoderChoice, isDecoderChoice } from "../../../client/records/plain-decoders.ts";
+import type { RecordSearch } from "../../../client/records/record-filter.ts";
+import { isStdoutClosed } from "../../stdout.ts";
+import { warn } from "../../terminal.ts";
+import type { BrokerFlags } from "../broker-session.ts";
+import { withRegistryOption } from "../schemas/schema-options.ts";
+import { collect, type Finish, makeRunner, parseCount, parseDuration, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import type { Format, Rendering } from "./print-records.ts";
+
+const EXAMPLES = `
+Examples:
+  weir consume greetings --from beginning --until-end
+  weir consume orders --last 10
+  weir consume orders --from -1h --to -10min --format json | jq .value
+  weir consume orders --from beginning --until-end --key order-1234
+  weir consume orders --last 5 --field customer.city=Basel --isolation read_committed
+  weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value --key-decoder int64
+  weir consume orders                                     new records, until Ctrl-C
+  weir consume jobs --share-group workers                 take records from a queue
+  weir consume orders --decode | jq .id                   Avro, Protobuf and JSON Schema as JSON
+
+The flags of kafka-console-consumer.sh work too.`;
+
+interface ConsumeFlags extends BrokerFlags {
+  readonly partition: readonly number[];
+  readonly from?: string;
+  readonly to?: string;
+  readonly last?: number;
+  readonly follow: boolean;
+  readonly maxMessages?: number;
+  readonly untilEnd: boolean;
+  readonly timeoutMs?: number;
+  readonly isolation?: string;
+  readonly filter: readonly string[];
+  readonly regex: readonly string[];
+  readonly key?: string;
+  readonly field: readonly string[];
+  readonly header: readonly string[];
+  readonly format?: Format;
+  readonly keySeparator?: string;
+  readonly nullMarker?: string;
+  readonly shareGroup?: string;
+  readonly acknowledge?: string;
+  readonly decode?: boolean;
+  readonly keyDecoder?: DecoderChoice;
+  readonly valueDecoder?: DecoderChoice;
+  readonly headerDecoder: readonly string[];
+}
+
+function parseFormat(text: string): Format {
+  if (text === "value" || text === "key-value" || text === "json" || text === "csv") return text;
+  throw invalidValue("--format", text, "use value, key-value, json or csv");
+}
+
+function parseIsolation(text: string): string {
+  if (text === "read_committed" || text === "read_uncommitted") return text;
+  throw invalidValue("--isolation", text, "use read_committed or read_uncommitted");
+}
+
+const parseDecoder = (option: string) => (text: string) => {
+  if (isDecoderChoice(text)) return text;
+  throw invalidValue(option, text, `use one of ${DECODER_CHOICES.join(", ")}`);
+};
+
+function readHeaderDecoders({ headerDecoder }: ConsumeFlags): ReadonlyMap<string | undefined, DecoderChoice> {
+  return new Map(
+    headerDecoder.map((text) => {
+      const at = text.lastIndexOf("=");
+      return [at < 0 ? undefined : text.slice(0, at), parseDecoder("--header-decoder")(text.slice(at + 1))];
+    }),
+  );
+}
+
+function readSearches(flags: ConsumeFlags): readonly RecordSearch[] {
+  const headerDecoders = readHeaderDecoders(flags);
+  const byText = (type: "text" | "regex", option: string) => (text: string) => {
+    if (text === "") throw invalidValue(option, text, "every record contains it, so leave it out");
+    return { type, text };
+  };
+  const byName = (type: "field" | "header") => (given: string) => {
+    const [, name = given, text] = /^(.*?)=(.*)$/s.exec(given) ?? [];
+    if (text === "") throw invalidValue(`--${type}`, given, `write a value after the =, or only ${name} for any value`);
+    const decoder = type === "header" ? (headerDecoders.get(name) ?? headerDecoders.get(undefined)) : undefined;
+    return { type, name, text: text ?? "", decoder };
+  };
+  return [
+    ...(flags.key === undefined ? [] : [{ type: "key" as const, text: flags.key, decoder: flags.keyDecoder }]),
+    ...flags.header.map(byName("header")),
+    ...flags.field.map(byName("field")),
+    ...flags.filter.map(byText("text", "--filter")),
+    ...flags.regex.map(byText("regex", "--regex")),
+  ];
+}
+
+function checkShareFlags(flags: ConsumeFlags, searches: readonly RecordSearch[]): void {
+  const { shareGroup, acknowledge, partition, untilEnd } = flags;
+  if (shareGroup === undefined) {
+    if (acknowledge !== undefined) throw usage("--acknowledge needs a share group", "add --share-group");
+    return;
+  }
+  for (const name of ["from", "last"] as const)
+    if (flags[name] !== undefined)
+      throw usage(`a share group has its own start, so --${name} has no use`, "set share.auto.offset.reset of a new group, or use `weir group reset`");
+  if (partition.length > 0) throw usage("a share group assigns the partitions, so --partition has no use", "leave it out");
+  if (untilEnd || flags.to !== undefined)
+    throw usage("a share group has no end, because records can be delivered again", `use --timeout-ms instead of ${untilEnd ? "--until-end" : "--to"}`);
+  if (flags.isolation !== undefined) throw usage("a share group has its own isolation level", "set share.isolation.level of the group");
+  if (searches.length > 0) throw usage("with a filter, a share group would lose the records that do not match", "leave out --share-group");
+  if (isStdoutClosed())
+    throw usage("stdout is closed, so records would be acknowledged that nobody has seen", "to discard them, redirect stdout to /dev/null");
+}
+
+function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
+  checkShareFlags(flags, searches);
+  if (flags.follow && (flags.untilEnd || flags.to !== undefined))
+    throw usage(`--follow waits for new records, and ${flags.untilEnd ? "--until-end" : "--to"} does not`, "use one of them");
+  if (flags.last !== undefined && !flags.follow && flags.timeoutMs !== undefined)
+    throw usage("--last does not wait for records, so --timeout-ms has no use", "add --follow, or leave it out");
+  if ((flags.last ?? flags.to) !== undefined && (flags.from === "latest" || flags.from === "end"))
+    throw usage(`no record lies after --from ${flags.from}`, "leave it out");
+  const isPlain = format === "value" || format === "key-value";
+  if (flags.keyDecoder !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
+    throw usage("keys are not printed, so --key-decoder has no use", "add --format key-value");
+  if (flags.headerDecoder.length > 0 && isPlain && flags.header.length === 0)
+    throw usage("headers are not printed, so --header-decoder has no use", "add --format json");
+  if (flags.nullMarker !== undefined && !isPlain) throw usage(`${format} marks null itself, so --null-marker has no use`, "leave it out");
+  if (flags.decode && flags.valueDecoder !== undefined && (format === "value" || flags.keyDecoder !== undefined))
+    throw usage("--value-decoder replaces the schema, so --decode has no use", "use one of them");
+  if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
+  // Scripts rely on these two, as Kafka's console consumer ignores a separator too.
+  if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
+  else if (flags.keySeparator !== undefined && format !== "key-value") warn("--key-separator has no effect without --format key-value");
+}
+
+/** Programs that read the output get the bytes of the records, unless they ask for JSON. */
+function readRendering(topic: string, flags: ConsumeFlags): Rendering {
+  const { decode, schemaRegistry, keySeparator = "\t", nullMarker } = flags;
+  const isTerminal = process.stdout.isTTY === true;
+  const isForPeople = isTerminal || flags.format === "csv";
+  const decoding = (decode ?? schemaRegistry !== undefined) ? "needed" : decode === undefined && isForPeople ? "optional" : undefined;
+  // The value of such a record does not say which group or transaction it is about.
+  const usual = decoding !== undefined && /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic) ? "key-value" : "value";
+  return {
+    topic,
+    format: flags.output === "json" ? "json" : (flags.format ?? usual),
+    keySeparator,
+    nullMarker,
+    decoding,
+    decoders: { key: flags.keyDecoder, value: flags.valueDecoder, headers: readHeaderDecoders(flags) },
+    searches: readSearches(flags),
+    searchesDecoded: decode !== false,
+    isTerminal,
+  };
+}
+
+export function addConsumeVerb(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [...previous, parseNumber("--partition")(text)];
+  const verb = withBrokerOptions(program.command("consume <topic>").description("print records to stdout"))
+    .option("--partition <number>", "read this partition; can be repeated (default: all)", collectPartition, [])
+    .option("--from <place>", "where to start: beginning, latest, an offset, a time, -1h, or @MILLISECONDS (default: latest)")
+    .option("--to <place>", "exit before this place, or at the end; the start is then beginning by default")
+    .option("--last <count>", "print the newest records of all partitions together, and exit", parseCount("--last"))
+    .option("--follow", "after --last, go on with new records", false)
+    .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
+    .option("--until-end", "exit at the offsets where the topic ends now", false)
+    .option("--timeout-ms <ms>", "exit when no record arrives for this time, such as 30s", parseDuration("--timeout-ms", 1))
+    .option("--isolation <level>", "read_committed hides aborted and open transactions (default: read_uncommitted)", parseIsolation)
+    .option("--key <key>", "only records with exactly this key")
+    .option("--field <path=value>", "only those with this JSON field; a record must match all filters", collect, [])
+    .option("--header <name=value>", "only those with this header", collect, [])
+    .option("--filter <text>", "only those that contain this text, in any case", collect, [])
+    .option("--regex <pattern>", "only those in which this RE2 pattern is found", collect, [])
+    .option("--format <form>", "value, key-value, json (for weir produce, with every byte) or csv (default: value)", parseFormat)
+    .option("--key-separator <text>", "text between key and value (default: a tab)")
+    .option("--null-marker <text>", "print this for a null key or value (default: null for a key, nothing for a value)")
+    .option("--key-decoder <decoder>", `how keys are shown: ${DECODER_CHOICES.join(", ")}`, parseDecoder("--key-decoder"))
+    .option("--value-decoder <decoder>", "the same for values", parseDecoder("--value-decoder"))
+    .option("--header-decoder <[name=]decoder>", "the same for all headers, or for one; can be repeated", collect, [])
+    .option("--share-group <group>", "join this share group, and acknowledge each record after it is printed")
+    .option("--acknowledge <type>", "with --share-group: accept, release or reject (default: accept)")
+    .option("--decode", "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)")
+    .option("--no-decode", "print and search them as they are");
+  withRegistryOption(verb)
+    .addHelpText("after", EXAMPLES)
+    .action((topic: string, flags: ConsumeFlags) => {
+      const rendering = readRendering(topic, flags);
+      checkFlags(flags, rendering.format, rendering.searches);
+      const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
+      const isBounded = (to ?? last) !== undefined;
+      const common = { ...rendering, maxMessages, timeoutMs };
+      const range = {
+        partitions,
+        from: flags.from ?? (isBounded ? "beginning" : "latest"),
+        to,
+        last,
+        untilEnd: flags.untilEnd || (isBounded && !flags.follow),
+        isCommitted: flags.isolation === "read_committed",
+      };
+      return run(
+        flags,
+        async (session) =>
+          group === undefined
+            ? (await import("./consume-command.ts")).consume(session, { ...common, ...range })
+            : (await import("../groups/share-consume.ts")).consumeShared(session, { ...common, group, acknowledge }),
+        rendering.decoding ?? (rendering.searches.length > 0 ? "optional" : undefined),
+      );
+    });
+}

@@ -1,0 +1,61 @@
+/**
+ * Finds the newest records of several partitions. Offsets do not count records: markers, aborted records, compaction and a filter leave
+ * gaps. So it reads windows that end where the last ones began, until no partition can have a newer record than those that it has.
+ */
+import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import type { ConsumedRecord } from "../../../client/consumer.ts";
+
+/** By partition. The end is not included. */
+export type Ranges = ReadonlyMap<number, { readonly start: bigint; readonly end: bigint }>;
+export type RecordPlace = Pick<ConsumedRecord, "partition" | "offset" | "timestamp">;
+
+const WINDOW_GROWTH = 4n;
+
+interface Tail {
+  readonly partition: number;
+  readonly start: bigint;
+  /** All from here on has been read. */
+  readFrom: bigint;
+  windowOffsets: bigint;
+  /** The newest first. */
+  found: RecordPlace[];
+}
+
+/** Oldest first. Partitions are merged by time, and each keeps the order of its offsets. `read` gives each partition in order. */
+export async function findLast(
+  ranges: Ranges,
+  count: number,
+  read: (windows: Ranges) => AsyncIterable<readonly RecordPlace[]>,
+): Promise<readonly RecordPlace[]> {
+  const windowOffsets = BigInt(Math.ceil(count / Math.max(1, ranges.size)) + 1);
+  const tails = [...ranges].map(([partition, { start, end }]): Tail => ({ partition, start, readFrom: end, windowOffsets, found: [] }));
+  for (;;) {
+    const newest = tails
+      .flatMap(({ found }) => found)
+      .sort((left, right) => Number(right.timestamp - left.timestamp))
+      .slice(0, count);
+    const taken = new Set(newest);
+    const mayHaveMore = ({ start, readFrom, found }: Tail): boolean =>
+      readFrom > start && found.length < count && (found.length === 0 || taken.has(found.at(-1)!));
+    const open = tails.filter(mayHaveMore);
+    if (open.length === 0) return newest.reverse();
+    const windows = new Map(
+      open.map((tail) => [tail.partition, { start: laterOf(tail.start, tail.readFrom - tail.windowOffsets), end: tail.readFrom }]),
+    );
+    const seen = new Map<number, RecordPlace[]>();
+    for await (const records of read(windows))
+      for (const { partition, offset, timestamp } of records) {
+        const places = seen.getOrInsert(partition, []);
+        if (places.push({ partition, offset, timestamp }) > 2 * count) places.splice(0, count);
+      }
+    for (const tail of open) {
+      for (const place of (seen.get(tail.partition) ?? []).reverse().slice(0, count - tail.found.length)) {
+        // A record counts as no newer than the one after it.
+        const later = tail.found.at(-1)?.timestamp ?? place.timestamp;
+        tail.found.push(later < place.timestamp ? { ...place, timestamp: later } : place);
+      }
+      tail.readFrom = windows.get(tail.partition)!.start;
+      tail.windowOffsets *= WINDOW_GROWTH;
+    }
+  }
+}

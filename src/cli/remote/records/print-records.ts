@@ -1,0 +1,163 @@
+/** How `weir consume` shows records: it decodes them, filters them, and writes them in the chosen format. */
+import { isUtf8 } from "node:buffer";
+import { escapeControls, usage } from "../../../base/trouble.ts";
+import { decodeInternal, hasInternalFormat } from "../../../client/records/internal-decoders.ts";
+import { type DecoderChoice, decodePlain } from "../../../client/records/plain-decoders.ts";
+import { CSV_HEAD, writeCsvRow } from "../../../client/records/record-csv.ts";
+import { compileFilter, judgeRecord, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
+import { asBuffer, escapeFragile, type ShownPart, type ShownRecord, writeRecordLine } from "../../../client/records/record-lines.ts";
+import type { RecordPart } from "../../../schema/wire-format.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import type { DecodeRecords } from "../schemas/decode-records.ts";
+
+export type Format = "value" | "key-value" | "json" | "csv";
+
+export interface Decoders {
+  readonly key: DecoderChoice | undefined;
+  readonly value: DecoderChoice | undefined;
+  /** By name. The name undefined stands for all others. */
+  readonly headers: ReadonlyMap<string | undefined, DecoderChoice>;
+}
+
+export interface Rendering {
+  readonly topic: string;
+  readonly format: Format;
+  readonly keySeparator: string;
+  /** What the plain formats print for null. Undefined: "null" for a key, and nothing for a value. */
+  readonly nullMarker: string | undefined;
+  /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
+  readonly decoding: "needed" | "optional" | undefined;
+  readonly decoders: Decoders;
+  /** A record must match all of them. */
+  readonly searches: readonly RecordSearch[];
+  /** A search sees the JSON of records that name a schema, also if their bytes are printed. */
+  readonly searchesDecoded: boolean;
+  readonly isTerminal: boolean;
+}
+
+type Shown = readonly (ShownPart | undefined)[];
+
+/** JSON can be many times larger than its record. */
+const RECORDS_AT_ONCE = 2_000;
+const NEWLINE = Buffer.from("\n");
+
+/** Tabs and line feeds stay. Other control characters, and bytes that are not UTF-8, become `\xNN`. */
+export function escapeForTerminal(bytes: Uint8Array): string {
+  const toEscape = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  if (isUtf8(bytes)) return asBuffer(bytes).toString().replace(/[^\P{Cc}\t\n]/gu, toEscape);
+  return asBuffer(bytes).toString("latin1").replace(/[^ -~\t\n]/g, toEscape);
+}
+
+export class RecordPrinter {
+  readonly #session: BrokerSession;
+  readonly #args: Rendering;
+  readonly #filters: readonly RecordFilter[];
+  readonly #warned = new Set<string>();
+  #decodeBySchema: DecodeRecords | undefined;
+  #head: string;
+
+  /** Throws Trouble "usage". */
+  constructor(session: BrokerSession, args: Rendering) {
+    this.#session = session;
+    this.#args = args;
+    this.#head = args.format === "csv" ? CSV_HEAD : "";
+    this.#filters = args.searches.map((search) => {
+      const filter = compileFilter(search);
+      if ("problem" in filter) throw usage(escapeControls(filter.problem), "see `weir consume --help`");
+      return filter;
+    });
+  }
+
+  /** The records that match. Rejects with a Trouble. */
+  async select<Each extends ShownRecord>(records: readonly Each[]): Promise<readonly Each[]> {
+    if (this.#filters.length === 0) return records;
+    const isSeen = (part: RecordPart): boolean => this.#args.searchesDecoded && this.#filters.some(({ parts }) => parts.includes(part));
+    const matches: Each[] = [];
+    for (let start = 0; start < records.length; start += RECORDS_AT_ONCE) {
+      const some = records.slice(start, start + RECORDS_AT_ONCE);
+      const [keys, values] = [await this.#show("key", some, isSeen("key")), await this.#show("value", some, isSeen("value"))];
+      for (const [at, record] of some.entries()) {
+        const decoded = { key: keys[at]?.text, value: values[at]?.text };
+        const verdicts = this.#filters.map((filter) => judgeRecord(filter, record, decoded));
+        if (verdicts.every((verdict) => verdict === "match")) matches.push(record);
+        else if (!verdicts.includes("none")) this.#warnOnce("long", record, "the search sees only the start of long records");
+      }
+    }
+    return matches;
+  }
+
+  /** Its answer is that of `session.print`. Rejects with a Trouble. */
+  async print(records: readonly ShownRecord[]): Promise<boolean> {
+    const { print } = this.#session;
+    const { format, decoding } = this.#args;
+    const head = this.#head;
+    this.#head = "";
+    if (!(await print(head))) return false;
+    for (let start = 0; start < records.length; start += RECORDS_AT_ONCE) {
+      const some = records.slice(start, start + RECORDS_AT_ONCE);
+      const keys = format === "value" ? [] : await this.#show("key", some, decoding !== undefined);
+      const values = await this.#show("value", some, decoding !== undefined);
+      if (!(await print(this.#render(some, keys, values)))) return false;
+    }
+    return true;
+  }
+
+  async #show(part: RecordPart, records: readonly ShownRecord[], asJson: boolean): Promise<Shown> {
+    const { topic, decoders, decoding } = this.#args;
+    const decoder = decoders[part];
+    if (decoder !== undefined) return records.map((record) => this.#showPlain(record, part, record[part], decoder));
+    if (!asJson) return [];
+    if (hasInternalFormat(topic)) return records.map((record) => this.#showInternal(record, part));
+    if (this.#decodeBySchema === undefined) {
+      const [{ decodeWith }, { openCodec }] = await Promise.all([import("../schemas/decode-records.ts"), import("../schemas/open-registry.ts")]);
+      this.#decodeBySchema = decodeWith(openCodec(this.#session), topic, decoding === "needed", this.#session.warn);
+    }
+    const decoded = await this.#decodeBySchema(part, records);
+    return decoded.map((each) => each && { text: each.json, isJson: true, by: { id: each.id, type: each.type } });
+  }
+
+  #showPlain(record: ShownRecord, what: string, bytes: Uint8Array | null, choice: DecoderChoice | undefined): ShownPart | undefined {
+    if (bytes === null || choice === undefined) return undefined;
+    const { decoder, text } = decodePlain(bytes, choice);
+    if (choice !== "auto" && decoder !== choice) this.#warnOnce(what, record, `${what}s that are not ${choice} are shown as ${decoder}`);
+    return decoder === "text" ? undefined : { text, isJson: false, by: decoder };
+  }
+
+  #showInternal(record: ShownRecord, part: RecordPart): ShownPart | undefined {
+    const result = decodeInternal(this.#args.topic, part, record);
+    if (result === undefined || "value" in result) return result && { text: escapeFragile(result.value), isJson: true, by: "kafka" };
+    this.#warnOnce(part, record, `${part}s that cannot be decoded are shown raw`, `: ${escapeControls(result.problem)}`);
+    return undefined;
+  }
+
+  #warnOnce(kind: string, { partition, offset }: ShownRecord, text: string, reason = ""): void {
+    if (!this.#warned.has(kind)) this.#session.warn(`${text}. The first is at partition ${partition}, offset ${offset}${reason}`);
+    this.#warned.add(kind);
+  }
+
+  /** Keys and values that are not decoded are printed byte for byte, except to a terminal. */
+  #render(records: readonly ShownRecord[], keys: Shown, values: Shown): string | Uint8Array {
+    const { topic, format, keySeparator, nullMarker, decoders, isTerminal } = this.#args;
+    if (format === "json" || format === "csv") {
+      const lines = records.map((record, at) => {
+        const showHeader = ({ key, value }: ShownRecord["headers"][number]) =>
+          this.#showPlain(record, "header", value, decoders.headers.get(key) ?? decoders.headers.get(undefined));
+        const shownHeaders = decoders.headers.size === 0 ? undefined : record.headers.map(showHeader);
+        const shown = { ...record, shownKey: keys[at], shownValue: values[at], shownHeaders };
+        return format === "json" ? writeRecordLine(topic, shown) : writeCsvRow(shown);
+      });
+      return format === "csv" && isTerminal ? lines.join("").replace(/\r(?!\n)/g, "\\x0d") : lines.join("");
+    }
+    const [separator, noKey, noValue] = [Buffer.from(keySeparator), Buffer.from(nullMarker ?? "null"), Buffer.from(nullMarker ?? "")];
+    const toBytes = (stored: Uint8Array | null, shown: ShownPart | undefined): Uint8Array | null => {
+      const bytes = shown === undefined ? stored : Buffer.from(shown.text);
+      return isTerminal && bytes !== null ? Buffer.from(escapeForTerminal(bytes)) : bytes;
+    };
+    const pieces: Uint8Array[] = [];
+    for (const [at, record] of records.entries()) {
+      if (format === "key-value") pieces.push(toBytes(record.key, keys[at]) ?? noKey, separator);
+      pieces.push(toBytes(record.value, values[at]) ?? noValue, NEWLINE);
+    }
+    return Buffer.concat(pieces);
+  }
+}

@@ -1,0 +1,118 @@
+/** The records of `weir produce`: stdin as plain lines or as lines of an export, encoded by a schema where one applies. */
+import { isUtf8 } from "node:buffer";
+import { keepTrouble, usage } from "../../../base/trouble.ts";
+import { describeMissingPartition, looksExported, parseRecordLine, trimLine } from "../../../client/records/record-lines.ts";
+import type { RecordHeader } from "../../../protocol/records.ts";
+import type { RecordPart } from "../../../schema/wire-format.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { type KeepsPart, type LineEncoder, namesSchema } from "../schemas/encode-lines.ts";
+import type { RecordSchemas } from "../schemas/schema-options.ts";
+import { requireSchemas, toLatestSchemas, tryFindSchemas } from "../schemas/topic-schemas.ts";
+import { readInput, readLines, toUtf8 } from "./input-lines.ts";
+import type { ReadRecords } from "./line-sender.ts";
+import { type LineLayout, parseEachLine, splitLines } from "./text-lines.ts";
+
+export interface InputArguments {
+  readonly topic: string;
+  /** "json": the lines of an export. */
+  readonly layout: LineLayout | "json";
+  /** For each record, before its own. */
+  readonly headers: readonly RecordHeader[];
+  readonly keepsPartitions: boolean;
+  readonly keepsTimestamps: boolean;
+  /** The input is not text, and only a line feed ends a line. */
+  readonly isRaw: boolean;
+  /** "latest": of the topic's subjects. "default": as `topic-schemas.ts` decides. Undefined: lines are written as they are. */
+  readonly schemas: RecordSchemas | "latest" | "default" | undefined;
+  /** A person types the lines. */
+  readonly isTyped: boolean;
+}
+
+type Chunks = AsyncIterable<Uint8Array>;
+
+const [CARRIAGE_RETURN, SPACE, TAB] = [0x0d, 0x20, 0x09];
+
+export class ProduceInput {
+  readonly #session: BrokerSession;
+  readonly #args: InputArguments;
+  readonly #partitionCount: number;
+  #encoder: LineEncoder | undefined;
+  /** Parts with a schema that is not used. The first record that lacks it causes a warning. */
+  #unused: readonly RecordPart[] = [];
+
+  constructor(session: BrokerSession, args: InputArguments, partitionCount: number) {
+    this.#session = session;
+    this.#args = args;
+    this.#partitionCount = partitionCount;
+  }
+
+  /** Rejects with a Trouble. */
+  async openSchemas(): Promise<void> {
+    const { topic, layout, schemas, headers, isTyped } = this.#args;
+    if (schemas === undefined) return;
+    const session = this.#session;
+    const open = async (chosen: RecordSchemas, isKept?: KeepsPart): Promise<void> => {
+      this.#encoder = await (await import("../schemas/produce-schemas.ts")).openLineEncoder(session, topic, chosen, isKept);
+    };
+    const parts: readonly RecordPart[] =
+      layout === "json" || layout.keySeparator !== undefined ? ["key", "value"] : layout.isTombstone ? ["key"] : ["value"];
+    if (schemas !== "default") return open(schemas === "latest" ? await requireSchemas(session, topic, parts) : schemas);
+    const { registered = [], demanded = [] } = (await tryFindSchemas(session, topic, parts)) ?? {};
+    const used = isTyped ? registered : demanded;
+    this.#unused = registered.filter((part) => !used.includes(part));
+    if (used.length === 0) return;
+    await open(toLatestSchemas(topic, used), (record, part) => namesSchema(record, part, headers));
+    const subjects = used.map((part) => `${topic}-${part}`).join(" and ");
+    if (isTyped) session.warn(`type JSON, which is encoded by the schema of ${subjects}; --no-schema writes lines as they are`);
+  }
+
+  /** Those of each read. The last one can end at a bad line. */
+  async *read(open: () => Chunks): AsyncGenerator<ReadRecords> {
+    const { isRaw } = this.#args;
+    let line = 1;
+    try {
+      for await (const lines of readLines(isRaw ? readInput(open) : toUtf8(readInput(open)), isRaw)) {
+        const read = this.#parse(lines, line);
+        yield this.#encoder === undefined ? read : await this.#encoder.encode(read);
+        line += lines.length;
+      }
+    } catch (error) {
+      yield { records: [], bad: { line, trouble: keepTrouble(error) } };
+    }
+  }
+
+  #parse(lines: readonly Uint8Array[], firstLine: number): ReadRecords {
+    const { topic, layout, headers, isRaw } = this.#args;
+    const { warn } = this.#session;
+    if (layout === "json") return this.#parseExported(lines, firstLine);
+    if (firstLine === 1 && !isRaw && hasOnlyCarriageReturns(lines)) warn("line 1 is one record, because a carriage return alone ends no line");
+    if (firstLine === 1 && !isRaw && looksExported(lines[0]!))
+      warn("line 1 looks like an exported record, and is written as plain text; to import an export, add --format json");
+    const read = splitLines(lines, firstLine, layout, this.#encoder?.parts.includes("key"));
+    const part = this.#unused.find((each) => read.records.some((record) => record[each] !== null && !namesSchema(record, each, headers)));
+    if (part === undefined) return read;
+    this.#unused = [];
+    warn(`${part}s are written without the schema of ${topic}-${part}; add --schema to encode them, or --no-schema to hide this warning`);
+    return read;
+  }
+
+  #parseExported(lines: readonly Uint8Array[], firstLine: number): ReadRecords {
+    const { topic, keepsPartitions, keepsTimestamps } = this.#args;
+    return parseEachLine(lines, firstLine, (bytes, line) => {
+      const json = trimLine(bytes);
+      if (json.length === 0) return undefined;
+      const { key = null, value, headers, partition, timestamp } = parseRecordLine(json, this.#encoder?.parts);
+      if (keepsPartitions && partition !== undefined && partition >= this.#partitionCount) {
+        const remedy = "add partitions with `weir topic add-partitions`, or let the keys choose with --no-keep-partitions";
+        throw usage(describeMissingPartition(topic, this.#partitionCount, partition), remedy);
+      }
+      return { line, key, value, headers, partition: keepsPartitions ? partition : undefined, timestamp: keepsTimestamps ? timestamp : undefined };
+    });
+  }
+}
+
+/** Binary records have other control characters too. */
+function hasOnlyCarriageReturns([first, ...others]: readonly Uint8Array[]): boolean {
+  if (others.length > 0 || first === undefined || !first.subarray(0, -1).includes(CARRIAGE_RETURN)) return false;
+  return isUtf8(first) && first.every((byte) => byte >= SPACE || byte === TAB || byte === CARRIAGE_RETURN);
+}

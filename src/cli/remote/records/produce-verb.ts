@@ -1,0 +1,140 @@
+/** `weir produce`: its options and help, and which of them go together. What it does is loaded when it is run. */
+
+import { isatty } from "node:tty";
+import type { Command } from "commander";
+import { invalidValue, usage } from "../../../base/trouble.ts";
+import type { RecordHeader } from "../../../protocol/records.ts";
+import type { BrokerFlags } from "../broker-session.ts";
+import { type RecordSchemaFlags, readRecordSchemas, withRecordSchemaOptions } from "../schemas/schema-options.ts";
+import { collect, type Finish, makeRunner, parseDuration, parseNumber, withBrokerOptions } from "../verb-options.ts";
+import type { InputArguments } from "./produce-input.ts";
+
+const EXAMPLES = `
+Examples:
+  printf 'one\\ntwo\\n' | weir produce greetings
+  printf 'k1:v1\\nk2:v2\\n' | weir produce orders --key-separator : --header source=shop --compression zstd
+  echo k1 | weir produce orders --tombstone               delete a key of a compacted topic
+  weir produce orders --format json < orders.ndjson       import what weir consume or the console has exported
+  weir produce orders --output json < records.txt         print the number of records when all are acknowledged
+  echo remind | weir produce jobs --delay-ms 10min        for a share group with weir.delayed.delivery=true
+  echo '{"id":1}' | weir produce orders --schema          encode by the schema of orders-value
+
+The flags of kafka-console-producer.sh work too.`;
+
+interface ProduceFlags extends BrokerFlags, RecordSchemaFlags {
+  readonly format: string;
+  readonly keySeparator?: string;
+  readonly header: readonly string[];
+  readonly parseHeaders?: true;
+  readonly headersDelimiter?: string;
+  readonly headersSeparator?: string;
+  readonly headersKeySeparator?: string;
+  readonly nullMarker?: string;
+  readonly tombstone?: true;
+  readonly partition?: number;
+  readonly keepPartitions: boolean;
+  readonly keepTimestamps: boolean;
+  readonly acks: string;
+  readonly compression: string;
+  readonly idempotence: boolean;
+  readonly deliverAt?: string;
+  readonly delayMs?: number;
+  readonly raw?: true;
+  readonly schema?: boolean;
+}
+
+const HEADER_SEPARATORS = ["headersDelimiter", "headersSeparator", "headersKeySeparator"] as const;
+const SEPARATORS = ["keySeparator", ...HEADER_SEPARATORS] as const;
+const OF_PLAIN_LINES = [...SEPARATORS, "parseHeaders", "nullMarker", "tombstone", "raw"] as const;
+
+const toOption = (name: string): string => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+
+function readLayout(flags: ProduceFlags): InputArguments["layout"] {
+  const { format, keySeparator, nullMarker, headersDelimiter = "\t", headersSeparator = ",", headersKeySeparator = ":" } = flags;
+  const findGiven = (names: readonly (keyof ProduceFlags)[]) => names.find((name) => flags[name] !== undefined);
+  if (format === "json") {
+    const needless = findGiven(OF_PLAIN_LINES);
+    if (needless !== undefined) throw usage(`${toOption(needless)} has no use with --format json`, "leave it out");
+    return "json";
+  }
+  if (format !== "text") throw invalidValue("--format", format, "use text or json; a CSV file cannot be imported");
+  if (!flags.keepPartitions || !flags.keepTimestamps)
+    throw usage(`plain lines have no ${flags.keepPartitions ? "timestamps" : "partitions"} to keep`, "to import an export, add --format json");
+  const empty = SEPARATORS.find((name) => flags[name] === "");
+  if (empty !== undefined) throw invalidValue(toOption(empty), "", "use at least one character");
+  if (flags.tombstone && keySeparator !== undefined)
+    throw usage("with --tombstone each line is a key, so --key-separator has no use", "for tombstones among other records, use --null-marker");
+  const unused = flags.parseHeaders ? undefined : findGiven(HEADER_SEPARATORS);
+  if (unused !== undefined) throw usage(`${toOption(unused)} has no use, because lines have no headers`, "add --parse-headers");
+  if (flags.parseHeaders && new Set([headersDelimiter, headersSeparator, headersKeySeparator]).size < 3)
+    throw usage("two separators of the headers are the same", `change one of ${HEADER_SEPARATORS.map(toOption).join(", ")}`);
+  const headers = flags.parseHeaders && { delimiter: headersDelimiter, separator: headersSeparator, keySeparator: headersKeySeparator };
+  return { keySeparator, headers, nullMarker, isTombstone: flags.tombstone === true };
+}
+
+function readHeaders({ header, nullMarker }: ProduceFlags): readonly RecordHeader[] {
+  return header.map((text) => {
+    const at = text.indexOf("=");
+    if (at < 1) throw invalidValue("--header", text, "write NAME=VALUE");
+    const value = text.slice(at + 1);
+    return { key: text.slice(0, at), value: value === nullMarker ? null : Buffer.from(value) };
+  });
+}
+
+/** An import and `--raw` keep their bytes, unless an option asks for a schema. */
+function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
+  const { schema, format, tombstone, raw } = flags;
+  const named = readRecordSchemas(flags, format === "json" || tombstone === true || flags.keySeparator !== undefined);
+  if (named !== undefined && schema !== undefined)
+    throw usage(`--${schema ? "" : "no-"}schema does not go with a schema that is named`, "use one of them");
+  if (named?.value !== undefined && tombstone) throw usage("a tombstone has no value that a schema could encode", "leave out the value's schema");
+  if (named !== undefined || schema) return named ?? "latest";
+  if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no use without a schema", "add --schema or --value-schema");
+  return schema === undefined && format === "text" && !raw ? "default" : undefined;
+}
+
+export function addProduceVerb(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const command = withBrokerOptions(program.command("produce <topic>").description("write a record for each line of stdin"))
+    .option("--format <form>", "text, or json for the lines of weir consume --format json and of the console's export", "text")
+    .option("--key-separator <text>", "text between key and value of a line (default: lines have no key)")
+    .option("--header <name=value>", "a header for each record; can be repeated", collect, [])
+    .option("--parse-headers", "each line begins with its headers, as in a:1,b:2 and a tab")
+    .option("--headers-delimiter <text>", "text after those headers (default: a tab)")
+    .option("--headers-separator <text>", "text between them (default: a comma)")
+    .option("--headers-key-separator <text>", "text between the name and the value of each (default: a colon)")
+    .option("--null-marker <text>", "a key, value or header value that equals this text is null")
+    .option("--tombstone", "each line is a key, and its value is null")
+    .option("--partition <number>", "write to this partition (default: chosen by key, or at random)", parseNumber("--partition"))
+    .option("--no-keep-partitions", "with --format json: ignore the partitions of the lines")
+    .option("--no-keep-timestamps", "with --format json: give each record the present time")
+    .option("--acks <which>", "acknowledgements to wait for: all, 1 or 0", "all")
+    .option("--compression <codec>", "none, gzip, snappy, lz4 or zstd", "none")
+    .option("--no-idempotence", "allow a retry to write a record twice")
+    .option("--deliver-at <time>", "set the header weir.deliver-at: a time such as 2026-05-01T12:00:00Z, or @MILLISECONDS")
+    .option("--delay-ms <ms>", "set that header to this time after each line is read", parseDuration("--delay-ms", 0))
+    .option("--raw", "keep all bytes of each line: a byte order mark, UTF-16 and a carriage return at its end")
+    .option("--schema", "encode JSON by the schemas of TOPIC-value and TOPIC-key (default: if lines are typed, or the topic demands it)")
+    .option("--no-schema", "write lines as they are, without a warning");
+  withRecordSchemaOptions(command)
+    .addHelpText("after", EXAMPLES)
+    .action((topic: string, flags: ProduceFlags) => {
+      const { partition, acks, compression, idempotence: isIdempotent, deliverAt, delayMs } = flags;
+      const input: InputArguments = {
+        topic,
+        layout: readLayout(flags),
+        headers: readHeaders(flags),
+        keepsPartitions: flags.keepPartitions && partition === undefined,
+        keepsTimestamps: flags.keepTimestamps,
+        isRaw: flags.raw === true,
+        schemas: readSchemas(flags),
+        isTyped: isatty(0),
+      };
+      const args = { ...input, partition, acks, compression, isIdempotent, deliverAt, delayMs };
+      return run(
+        flags,
+        async (session) => (await import("./produce-command.ts")).produce(session, args, () => Bun.stdin.stream()),
+        input.schemas && (input.schemas === "default" ? "optional" : "needed"),
+      );
+    });
+}

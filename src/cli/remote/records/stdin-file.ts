@@ -1,0 +1,38 @@
+/** Stdin that is a file can be read twice: once to check it, and once to send it. */
+import { fstatSync, readSync } from "node:fs";
+
+const STDIN = 0;
+const READ_BYTES = 1024 * 1024;
+
+export class StdinFile {
+  /** From 0 to 1, of the present reading. */
+  share = 0;
+  readonly #size: number;
+  /** A shell may have read the first lines. Undefined until the first reading has ended. */
+  #start: number | undefined;
+
+  private constructor(size: number) {
+    this.#size = size;
+  }
+
+  static tryOpen(): StdinFile | undefined {
+    const status = fstatSync(STDIN);
+    return status.isFile() && status.size > 0 ? new StdinFile(status.size) : undefined;
+  }
+
+  /** Throws the errors of the file system. */
+  async *read(): AsyncGenerator<Uint8Array> {
+    const start = this.#start;
+    let bytes = 0;
+    for (;;) {
+      const chunk = Buffer.allocUnsafe(READ_BYTES);
+      const count = readSync(STDIN, chunk, 0, READ_BYTES, start === undefined ? null : start + bytes);
+      if (fstatSync(STDIN).size !== this.#size) throw new Error("its size has changed since the command began");
+      if (count === 0) break;
+      bytes += count;
+      this.share = bytes / (this.#size - (start ?? 0));
+      yield chunk.subarray(0, count);
+    }
+    this.#start ??= this.#size - bytes;
+  }
+}

@@ -1,0 +1,101 @@
+/** Splits the plain lines of `weir produce` into headers, key and value, in the order of Kafka's console producer. */
+import { isUtf8 } from "node:buffer";
+import { keepTrouble, usage } from "../../../base/trouble.ts";
+import { asBuffer } from "../../../client/records/record-lines.ts";
+import type { RecordHeader } from "../../../protocol/records.ts";
+import { readSchemaId } from "../../../schema/wire-format.ts";
+import type { LineRecord, ReadRecords } from "./line-sender.ts";
+
+export interface HeaderLayout {
+  /** After the last header. */
+  readonly delimiter: string;
+  readonly separator: string;
+  readonly keySeparator: string;
+}
+
+export interface LineLayout {
+  /** Undefined: lines have no key. */
+  readonly keySeparator?: string | undefined;
+  /** Undefined: lines have no headers. */
+  readonly headers?: HeaderLayout | undefined;
+  /** A key, a value or a header's value that equals it is null. */
+  readonly nullMarker?: string | undefined;
+  /** Each line is a key, and its value is null. */
+  readonly isTombstone?: boolean;
+}
+
+const [SPACE, TAB, QUOTE, BACKSLASH] = Buffer.from(' \t"\\');
+const [OPENING, CLOSING] = [new Set(Buffer.from("[{")), new Set(Buffer.from("]}"))];
+
+/** The first separator outside the strings and brackets of a JSON key, or -1. */
+function findAfterJson(line: Buffer, separator: Uint8Array): number {
+  let [depth, isInString] = [0, false];
+  for (let at = 0; at < line.length; at++) {
+    const byte = line[at]!;
+    if (isInString && byte === BACKSLASH) at++;
+    else if (isInString) isInString = byte !== QUOTE;
+    else if (depth <= 0 && line.subarray(at, at + separator.length).equals(separator)) return at;
+    else if (byte === QUOTE) isInString = true;
+    else depth += Number(OPENING.has(byte)) - Number(CLOSING.has(byte));
+  }
+  return -1;
+}
+
+/** `parse` answers undefined for a line without a record. Its first Trouble ends the lines. */
+export function parseEachLine(
+  lines: readonly Uint8Array[],
+  firstLine: number,
+  parse: (bytes: Buffer, line: number) => LineRecord | undefined,
+): ReadRecords {
+  const records: LineRecord[] = [];
+  for (const [index, bytes] of lines.entries()) {
+    const line = firstLine + index;
+    try {
+      const record = parse(asBuffer(bytes), line);
+      if (record !== undefined) records.push(record);
+    } catch (error) {
+      return { records, bad: { line, trouble: keepTrouble(error) } };
+    }
+  }
+  return { records };
+}
+
+/** If lines are only values, each is a record. Otherwise a blank line is skipped. `hasJsonKey`: a schema will encode the key. */
+export function splitLines(lines: readonly Uint8Array[], firstLine: number, layout: LineLayout, hasJsonKey = false): ReadRecords {
+  const [separator, marker] = [layout.keySeparator, layout.nullMarker].map((text) => (text === undefined ? undefined : Buffer.from(text)));
+  const orNull = (bytes: Buffer): Buffer | null => (marker?.equals(bytes) ? null : bytes);
+  const isBlank = (bytes: Buffer): boolean => bytes.every((byte) => byte === SPACE || byte === TAB);
+  return parseEachLine(lines, firstLine, (whole, line) => {
+    if ((layout.headers !== undefined || layout.isTombstone) && isBlank(whole)) return undefined;
+    const { headers, rest } = layout.headers === undefined ? { headers: undefined, rest: whole } : takeHeaders(whole, layout.headers, orNull);
+    if (layout.isTombstone) return { line, headers, key: rest, value: null };
+    if (separator === undefined) return { line, headers, key: null, value: orNull(rest) };
+    const afterJson = hasJsonKey && readSchemaId(rest) === undefined ? findAfterJson(rest, separator) : -1;
+    // With a broken key, the encoder has the better message.
+    const at = afterJson >= 0 ? afterJson : rest.indexOf(separator);
+    if (at >= 0) return { line, headers, key: orNull(rest.subarray(0, at)), value: orNull(rest.subarray(at + separator.length)) };
+    if (isBlank(whole)) return undefined;
+    const remedy = layout.keySeparator === "\\t" ? "for a tab, write --key-separator $'\\t'" : "write each line as KEY, the separator, VALUE";
+    throw usage("it has no key separator", remedy);
+  });
+}
+
+function takeHeaders(line: Buffer, { delimiter, separator, keySeparator }: HeaderLayout, orNull: (bytes: Buffer) => Buffer | null) {
+  const form = `begin each line with ${JSON.stringify(`a${keySeparator}1${separator}b${keySeparator}2${delimiter}`)}`;
+  const end = line.indexOf(delimiter);
+  if (end < 0) throw usage("it has no end of its headers", form);
+  const rest = line.subarray(end + Buffer.byteLength(delimiter));
+  const all = line.subarray(0, end);
+  const headers: RecordHeader[] = [];
+  for (let from = orNull(all) === null ? end : 0; from < end; ) {
+    const found = all.indexOf(separator, from);
+    const pair = all.subarray(from, found < 0 ? end : found);
+    const at = pair.indexOf(keySeparator);
+    if (at < 0) throw usage(`its header ${headers.length + 1} has no value`, form);
+    const name = pair.subarray(0, at);
+    const value = orNull(pair.subarray(at + Buffer.byteLength(keySeparator)));
+    headers.push({ key: name.toString(), value, ...(!isUtf8(name) && { keyBytes: name }) });
+    from += pair.length + Buffer.byteLength(separator);
+  }
+  return { headers, rest };
+}

@@ -1,0 +1,61 @@
+/**
+ * What `weir produce` does about the schema of a topic if no option names one. It never changes bytes that the topic would have taken
+ * from a script. So it encodes what a person types, and what a topic that demands a schema would refuse. Otherwise it warns.
+ */
+import { ignoreTrouble, usage } from "../../../base/trouble.ts";
+import { withDeadline } from "../../../base/waits/deadline.ts";
+import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
+import { KafkaClient } from "../../../client/kafka-client.ts";
+import { RegistryRefusal } from "../../../client/registry/answers.ts";
+import type { RecordPart } from "../../../schema/wire-format.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { openRegistry } from "./open-registry.ts";
+import type { RecordSchemas } from "./schema-options.ts";
+
+/** A slow registry must not hold up records that do not need it. */
+const LOOK_WITHIN_MS = 2000;
+
+export interface TopicSchemas {
+  /** The parts that have a subject. */
+  readonly registered: readonly RecordPart[];
+  /** Those of them that the topic refuses without a schema. */
+  readonly demanded: readonly RecordPart[];
+}
+
+export function toLatestSchemas(topic: string, parts: readonly RecordPart[]): RecordSchemas {
+  const latest = (part: RecordPart) =>
+    parts.includes(part) ? { name: `${topic}-${part}`, id: undefined, file: undefined, message: undefined } : undefined;
+  return { key: latest("key"), value: latest("value") };
+}
+
+async function listRegistered(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<RecordPart[]> {
+  const registry = openRegistry(session);
+  const find = (part: RecordPart): Promise<RecordPart[]> =>
+    registry.readVersion(`${topic}-${part}`, "latest").then(
+      () => [part],
+      (error: unknown) => (error instanceof RegistryRefusal && error.status === 404 ? [] : Promise.reject(error)),
+    );
+  return (await Promise.all(parts.map(find))).flat();
+}
+
+/** For `--schema`. Rejects with a Trouble. */
+export async function requireSchemas(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<RecordSchemas> {
+  const registered = await listRegistered(session, topic, parts);
+  if (registered.length > 0) return toLatestSchemas(topic, registered);
+  throw usage(`the registry has no subject ${topic}-${parts.at(-1)}`, "name the schema with --value-schema, or leave out --schema");
+}
+
+/** Undefined: the registry is off, slow, or closed to this user. */
+export async function tryFindSchemas(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<TopicSchemas | undefined> {
+  // A request that waits would delay the records behind it on the same connection.
+  const ended = new AbortController();
+  const client = new KafkaClient({ ...session.client.options, retries: 0, signal: ended.signal });
+  const find = async (): Promise<TopicSchemas> => {
+    const registered = await listRegistered({ ...session, client }, topic, parts);
+    const settings = registered.length === 0 ? [] : await readConfigs(client, topicResource(topic)).catch(ignoreTrouble);
+    const isDemanded = (part: RecordPart): boolean =>
+      settings?.some(({ name, value }) => name === `confluent.${part}.schema.validation` && value?.toLowerCase() === "true") === true;
+    return { registered, demanded: registered.filter(isDemanded) };
+  };
+  return withDeadline(client.options.clock, LOOK_WITHIN_MS, find().catch(ignoreTrouble)).finally(() => ended.abort());
+}

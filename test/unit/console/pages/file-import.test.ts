@@ -1,0 +1,43 @@
+import { expect, test } from "bun:test";
+import { type Answer, FileImport, listLines } from "../../../../src/console/pages/messages/file-import.ts";
+
+type Line = readonly [number: number, text: string];
+
+async function run(work: FileImport, answer: (lines: readonly Line[], isCheck: boolean) => Answer | undefined = () => undefined) {
+  const sent: Line[] = [];
+  const send = async (body: Uint8Array, firstLine: number, isCheck: boolean): Promise<Answer> => {
+    const all = Buffer.from(body).toString().split("\n");
+    const lines = all.map((text, at): Line => [firstLine + at, text.trim()]).filter(([, text]) => text !== "");
+    if (!isCheck) sent.push(...lines);
+    return answer(lines, isCheck) ?? { outcomes: lines.map(() => ({ status: "stored" })) };
+  };
+  const error = await work.run({ send, signal: new AbortController().signal, onProgress() {} }).then(() => undefined, String);
+  return { sent, error };
+}
+
+test("every encoding gives the same lines with their numbers, also across pieces", async () => {
+  const long = `{${"😀".repeat(300_000)}}`;
+  const text = `{ü}\r\n\r\n${long}\r\n \r\n{z}`;
+  const utf16 = (more: string) => Buffer.from(more, "utf16le");
+  for (const bytes of [Buffer.from(text), Buffer.from(`\uFEFF${text}\r\n\r\n`), utf16(text), utf16(`\uFEFF${text}`).swap16()]) {
+    const work = new FileImport(new Blob([bytes]));
+    const { sent } = await run(work);
+    expect([work.total, work.stored, Bun.deepEquals(sent, [[1, "{ü}"], [3, long], [5, "{z}"]])]).toEqual([3, 3, true]);
+  }
+});
+
+test("a bad line at the end stores nothing", async () => {
+  const work = new FileImport(new Blob(["{}\n".repeat(5000), "bad"]));
+  const refuse = (lines: readonly Line[]) => (lines.at(-1)![1] === "bad" ? { error: new Error("line 5001") } : undefined);
+  expect(await run(work, refuse)).toEqual({ sent: [], error: "Error: line 5001" });
+});
+
+test("after a failure it knows each line, and goes on with those that are not stored", async () => {
+  const work = new FileImport(new Blob(["{}\n".repeat(2007)]));
+  const statuses = ["stored", "not-stored", "stored", "stored", "unknown", "not-stored", "stored"] as const;
+  const failure = { outcomes: statuses.map((status) => ({ status })), error: new Error("gone") };
+  await run(work, (lines, isCheck) => (!isCheck && lines[0]![0] > 1 ? failure : undefined));
+  expect([work.stored, work.nextLine, listLines([...work.storedLater]), [...work.unknown]]).toEqual([2004, 2002, "2003 to 2004, 2007", [2005]]);
+  expect((await run(work)).sent.map(([line]) => line)).toEqual([2002, 2005, 2006]);
+  expect([work.stored, work.unknown.size]).toEqual([2007, 0]);
+});
