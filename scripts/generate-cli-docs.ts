@@ -21,7 +21,7 @@ invalid usage or configuration, and 70 for a fenced broker. A command also fails
 | --- | --- | --- |
 | duration | \`500ms\`, \`90s\`, \`10min\`, \`1h30m\`, \`"3 days"\`, \`2w\` | A number alone has the unit in the name of its option or setting. Months and years are refused |
 | size | \`500MB\`, \`1.5GiB\` | kB, MB, GB and TB are powers of 1,000. KiB, MiB, GiB and TiB are powers of 1,024. \`1G\` is refused |
-| time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds |
+| time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds. \`--from\`, \`--to\` and \`--at\` also take a time ago, such as \`-1h\` |
 | offset | \`1000\` | A number that looks like a time is refused, unless a partition has reached it |
 
 Units work in these commands, a broker's settings, the [HTTP API](http-api.md) and the console. Kafka's own tools take only numbers.
@@ -34,7 +34,17 @@ On a terminal, work that lasts more than a second shows its progress, and so doe
 \`weir produce\` drops a byte order mark and the carriage return at the end of a line, and turns UTF-16 into UTF-8. Other bytes stay as they are, and \`--raw\` keeps all.
 With \`--key-separator\`, it skips empty lines. A line that cannot be stored ends the command. The error names that line and the number of stored records.
 
-\`weir consume\` prints keys and values byte for byte. In JSON, bytes that are not UTF-8 are exact only in the added fields \`keyBase64\` and \`valueBase64\`.
+If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce\` uses its latest schema by this rule. So the bytes of a script that works stay the same.
+
+| Case | Lines |
+| --- | --- |
+| They are typed at a terminal, or the topic [demands a schema](schema-registry.md#topics-that-demand-schemas) | are JSON and get encoded. Those that already name a schema stay as they are |
+| They come from a pipe or a file | stay as they are, with a warning |
+| \`--schema\` | are JSON and get encoded |
+| \`--no-schema\`, \`--raw\` or \`--format json\` | stay as they are |
+
+\`weir consume\` prints keys and values byte for byte. On a terminal, it shows control characters and bytes that are not UTF-8 as \`\\xNN\`. Its JSON is [the format of exports](export-import.md).
+\`--last\` merges the partitions by time, and counts only the records that it would print. Filters see the JSON of records with a schema.
 With \`--share-group\`, a record is acknowledged when stdout has taken it. A pipe takes records that its reader may never read, so use \`--max-messages\` instead of \`head\`.
 `;
 

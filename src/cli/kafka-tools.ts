@@ -129,7 +129,8 @@ const readerProperty = withValue((text) => {
   if (name === "parse.headers")
     return isTrue(name, value) ? [option("--parse-headers")] : HEADER_OPTIONS.map((cancels) => ({ at: DEFAULTS, words: [], cancels }));
   if (name === "headers.separator") return [option("--headers-separator", toLiteral(name, value))];
-  if (["headers.delimiter", "headers.key.separator", "null.marker"].includes(name)) return [option(`--${name.replaceAll(".", "-")}`, value)];
+  if (["headers.delimiter", "headers.key.separator", "null.marker"].includes(name))
+    return [option(`--${name.replaceAll(".", "-")}`, value)];
   if (name === "ignore.error" && !isTrue(name, value)) return [];
   throw usage(`Weir does not support the property ${name}`, "`weir produce --help` shows how a line is split");
 });

@@ -236,7 +236,14 @@ export class Consumer {
     partitionMaxBytes: number,
   ): Promise<readonly PartitionData[]> {
     const offsets = partitions.map((partition) => [partition, this.#positions.get(partition) ?? 0n] as const);
-    const ask = { topic: this.#topic.name, offsets, maxWaitMs, maxBytes: MAX_FETCH_BYTES, partitionMaxBytes, isCommitted: this.#isCommitted };
+    const ask = {
+      topic: this.#topic.name,
+      offsets,
+      maxWaitMs,
+      maxBytes: MAX_FETCH_BYTES,
+      partitionMaxBytes,
+      isCommitted: this.#isCommitted,
+    };
     return (await fetchFrom(this.#client, leaderId, ask)).partitions;
   }
 
@@ -255,7 +262,11 @@ export class Consumer {
 }
 
 /** Without control batches. A fetch may end within a batch: that one comes whole with the next. `next`: the offset after the last whole batch, or 0. */
-export function decodeRecords(bytes: Uint8Array, blocks: BlockCodecs, abortedTransactions: PartitionData["abortedTransactions"] = null): { readonly records: DecodedRecord[]; readonly next: bigint } {
+export function decodeRecords(
+  bytes: Uint8Array,
+  blocks: BlockCodecs,
+  abortedTransactions: PartitionData["abortedTransactions"] = null,
+): { readonly records: DecodedRecord[]; readonly next: bigint } {
   const batches = listBatches({ records: bytes, abortedTransactions });
   const expand = (codec: number, payload: Uint8Array) => decompress(codec, payload, MAX_BATCH_CONTENT_BYTES, blocks);
   const records = batches.flatMap((batch) => (batch.isHidden ? [] : [...iterateRecords(batch.bytes, 0, expand)]));

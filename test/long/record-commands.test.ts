@@ -32,24 +32,34 @@ async function succeed(script: string): Promise<string> {
 }
 
 async function onTerminal(script: string, typed = ""): Promise<string> {
-  let output = "";
+  const output: Buffer[] = [];
   const closed = Promise.withResolvers<void>();
   const child = Bun.spawn(toCommand(script), {
     env: { ...process.env, ...NO_CLOUD },
-    terminal: { data: (_, bytes) => void (output += Buffer.from(bytes).toString()), exit: () => closed.resolve() },
+    terminal: { data: (_, bytes) => void output.push(Buffer.from(bytes)), exit: () => closed.resolve() },
   });
   child.terminal!.write(typed);
   expect(await child.exited).toBe(0);
   await closed.promise;
-  return output;
+  return Buffer.concat(output).toString();
 }
 
 check("headers and tombstones are written by Weir's options and by Kafka's properties", async () => {
   const kafkas = "--property parse.key=true --property parse.headers=true --property null.marker=NULL";
-  await succeed(String.raw`printf 'a:1,a:NULL\tk\tNULL\n' | weir produce --topic heads ${kafkas} --header s=x=y; echo gone | weir produce heads --tombstone`);
+  await succeed(
+    String.raw`printf 'a:1,a:NULL\tk\tNULL\n' | weir produce --topic heads ${kafkas} --header s=x=y; echo gone | weir produce heads --tombstone`,
+  );
   const lines = (await succeed("weir consume heads --last 9 --format json")).trim().split("\n");
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([
-    { key: "k", value: null, headers: [{ key: "s", value: "x=y" }, { key: "a", value: "1" }, { key: "a", value: null }] },
+    {
+      key: "k",
+      value: null,
+      headers: [
+        { key: "s", value: "x=y" },
+        { key: "a", value: "1" },
+        { key: "a", value: null },
+      ],
+    },
     { key: "gone", value: null, headers: [] },
   ]);
 });
@@ -65,7 +75,13 @@ check("--last counts records and not markers, and read_committed hides aborted r
     await transaction.send({ topic: "paid", messages: [{ partition, value, timestamp: `${timeMs++}` }] });
     return transaction;
   };
-  for (const [partition, value] of [[0, "a"], [1, "b"], [0, "c"], [1, "d"]] as const) await (await send(partition, value)).commit();
+  for (const [partition, value] of [
+    [0, "a"],
+    [1, "b"],
+    [0, "c"],
+    [1, "d"],
+  ] as const)
+    await (await send(partition, value)).commit();
   await (await send(0, "aborted")).abort();
   await send(1, "open");
   await producer.disconnect();
@@ -89,7 +105,12 @@ check("times ago, filters and decoders choose and show records", async () => {
   }));
   await Bun.write(`${folder.path}/aged.ndjson`, records.map((record) => JSON.stringify(record)).join("\n"));
   await succeed("weir produce aged --format json <aged.ndjson");
-  for (const choice of ["--from -150min --to -1h30m", "--last 1 --filter müller", "--to end --key 2", "--to 3 --field hours=2 --header n=7"])
+  for (const choice of [
+    "--from -150min --to -1h30m",
+    "--last 1 --filter müller",
+    "--to end --key 2",
+    "--to 3 --field hours=2 --header n=7",
+  ])
     expect(await succeed(`weir consume aged ${choice} --format key-value --key-decoder int32`)).toBe(`2\t${records[1]!.value}\n`);
   expect(await succeed("weir consume aged --last 1 --format csv --key-decoder auto --header-decoder n=int16")).toMatch(
     /^\uFEFFpartition,.*\r\n0,2,[^,]+,1,.*""value"":""7"".*\r\n$/,
@@ -100,7 +121,9 @@ check("a file is checked before any of it is imported, from where the shell has 
   await succeed(`weir topic create narrow; printf '%s\\n' title '{"value":"a","timestamp":5}' '{"value":"b","partition":1}' >wide`);
   const produce = (more: string) => `{ read title; weir produce narrow --format json ${more}; } <wide`;
   expect(await shell(produce(""))).toMatchObject(ending(2, "line 2: topic narrow has only the partition 0, not 1; no record was stored"));
-  expect(await succeed(`${produce("--no-keep-partitions --no-keep-timestamps")}; weir consume narrow --from -1h --until-end`)).toBe("a\nb\n");
+  expect(await succeed(`${produce("--no-keep-partitions --no-keep-timestamps")}; weir consume narrow --from -1h --until-end`)).toBe(
+    "a\nb\n",
+  );
   expect(await shell("weir consume narrow --last 1 --format json | weir produce plain")).toMatchObject(ending(0, "add --format json"));
 });
 

@@ -71,7 +71,8 @@ async function findRanges({ client, warn }: BrokerSession, args: ConsumeArgument
   const nowMs = client.options.clock.wallMs();
   const [from, to] = [parsePlace("--from", args.from, nowMs), args.to === undefined ? undefined : parsePlace("--to", args.to, nowMs)];
   for (const note of [explainZone(args.from), explainZone(args.to ?? "")]) if (note !== undefined) warn(note);
-  if (to !== undefined && isAfter(from, to)) throw usage(`--from ${args.from} is not before --to ${args.to}`, "no record lies between them");
+  if (to !== undefined && isAfter(from, to))
+    throw usage(`--from ${args.from} is not before --to ${args.to}`, "no record lies between them");
   const { topic, starts, stops, ends, logEnds } = await client.retrying(async () => {
     const topic = await findTopic(client, args.topic);
     const locate = (place: Place): Promise<ReadonlyMap<number, bigint>> | ReadonlyMap<number, bigint> =>
@@ -99,7 +100,12 @@ async function findRanges({ client, warn }: BrokerSession, args: ConsumeArgument
   const ranges = new Map<number, { start: bigint; end: bigint }>();
   const held: string[] = [];
   for (const partition of wanted) {
-    const [start, stop, end, logEnd] = [starts.get(partition) ?? -1n, stops?.get(partition) ?? -1n, ends.get(partition) ?? 0n, logEnds.get(partition) ?? 0n];
+    const [start, stop, end, logEnd] = [
+      starts.get(partition) ?? -1n,
+      stops?.get(partition) ?? -1n,
+      ends.get(partition) ?? 0n,
+      logEnds.get(partition) ?? 0n,
+    ];
     ranges.set(partition, { start: start < 0n ? end : start, end: stop < 0n ? end : earlierOf(stop, end) });
     if (end < (stop < 0n ? logEnd : earlierOf(stop, logEnd))) held.push(`partition ${partition} from offset ${end}`);
   }
@@ -164,7 +170,8 @@ class RangeReader {
     if (places.length > MAX_SORTED) yield* this.read(chosen);
     else {
       const found = new Map<string, ConsumedRecord>();
-      for await (const records of this.read(chosen)) for (const record of records) found.set(`${record.partition} ${record.offset}`, record);
+      for await (const records of this.read(chosen))
+        for (const record of records) found.set(`${record.partition} ${record.offset}`, record);
       yield places.flatMap(({ partition, offset }) => found.get(`${partition} ${offset}`) ?? []);
     }
     if (!this.#args.untilEnd) yield* this.read(toEndless(ranges, "end"), this.#args.timeoutMs);

@@ -104,10 +104,16 @@ function checkShareFlags(flags: ConsumeFlags, searches: readonly RecordSearch[])
   }
   for (const name of ["from", "last"] as const)
     if (flags[name] !== undefined)
-      throw usage(`a share group has its own start, so --${name} has no use`, "set share.auto.offset.reset of a new group, or use `weir group reset`");
+      throw usage(
+        `a share group has its own start, so --${name} has no use`,
+        "set share.auto.offset.reset of a new group, or use `weir group reset`",
+      );
   if (partition.length > 0) throw usage("a share group assigns the partitions, so --partition has no use", "leave it out");
   if (untilEnd || flags.to !== undefined)
-    throw usage("a share group has no end, because records can be delivered again", `use --timeout-ms instead of ${untilEnd ? "--until-end" : "--to"}`);
+    throw usage(
+      "a share group has no end, because records can be delivered again",
+      `use --timeout-ms instead of ${untilEnd ? "--until-end" : "--to"}`,
+    );
   if (flags.isolation !== undefined) throw usage("a share group has its own isolation level", "set share.isolation.level of the group");
   if (searches.length > 0) throw usage("with a filter, a share group would lose the records that do not match", "leave out --share-group");
   if (isStdoutClosed())
@@ -159,7 +165,10 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
 
 export function addConsumeVerb(program: Command, finish: Finish): void {
   const run = makeRunner(finish);
-  const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [...previous, parseNumber("--partition")(text)];
+  const collectPartition = (text: string, previous: readonly number[]): readonly number[] => [
+    ...previous,
+    parseNumber("--partition")(text),
+  ];
   const verb = withBrokerOptions(program.command("consume <topic>").description("print records to stdout"))
     .option("--partition <number>", "read this partition; can be repeated (default: all)", collectPartition, [])
     .option("--from <place>", "where to start: beginning, latest, an offset, a time, -1h, or @MILLISECONDS (default: latest)")
@@ -183,7 +192,10 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
     .option("--header-decoder <[name=]decoder>", "the same for all headers, or for one; can be repeated", collect, [])
     .option("--share-group <group>", "join this share group, and acknowledge each record after it is printed")
     .option("--acknowledge <type>", "with --share-group: accept, release or reject (default: accept)")
-    .option("--decode", "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)")
+    .option(
+      "--decode",
+      "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)",
+    )
     .option("--no-decode", "print and search them as they are");
   withRegistryOption(verb)
     .addHelpText("after", EXAMPLES)

@@ -44,8 +44,13 @@ const NEWLINE = Buffer.from("\n");
 /** Tabs and line feeds stay. Other control characters, and bytes that are not UTF-8, become `\xNN`. */
 export function escapeForTerminal(bytes: Uint8Array): string {
   const toEscape = (character: string): string => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  if (isUtf8(bytes)) return asBuffer(bytes).toString().replace(/[^\P{Cc}\t\n]/gu, toEscape);
-  return asBuffer(bytes).toString("latin1").replace(/[^ -~\t\n]/g, toEscape);
+  if (isUtf8(bytes))
+    return asBuffer(bytes)
+      .toString()
+      .replace(/[^\P{Cc}\t\n]/gu, toEscape);
+  return asBuffer(bytes)
+    .toString("latin1")
+    .replace(/[^ -~\t\n]/g, toEscape);
 }
 
 export class RecordPrinter {
@@ -109,7 +114,10 @@ export class RecordPrinter {
     if (!asJson) return [];
     if (hasInternalFormat(topic)) return records.map((record) => this.#showInternal(record, part));
     if (this.#decodeBySchema === undefined) {
-      const [{ decodeWith }, { openCodec }] = await Promise.all([import("../schemas/decode-records.ts"), import("../schemas/open-registry.ts")]);
+      const [{ decodeWith }, { openCodec }] = await Promise.all([
+        import("../schemas/decode-records.ts"),
+        import("../schemas/open-registry.ts"),
+      ]);
       this.#decodeBySchema = decodeWith(openCodec(this.#session), topic, decoding === "needed", this.#session.warn);
     }
     const decoded = await this.#decodeBySchema(part, records);

@@ -10,12 +10,12 @@ import { loadAddon } from "../../../native/load-addon.ts";
 import { Codec } from "../../../protocol/compression.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import { noSuchPartition, renderJson } from "../../output.ts";
+import { makeProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { LineSender } from "./line-sender.ts";
+import { explainZone, parseTime } from "./places.ts";
 import { type InputArguments, ProduceInput } from "./produce-input.ts";
 import { StdinFile } from "./stdin-file.ts";
-import { makeProgress } from "../../progress.ts";
-import { explainZone, parseTime } from "./places.ts";
 
 export interface ProduceArguments extends InputArguments {
   /** undefined: by key, or any. */

@@ -85,7 +85,8 @@ export class ProduceInput {
     const { topic, layout, headers, isRaw } = this.#args;
     const { warn } = this.#session;
     if (layout === "json") return this.#parseExported(lines, firstLine);
-    if (firstLine === 1 && !isRaw && hasOnlyCarriageReturns(lines)) warn("line 1 is one record, because a carriage return alone ends no line");
+    if (firstLine === 1 && !isRaw && hasOnlyCarriageReturns(lines))
+      warn("line 1 is one record, because a carriage return alone ends no line");
     if (firstLine === 1 && !isRaw && looksExported(lines[0]!))
       warn("line 1 looks like an exported record, and is written as plain text; to import an export, add --format json");
     const read = splitLines(lines, firstLine, layout, this.#encoder?.parts.includes("key"));
@@ -106,7 +107,14 @@ export class ProduceInput {
         const remedy = "add partitions with `weir topic add-partitions`, or let the keys choose with --no-keep-partitions";
         throw usage(describeMissingPartition(topic, this.#partitionCount, partition), remedy);
       }
-      return { line, key, value, headers, partition: keepsPartitions ? partition : undefined, timestamp: keepsTimestamps ? timestamp : undefined };
+      return {
+        line,
+        key,
+        value,
+        headers,
+        partition: keepsPartitions ? partition : undefined,
+        timestamp: keepsTimestamps ? timestamp : undefined,
+      };
     });
   }
 }

@@ -59,11 +59,17 @@ function readLayout(flags: ProduceFlags): InputArguments["layout"] {
   }
   if (format !== "text") throw invalidValue("--format", format, "use text or json; a CSV file cannot be imported");
   if (!flags.keepPartitions || !flags.keepTimestamps)
-    throw usage(`plain lines have no ${flags.keepPartitions ? "timestamps" : "partitions"} to keep`, "to import an export, add --format json");
+    throw usage(
+      `plain lines have no ${flags.keepPartitions ? "timestamps" : "partitions"} to keep`,
+      "to import an export, add --format json",
+    );
   const empty = SEPARATORS.find((name) => flags[name] === "");
   if (empty !== undefined) throw invalidValue(toOption(empty), "", "use at least one character");
   if (flags.tombstone && keySeparator !== undefined)
-    throw usage("with --tombstone each line is a key, so --key-separator has no use", "for tombstones among other records, use --null-marker");
+    throw usage(
+      "with --tombstone each line is a key, so --key-separator has no use",
+      "for tombstones among other records, use --null-marker",
+    );
   const unused = flags.parseHeaders ? undefined : findGiven(HEADER_SEPARATORS);
   if (unused !== undefined) throw usage(`${toOption(unused)} has no use, because lines have no headers`, "add --parse-headers");
   if (flags.parseHeaders && new Set([headersDelimiter, headersSeparator, headersKeySeparator]).size < 3)
@@ -87,7 +93,8 @@ function readSchemas(flags: ProduceFlags): InputArguments["schemas"] {
   const named = readRecordSchemas(flags, format === "json" || tombstone === true || flags.keySeparator !== undefined);
   if (named !== undefined && schema !== undefined)
     throw usage(`--${schema ? "" : "no-"}schema does not go with a schema that is named`, "use one of them");
-  if (named?.value !== undefined && tombstone) throw usage("a tombstone has no value that a schema could encode", "leave out the value's schema");
+  if (named?.value !== undefined && tombstone)
+    throw usage("a tombstone has no value that a schema could encode", "leave out the value's schema");
   if (named !== undefined || schema) return named ?? "latest";
   if (flags.schemaRegistry !== undefined) throw usage("--schema-registry has no use without a schema", "add --schema or --value-schema");
   return schema === undefined && format === "text" && !raw ? "default" : undefined;

@@ -67,7 +67,8 @@ export function splitLines(lines: readonly Uint8Array[], firstLine: number, layo
   const isBlank = (bytes: Buffer): boolean => bytes.every((byte) => byte === SPACE || byte === TAB);
   return parseEachLine(lines, firstLine, (whole, line) => {
     if ((layout.headers !== undefined || layout.isTombstone) && isBlank(whole)) return undefined;
-    const { headers, rest } = layout.headers === undefined ? { headers: undefined, rest: whole } : takeHeaders(whole, layout.headers, orNull);
+    const { headers, rest } =
+      layout.headers === undefined ? { headers: undefined, rest: whole } : takeHeaders(whole, layout.headers, orNull);
     if (layout.isTombstone) return { line, headers, key: rest, value: null };
     if (separator === undefined) return { line, headers, key: null, value: orNull(rest) };
     const afterJson = hasJsonKey && readSchemaId(rest) === undefined ? findAfterJson(rest, separator) : -1;
@@ -75,7 +76,8 @@ export function splitLines(lines: readonly Uint8Array[], firstLine: number, layo
     const at = afterJson >= 0 ? afterJson : rest.indexOf(separator);
     if (at >= 0) return { line, headers, key: orNull(rest.subarray(0, at)), value: orNull(rest.subarray(at + separator.length)) };
     if (isBlank(whole)) return undefined;
-    const remedy = layout.keySeparator === "\\t" ? "for a tab, write --key-separator $'\\t'" : "write each line as KEY, the separator, VALUE";
+    const remedy =
+      layout.keySeparator === "\\t" ? "for a tab, write --key-separator $'\\t'" : "write each line as KEY, the separator, VALUE";
     throw usage("it has no key separator", remedy);
   });
 }

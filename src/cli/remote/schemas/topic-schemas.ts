@@ -46,7 +46,11 @@ export async function requireSchemas(session: BrokerSession, topic: string, part
 }
 
 /** Undefined: the registry is off, slow, or closed to this user. */
-export async function tryFindSchemas(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<TopicSchemas | undefined> {
+export async function tryFindSchemas(
+  session: BrokerSession,
+  topic: string,
+  parts: readonly RecordPart[],
+): Promise<TopicSchemas | undefined> {
   // A request that waits would delay the records behind it on the same connection.
   const ended = new AbortController();
   const client = new KafkaClient({ ...session.client.options, retries: 0, signal: ended.signal });

@@ -1,12 +1,12 @@
 /** Encodes the keys or values of a request by a subject. They come as JSON text. If one does not fit its schema, nothing is stored. */
 import { isUtf8 } from "node:buffer";
+import type { GivenRecord } from "../../../client/records/record-lines.ts";
 import { RecordCodec } from "../../../client/registry/record-codec.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { ApiProblem } from "../problems.ts";
 import { askAsVisitor, type Visit } from "../schemas/visit-registry.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
-import type { GivenRecord } from "../../../client/records/record-lines.ts";
 import type { ProduceQuery } from "./record-schemas.ts";
 
 /** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */

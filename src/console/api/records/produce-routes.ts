@@ -94,7 +94,10 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
         throw new ApiProblem(413, "message-too-large", "the records of a request with a producer id must fit into one batch");
     }
     if (query.dryRun === "true")
-      return context.json({ records: records.map(({ partition }) => ({ status: "not-stored" as const, partition, code: "dry-run" })) }, 200);
+      return context.json(
+        { records: records.map(({ partition }) => ({ status: "not-stored" as const, partition, code: "dry-run" })) },
+        200,
+      );
     const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
     await writer.write(records);
     if (writer.failure === undefined) return context.json({ records: writer.outcomes }, 200);
@@ -104,7 +107,8 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
 }
 
 /** What the query and the HTTP headers say about all records. */
-type Shared = Pick<NamedRecord, "key" | "partition"> & Pick<ProduceQuery, "keepPartitions" | "keepTimestamps"> & { readonly headers: readonly RecordHeader[] };
+type Shared = Pick<NamedRecord, "key" | "partition"> &
+  Pick<ProduceQuery, "keepPartitions" | "keepTimestamps"> & { readonly headers: readonly RecordHeader[] };
 
 function readShared(query: ProduceQuery, known: ProduceHeaders, all: Headers): Shared {
   const headers = [query.header ?? []].flat().map((text) => {

@@ -156,7 +156,14 @@ export const NewRecord = z
     value: AnyJson,
     valueBase64: Base64.optional(),
     headers: z
-      .array(z.strictObject({ key: Text.optional(), keyBase64: Base64.optional(), value: Text.nullable().optional(), valueBase64: Base64.optional() }))
+      .array(
+        z.strictObject({
+          key: Text.optional(),
+          keyBase64: Base64.optional(),
+          value: Text.nullable().optional(),
+          valueBase64: Base64.optional(),
+        }),
+      )
       .max(MAX_RECORD_HEADERS)
       .optional(),
     partition: Partition.optional(),

@@ -1,7 +1,20 @@
 /** Writes the records of a file. If that ends early, it says which lines are stored, and can go on with the others. */
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import type { Produced } from "../../api/records/record-schemas.ts";
-import { ApiError, api, Button, Checkbox, Dialog, ErrorNotice, formatCount, Meter, Notice, type Query, toast, useAction } from "../kit/kit.ts";
+import {
+  ApiError,
+  api,
+  Button,
+  Checkbox,
+  Dialog,
+  ErrorNotice,
+  formatCount,
+  Meter,
+  Notice,
+  type Query,
+  toast,
+  useAction,
+} from "../kit/kit.ts";
 import { type Answer, FileImport, listLines, type SendPiece } from "./file-import.ts";
 import { recordsPath } from "./record-urls.ts";
 
@@ -34,7 +47,9 @@ const nameLines = (lines: ReadonlySet<number>): string =>
 
 function Outcome({ work: { stored, total, nextLine, storedLater, unknown } }: { work: FileImport }) {
   if (stored === 0 && unknown.size === 0) return <Notice>Nothing was stored.</Notice>;
-  const which = [stored > storedLater.size && `all before line ${nextLine}`, storedLater.size > 0 && nameLines(storedLater)].filter(Boolean);
+  const which = [stored > storedLater.size && `all before line ${nextLine}`, storedLater.size > 0 && nameLines(storedLater)].filter(
+    Boolean,
+  );
   return (
     <Notice tone="warning" title={`Stored ${stored.toLocaleString()} of ${formatCount(total ?? 0, "record")}`}>
       {stored > 0 && `These are stored: ${which.join(", and ")}. `}

@@ -53,9 +53,9 @@ function Messages({ detail: { name, partitions, allowed, copy } }: { detail: Top
   const produceButton = allowed.write && (copy === null || (copy.forwards && !copy.isStopped)) && (
     <div class="row">
       <ImportButton topic={name} onImported={refresh} />
-    <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
-      Produce a record
-    </Button>
+      <Button kind="primary" icon="send" onClick={() => setProducing(true)}>
+        Produce a record
+      </Button>
     </div>
   );
   return (

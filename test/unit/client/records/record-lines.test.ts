@@ -1,5 +1,11 @@
 import { expect, test } from "bun:test";
-import { parseRecordLine, type ShownRecord, trimLine, writeFailureLine, writeRecordLine } from "../../../../src/client/records/record-lines.ts";
+import {
+  parseRecordLine,
+  type ShownRecord,
+  trimLine,
+  writeFailureLine,
+  writeRecordLine,
+} from "../../../../src/client/records/record-lines.ts";
 import { showRecord } from "../../../../src/console/api/records/show-record.ts";
 import { buildBatch, iterateRecords } from "../../../../src/protocol/records.ts";
 
@@ -51,7 +57,9 @@ test("a decoded line is taken only by a schema", () => {
   expect(`${parse(line, ["value"]).value}`).toBe('{"a":1.0}');
   const shown = { text: "1", isJson: false, by: "int32" };
   expect(() => parse(writeRecordLine("t", { ...PLAIN, key: hex("00000001"), shownKey: shown }))).toThrow("the key was decoded");
-  expect(() => parse(writeRecordLine("t", { ...PLAIN, headers: [{ key: "h", value: hex("01") }], shownHeaders: [shown] }))).toThrow("decoded");
+  expect(() => parse(writeRecordLine("t", { ...PLAIN, headers: [{ key: "h", value: hex("01") }], shownHeaders: [shown] }))).toThrow(
+    "decoded",
+  );
 });
 
 test.each([

@@ -22,7 +22,15 @@ test("every encoding gives the same lines with their numbers, also across pieces
   for (const bytes of [Buffer.from(text), Buffer.from(`\uFEFF${text}\r\n\r\n`), utf16(text), utf16(`\uFEFF${text}`).swap16()]) {
     const work = new FileImport(new Blob([bytes]));
     const { sent } = await run(work);
-    expect([work.total, work.stored, Bun.deepEquals(sent, [[1, "{ü}"], [3, long], [5, "{z}"]])]).toEqual([3, 3, true]);
+    expect([
+      work.total,
+      work.stored,
+      Bun.deepEquals(sent, [
+        [1, "{ü}"],
+        [3, long],
+        [5, "{z}"],
+      ]),
+    ]).toEqual([3, 3, true]);
   }
 });
 
@@ -37,7 +45,12 @@ test("after a failure it knows each line, and goes on with those that are not st
   const statuses = ["stored", "not-stored", "stored", "stored", "unknown", "not-stored", "stored"] as const;
   const failure = { outcomes: statuses.map((status) => ({ status })), error: new Error("gone") };
   await run(work, (lines, isCheck) => (!isCheck && lines[0]![0] > 1 ? failure : undefined));
-  expect([work.stored, work.nextLine, listLines([...work.storedLater]), [...work.unknown]]).toEqual([2004, 2002, "2003 to 2004, 2007", [2005]]);
+  expect([work.stored, work.nextLine, listLines([...work.storedLater]), [...work.unknown]]).toEqual([
+    2004,
+    2002,
+    "2003 to 2004, 2007",
+    [2005],
+  ]);
   expect((await run(work)).sent.map(([line]) => line)).toEqual([2002, 2005, 2006]);
   expect([work.stored, work.unknown.size]).toEqual([2007, 0]);
 });
