@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { TemporaryFolder } from "../support/temporary.ts";
-import { NO_CLOUD, runTool, testIf } from "../support/tools.ts";
+import { TerminalRun } from "../support/terminal.ts";
+import { runTool, testIf } from "../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../support/weir-process.ts";
 
 const folder = new TemporaryFolder("record-commands");
@@ -32,16 +33,10 @@ async function succeed(script: string): Promise<string> {
 }
 
 async function onTerminal(script: string, typed = ""): Promise<string> {
-  const output: Buffer[] = [];
-  const closed = Promise.withResolvers<void>();
-  const child = Bun.spawn(toCommand(script), {
-    env: { ...process.env, ...NO_CLOUD },
-    terminal: { data: (_, bytes) => void output.push(Buffer.from(bytes)), exit: () => closed.resolve() },
-  });
-  child.terminal!.write(typed);
-  expect(await child.exited).toBe(0);
-  await closed.promise;
-  return Buffer.concat(output).toString();
+  await using run = new TerminalRun(toCommand(script));
+  run.type(typed);
+  expect((await run.end()).exitCode).toBe(0);
+  return run.text;
 }
 
 check("headers and tombstones are written by Weir's options and by Kafka's properties", async () => {
