@@ -140,7 +140,9 @@ check("a terminal gets no control character of a record, and sees the offsets of
   expect(await onTerminal("weir consume harm --last 2 --format key-value 2>/dev/null")).toBe(
     "\\x1b]0;k\\x07\ta\\x0db\\x9b\r\n\\x9b\t\\xff\r\n",
   );
-  await succeed("weir group reset readers --topic harm --to 1");
+  const body = JSON.stringify({ offsets: [{ topic: "harm", partition: 0, offset: "1" }] });
+  const headers = { "content-type": "application/json" };
+  await fetch(`http://${weir.host}:${weir.httpPort}/api/v1/groups/readers/offsets`, { method: "PUT", headers, body });
   expect(await onTerminal("weir consume __consumer_offsets --last 1 --field group=readers")).toMatch(/"topic":"harm".*\t.*"offset":1/);
 });
 

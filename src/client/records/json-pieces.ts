@@ -8,7 +8,7 @@ export function trimJson(bytes: Buffer): Buffer {
   let [start, end] = [0, bytes.length];
   while (isSpace(bytes[start])) start++;
   while (end > start && isSpace(bytes[end - 1])) end--;
-  return bytes.subarray(start, end);
+  return end - start === bytes.length ? bytes : bytes.subarray(start, end);
 }
 
 /** Undefined: it is no array. The items are not checked. */

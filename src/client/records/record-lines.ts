@@ -49,6 +49,10 @@ export interface GivenRecord {
   readonly timestamp?: bigint | undefined;
 }
 
+const NAMES = {
+  key: { base64: "keyBase64", schema: "keySchema", decoder: "keyDecoder" },
+  value: { base64: "valueBase64", schema: "valueSchema", decoder: "valueDecoder" },
+} as const;
 const PART_FIELDS = ["key", "keyBase64", "value", "valueBase64"];
 const HEADER_FIELDS = new Set([...PART_FIELDS, "valueDecoder"]);
 const FIELDS = new Set([
@@ -60,7 +64,7 @@ const MARK = Buffer.from("\uFEFF");
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
 
-export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** The value stays the same. */
 export const escapeFragile = (json: string): string =>
@@ -129,10 +133,10 @@ export function parseRecordLine(json: Buffer, encoded: readonly RecordPart[] = [
   checkNames(fields, FIELDS, "");
   const readPart = (name: RecordPart): Uint8Array | null | undefined => {
     const isEncoded = encoded.includes(name);
-    if (fields[`${name}Decoder`] !== undefined || (fields[`${name}Schema`] !== undefined && !isEncoded)) throw decodedOnly(name);
+    if (fields[NAMES[name].decoder] !== undefined || (fields[NAMES[name].schema] !== undefined && !isEncoded)) throw decodedOnly(name);
     const plain = fields[name];
     const isJson = plain !== undefined && plain !== null && (typeof plain !== "string" || isEncoded);
-    return isJson && fields === parsed && fields[`${name}Base64`] === undefined ? findMember(json, name) : readBytes(fields, name, "");
+    return isJson && fields === parsed && fields[NAMES[name].base64] === undefined ? findMember(json, name) : readBytes(fields, name, "");
   };
   const [key, value] = [readPart("key"), readPart("value")];
   // A forgotten value must not delete a key of a compacted topic.
@@ -177,7 +181,8 @@ function checkNames(fields: JsonObject, known: ReadonlySet<string>, path: string
 }
 
 function readBytes(fields: JsonObject, name: RecordPart, path: string): Uint8Array | null | undefined {
-  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+  const text = fields[name];
+  const base64 = fields[NAMES[name].base64];
   if (base64 === undefined) {
     if (text === undefined || text === null) return text;
     if (typeof text !== "string") throw invalid(`${path}${name} must be text`);
@@ -199,9 +204,11 @@ function readHeaders(headers: unknown): readonly RecordHeader[] | undefined {
     const path = `headers.${at}.`;
     checkNames(header, HEADER_FIELDS, path);
     if (header.valueDecoder !== undefined) throw decodedOnly("value of a header");
+    const value = readBytes(header, "value", path) ?? null;
+    if (typeof header.key === "string" && header.keyBase64 === undefined && header.key.isWellFormed()) return { key: header.key, value };
     const name = readBytes(header, "key", path);
     if (name === undefined || name === null) throw invalid(`${path}key is missing`);
-    const [key, value] = [asBuffer(name).toString(), readBytes(header, "value", path) ?? null];
+    const key = asBuffer(name).toString();
     return isUtf8(name) ? { key, value } : { key, keyBytes: name, value };
   });
 }

@@ -9,7 +9,7 @@ export interface Answer {
   readonly mayBeStored?: boolean;
 }
 
-export type SendPiece = (body: Uint8Array<ArrayBuffer>, firstLine: number, isCheck: boolean) => Promise<Answer>;
+export type SendPiece = (body: Blob, firstLine: number, isCheck: boolean) => Promise<Answer>;
 
 export interface ImportRun {
   readonly send: SendPiece;
@@ -83,6 +83,9 @@ export class FileImport {
     }
     this.nextLine = numbers.find((line) => !this.storedLater.has(line)) ?? firstLine + lines.length;
     for (const line of this.storedLater) if (line < this.nextLine) this.storedLater.delete(line);
-    if (error !== undefined) throw error;
+    if (error === undefined) return;
+    const tooLarge = numbers.find((_, at) => outcomes?.[at]?.code === "message-too-large");
+    if (tooLarge === undefined) throw error;
+    throw new Error(`line ${tooLarge} is larger than the topic allows. Raise max.message.bytes in its settings`);
   }
 }

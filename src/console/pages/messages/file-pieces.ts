@@ -3,7 +3,7 @@
 const LINE_FEED = 0x0a;
 const MARK = [0xef, 0xbb, 0xbf];
 const PIECE_BYTES = 1024 * 1024;
-const PIECE_LINES = 2000;
+const PIECE_LINES = 5000;
 /** No broker takes a longer body. */
 const MAX_LINE_BYTES = 140 * 1024 * 1024;
 
@@ -71,12 +71,12 @@ export async function* readPieces(file: Blob): AsyncGenerator<Piece> {
   }
 }
 
-export function joinLines(lines: Piece["lines"]): Uint8Array<ArrayBuffer> {
+export function joinLines(lines: Piece["lines"]): Blob {
   const body = new Uint8Array(lines.reduce((sum, line) => sum + line.length + 1, 0)).fill(LINE_FEED);
   let at = 0;
   for (const line of lines) {
     body.set(line, at);
     at += line.length + 1;
   }
-  return body;
+  return new Blob([body]);
 }

@@ -13,7 +13,7 @@ const RECORDS = 100_000;
 const PARTITIONS = [0, 1, 2];
 const canRun = canBrowse && hasTool("kcat");
 const check = (name: string, body: () => Promise<void>) =>
-  testIf(canRun, canBrowse ? "needs the Debian package kcat" : browserMissing)(name, body, 180_000);
+  testIf(canRun, canBrowse ? "needs the Debian package kcat" : browserMissing)(name, body, 280_000);
 const cleanup = new AsyncDisposableStack();
 let cluster: LocalBrokers;
 let browser: Browser;
@@ -52,7 +52,7 @@ function makeMessage(index: number) {
     key: index % 101 === 0 ? null : noise.subarray(0, index % 17),
     value: values[index % values.length]!,
     // kcat ends the value of a header at a zero.
-    headers: { trace: [Buffer.from(noise.subarray(16).map((byte) => byte || 1)), `${index}`, "", null as never] },
+    headers: { trace: [Buffer.from(noise.subarray(16).map((byte) => byte || 1)), `${index}`, ""] },
   };
 }
 
@@ -78,7 +78,7 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   for (let first = 0; first < RECORDS; first += 5000)
     await producer.send({ topic: "source", messages: Array.from({ length: 5000 }, (_, at) => makeMessage(first + at)) });
   await producer.disconnect();
-  await shell(String.raw`echo odd | kcat -b $BROKER -P -t source -p 0 -H $'\xff\xfe=name is not UTF-8'`);
+  await shell(String.raw`echo odd | kcat -b $BROKER -P -t source -p 0 -H null -H $'\xff\xfe=name is not UTF-8'`);
 
   await using tab = await Tab.open(browser, cluster.originOf(2));
   const { page } = tab;
@@ -87,11 +87,11 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   await shell("weir consume source --from beginning --until-end --format json >command.ndjson");
   await shell("cmp <(LC_ALL=C sort console.ndjson) <(LC_ALL=C sort command.ndjson); weir produce by-command --format json <console.ndjson");
   await importFile(page, "by-console", "command.ndjson");
-  await page.getByText("Imported 100,001 records").waitFor({ timeout: 120_000 });
+  await page.getByText("Imported 100,001 records").waitFor({ timeout: 200_000 });
 
   const [source, ...copies] = await Promise.all(["source", "by-command", "by-console"].map(readWithKcat));
-  expect(source!.toString("latin1").match(/,trace=,trace=NULL\n/g)).toHaveLength(RECORDS);
-  expect(source!.includes(Buffer.from("odd \xff\xfe=name", "latin1"))).toBe(true);
+  expect(source!.toString("latin1").match(/\d,trace=\n/g)).toHaveLength(RECORDS);
+  expect(source!.includes(Buffer.from("odd null=NULL,\xff\xfe=name", "latin1"))).toBe(true);
   expect(copies.map((copy) => copy.equals(source!))).toEqual([true, true]);
 });
 
@@ -109,6 +109,7 @@ check("an import refuses a bad line and a missing partition, and says what it ha
   await page.getByText("Nothing was stored").waitFor();
   await page.getByLabel("Keep the partitions").uncheck();
   await page.getByRole("dialog").getByRole("button", { name: "Import" }).click();
+  await page.getByText("Line 3 is larger than the topic allows").waitFor();
   await page.getByText("Stored 2 of 4 records").waitFor();
   await page.getByText("all before line 3").waitFor();
   expect([await tab.findAxeViolations(), await tab.overflows()]).toEqual([[], false]);

@@ -5,8 +5,8 @@ type Line = readonly [number: number, text: string];
 
 async function run(work: FileImport, answer: (lines: readonly Line[], isCheck: boolean) => Answer | undefined = () => undefined) {
   const sent: Line[] = [];
-  const send = async (body: Uint8Array, firstLine: number, isCheck: boolean): Promise<Answer> => {
-    const all = Buffer.from(body).toString().split("\n");
+  const send = async (body: Blob, firstLine: number, isCheck: boolean): Promise<Answer> => {
+    const all = (await body.text()).split("\n");
     const lines = all.map((text, at): Line => [firstLine + at, text.trim()]).filter(([, text]) => text !== "");
     if (!isCheck) sent.push(...lines);
     return answer(lines, isCheck) ?? { outcomes: lines.map(() => ({ status: "stored" })) };
@@ -41,16 +41,16 @@ test("a bad line at the end stores nothing", async () => {
 });
 
 test("after a failure it knows each line, and goes on with those that are not stored", async () => {
-  const work = new FileImport(new Blob(["{}\n".repeat(2007)]));
+  const work = new FileImport(new Blob(["{}\n".repeat(5007)]));
   const statuses = ["stored", "not-stored", "stored", "stored", "unknown", "not-stored", "stored"] as const;
   const failure = { outcomes: statuses.map((status) => ({ status })), error: new Error("gone") };
   await run(work, (lines, isCheck) => (!isCheck && lines[0]![0] > 1 ? failure : undefined));
   expect([work.stored, work.nextLine, listLines([...work.storedLater]), [...work.unknown]]).toEqual([
-    2004,
-    2002,
-    "2003 to 2004, 2007",
-    [2005],
+    5004,
+    5002,
+    "5003 to 5004, 5007",
+    [5005],
   ]);
-  expect((await run(work)).sent.map(([line]) => line)).toEqual([2002, 2005, 2006]);
-  expect([work.stored, work.unknown.size]).toEqual([2007, 0]);
+  expect((await run(work)).sent.map(([line]) => line)).toEqual([5002, 5005, 5006]);
+  expect([work.stored, work.unknown.size]).toEqual([5007, 0]);
 });
