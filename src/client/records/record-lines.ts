@@ -64,7 +64,8 @@ const MARK = Buffer.from("\uFEFF");
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
 
-export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+export const asBuffer = (bytes: Uint8Array): Buffer =>
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** The value stays the same. */
 export const escapeFragile = (json: string): string =>
