@@ -21,6 +21,7 @@ import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import type { ConsumedRecord } from "../consumer.ts";
+import type { Decoded } from "../registry/record-codec.ts";
 import { findMember, trimJson } from "./json-pieces.ts";
 
 /** A key or a value after a decoder. */
@@ -70,6 +71,12 @@ export const asBuffer = (bytes: Uint8Array): Buffer =>
 /** The value stays the same. */
 export const escapeFragile = (json: string): string =>
   json.replace(FRAGILE, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+export function toShownPart(decoded: Decoded | undefined): ShownPart | undefined {
+  if (decoded?.kind !== "decoded") return undefined;
+  const { json, id, type } = decoded;
+  return { text: json, isJson: true, by: id === undefined ? "internal" : { id, type } };
+}
 
 const writeInteger = (value: bigint): string => (Number.isSafeInteger(Number(value)) ? `${value}` : `"${value}"`);
 

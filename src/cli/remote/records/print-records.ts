@@ -1,11 +1,10 @@
 /** How `weir consume` shows records: it decodes them, filters them, and writes them in the chosen format. */
 import { isUtf8 } from "node:buffer";
 import { escapeControls, usage } from "../../../base/trouble.ts";
-import { decodeInternal, hasInternalFormat } from "../../../client/records/internal-decoders.ts";
 import { type DecoderChoice, decodePlain } from "../../../client/records/plain-decoders.ts";
 import { CSV_HEAD, writeCsvRow } from "../../../client/records/record-csv.ts";
 import { compileFilter, judgeRecord, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
-import { asBuffer, escapeFragile, type ShownPart, type ShownRecord, writeRecordLine } from "../../../client/records/record-lines.ts";
+import { asBuffer, type ShownPart, type ShownRecord, toShownPart, writeRecordLine } from "../../../client/records/record-lines.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import type { DecodeRecords } from "../schemas/decode-records.ts";
@@ -112,7 +111,6 @@ export class RecordPrinter {
     const decoder = decoders[part];
     if (decoder !== undefined) return records.map((record) => this.#showPlain(record, part, record[part], decoder));
     if (!asJson) return [];
-    if (hasInternalFormat(topic)) return records.map((record) => this.#showInternal(record, part));
     if (this.#decodeBySchema === undefined) {
       const [{ decodeWith }, { openCodec }] = await Promise.all([
         import("../schemas/decode-records.ts"),
@@ -121,7 +119,7 @@ export class RecordPrinter {
       this.#decodeBySchema = decodeWith(openCodec(this.#session), topic, decoding === "needed", this.#session.warn);
     }
     const decoded = await this.#decodeBySchema(part, records);
-    return decoded.map((each) => each && { text: each.json, isJson: true, by: { id: each.id, type: each.type } });
+    return decoded.map(toShownPart);
   }
 
   #showPlain(record: ShownRecord, what: string, bytes: Uint8Array | null, choice: DecoderChoice | undefined): ShownPart | undefined {
@@ -131,15 +129,8 @@ export class RecordPrinter {
     return decoder === "text" ? undefined : { text, isJson: false, by: decoder };
   }
 
-  #showInternal(record: ShownRecord, part: RecordPart): ShownPart | undefined {
-    const result = decodeInternal(this.#args.topic, part, record);
-    if (result === undefined || "value" in result) return result && { text: escapeFragile(result.value), isJson: true, by: "kafka" };
-    this.#warnOnce(part, record, `${part}s that cannot be decoded are shown raw`, `: ${escapeControls(result.problem)}`);
-    return undefined;
-  }
-
-  #warnOnce(kind: string, { partition, offset }: ShownRecord, text: string, reason = ""): void {
-    if (!this.#warned.has(kind)) this.#session.warn(`${text}. The first is at partition ${partition}, offset ${offset}${reason}`);
+  #warnOnce(kind: string, { partition, offset }: ShownRecord, text: string): void {
+    if (!this.#warned.has(kind)) this.#session.warn(`${text}. The first is at partition ${partition}, offset ${offset}`);
     this.#warned.add(kind);
   }
 

@@ -10,8 +10,7 @@ import { Turns } from "../../../base/turns.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, LATEST, readOffsets } from "../../../client/consumer.ts";
 import { CSV_HEAD, writeCsvRow, writeFailureRow } from "../../../client/records/record-csv.ts";
-import { type ShownPart, type ShownRecord, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
-import type { Decoded } from "../../../client/registry/record-codec.ts";
+import { type ShownRecord, toShownPart, writeFailureLine, writeRecordLine } from "../../../client/records/record-lines.ts";
 import { Places } from "../../access/places.ts";
 import type { Visitor } from "../../visits/visitor.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS } from "../api-router.ts";
@@ -137,16 +136,13 @@ function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number
   if (scanned.undecoded) throw new ApiProblem(503, "not-decoded", "the search would miss records, because their schemas are unavailable");
 }
 
-const toShown = (part: Decoded | undefined): ShownPart | undefined =>
-  part?.kind === "decoded" ? { text: part.json, isJson: true, by: { id: part.id, type: part.type } } : undefined;
-
 async function render({ services, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
   const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
   const turns = new Turns(services.clock);
   const lines: Buffer[] = [];
   for (const [at, record] of records.entries()) {
     if (turns.isOver) await turns.next();
-    const shown: ShownRecord = { ...record, shownKey: toShown(decoded[at]?.key), shownValue: toShown(decoded[at]?.value) };
+    const shown: ShownRecord = { ...record, shownKey: toShownPart(decoded[at]?.key), shownValue: toShownPart(decoded[at]?.value) };
     lines.push(Buffer.from(format === "csv" ? writeCsvRow(shown) : writeRecordLine(topic, record)));
   }
   return lines;

@@ -1,9 +1,8 @@
 /** The records of one batch, in any order. A search reads only key, value and headers of most, which needs no 64-bit number. */
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type DecodedRecord, type Decompress, type OpenBatch, openBatch, type RecordBody, readBody } from "../../../protocol/records.ts";
+import { MAX_RECORD_HEADERS } from "./record-schemas.ts";
 
-/** A header takes two bytes in a batch, and about a hundred as an object. */
-const MAX_RECORD_HEADERS = 10_000;
 const MAX_BATCH_HEADERS = 1_000_000;
 
 /** Everything throws a DecodeError for a damaged batch. */
@@ -54,7 +53,7 @@ export class IndexedBatch {
   getRecord(index: number, body: RecordBody): DecodedRecord {
     const { reader, baseOffset, baseTimestamp, appendTime } = this.#open;
     this.#moveToTimestamp(index);
-    const timestamp = baseTimestamp + reader.readVarlong();
+    const timestamp = BigInt.asIntN(64, baseTimestamp + reader.readVarlong());
     return { offset: baseOffset + BigInt(reader.readVarint()), timestamp: appendTime ?? timestamp, ...body };
   }
 

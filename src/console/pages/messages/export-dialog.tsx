@@ -18,11 +18,12 @@ interface ExportProps {
   query: Query;
 }
 
-function describe({ partitions, offset, time, filter, filterName }: Query): string {
+function describe({ partitions, offset, time, filter, filterName, isolation }: Query): string {
   const which = filter || filterName ? "All records that match the search" : "All records";
   const where = partitions ? `partition ${partitions}` : "this topic";
   const from = offset ? ` from offset ${formatInteger(`${offset}`)}` : time ? ` from ${formatTime(`${time}`)}` : "";
-  return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are left out.`;
+  const uncommitted = isolation === "read_uncommitted" ? "included" : "left out";
+  return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are ${uncommitted}.`;
 }
 
 function ExportDialog({ topic, query, onClose }: ExportProps & { onClose: () => void }) {
