@@ -26,7 +26,7 @@ const machinePath = /(?<![\w.$}~-])\/(?:root|home\/\w+|Users\/\w+|work)\/[\w.-]+
 
 /** Ways to give the browser an absolute path that lacks the prefix of `console.url`. A link and the kit's functions add it. */
 const unprefixedPath =
-  /(?:\b(?:fetch|EventSource|URL|Worker|open|assign|route|location\.replace)\(|State\(.*, |\.href = |\b(?:src|action)=\{?)(?:withQuery\(|["'`]\/|\w+(?<!api|Browser|Return|Object)Url\()|\burl\(["']?\/|location\.(?:origin|pathname)/;
+  /(?:\b(?:fetch|EventSource|URL|Worker|open|assign|route|location\.replace)\(|State\(.*, |\.href = |\b(?:src|action)=\{?)(?:withQuery\()?(?:["'`]\/|\w+(?<!api|Browser|Return|Object)Url\()|\burl\(["']?\/|location\.(?:origin|pathname)/;
 const isPage = (path: string): boolean => /^src\/console\/pages\/(?!kit\/(?:prefix|api|hooks)\.ts$).+\.(?:tsx?|css)$/.test(path);
 
 function lineCount(text: string): number {

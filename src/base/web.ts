@@ -1,4 +1,4 @@
-/** Requests to web servers of others: the keys for tokens, a client's tokens, and schema registries. `system-web.ts` is the real one. */
+/** Requests to web servers of others: the keys for tokens, a client's tokens, OpenID providers, and schema registries. `system-web.ts` is the real one. */
 import type { ClientTls } from "./transport.ts";
 
 export interface WebRequest {

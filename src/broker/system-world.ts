@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
-import { askWeb } from "../base/system/system-web.ts";
+import { askWeb, sendHttp } from "../base/system/system-web.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { tryFindCloud } from "../cloud/find-cloud.ts";
 import { connectMetadataService } from "../cloud/system-metadata-service.ts";
@@ -92,6 +92,7 @@ export function makeSystemWorld(
     jobs: addon,
     transport,
     askWeb,
+    sendHttp,
     secrets: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
     crc32c: addon.crc32c,
     blockCodecs: addon,

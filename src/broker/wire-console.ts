@@ -1,8 +1,10 @@
 /** Gives the HTTP listeners the console and the registry, and lets the visitors of other brokers reach this one's handlers. */
 
 import { stackOf } from "../base/trouble.ts";
+import { listPeers } from "../cluster/membership.ts";
 import { readConsoleAccess } from "../config/security/console-access.ts";
 import type { HttpListenerName } from "../config/security/http-listeners.ts";
+import { EndedSessions } from "../console/access/ended-sessions.ts";
 import type { LoginParts } from "../console/access/logins.ts";
 import { answerRefusal, answerRegistryRefusal, CONSOLE_OFF, type Refuse } from "../console/access/refusal.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
@@ -24,7 +26,7 @@ export function wireConsole(parts: RegisteredParts, security: Security, registry
   const accept: AcceptVisitor = (connection, principal) => server.acceptVisitor(connection, principal);
   serveVisits(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, registry, authorizer: security.authorizer };
-  const endedSessions = new Set<string>();
+  const endedSessions = new EndedSessions(peers, () => listPeers(metadata.image, config.nodeId).map(({ nodeId }) => nodeId));
   const makeLoginParts = (listener: HttpListenerName, maxPending?: number): LoginParts => {
     const { failures, mechanisms } = server;
     const onLogin = (host: string): void => failures.countSuccess(host);

@@ -5,7 +5,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
 import type { Transport } from "../base/transport.ts";
-import type { AskWeb } from "../base/web.ts";
+import type { AskWeb, SendHttp } from "../base/web.ts";
 import type { Cloud } from "../cloud/cloud.ts";
 import type { Config, WalConfig } from "../config/config.ts";
 import type { ProviderWorld } from "../config/sources/providers.ts";
@@ -34,6 +34,7 @@ export interface World {
   readonly jobs: Jobs;
   readonly transport: Transport;
   readonly askWeb: AskWeb;
+  readonly sendHttp: SendHttp;
   /** The files and variables from which a running broker reads the logins of links. */
   readonly secrets: ProviderWorld;
   readonly logger: Logger;

@@ -23,6 +23,7 @@ import { checkConsoleHosts } from "./security/console-access.ts";
 import { readConsoleUrl } from "./security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "./security/http-listeners.ts";
 import { readListenerSecurity, readTls } from "./security/listener-security.ts";
+import { readOidcSettings } from "./security/oidc-settings.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
 import { badValue, parseBrokerCount, type SetValue, splitList } from "./values.ts";
@@ -85,6 +86,7 @@ export class BrokerConfig implements Config {
     this.registryListener = this.readHttpListener("registry");
     checkConsoleHosts(this.getList("console.hosts"), this.sourceOf("console.hosts"));
     readConsoleUrl(this, this.sourceOf("console.url"));
+    readOidcSettings(this, this.sourceOf("console.oidc.issuer"));
     this.peerListener = parsePeerListener(this.find("peer.listener"), this.sourceOf("peer.listener"), this.listeners);
     const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1;
     const { local, remote } = parseWalSides(this.get("wal"), this.sourceOf("wal"));

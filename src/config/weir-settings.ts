@@ -122,9 +122,43 @@ export const WEIR_SETTINGS = [
     "http.passwords.enable",
     "boolean",
     "true",
-    "Whether users can log in with a password to the console, the HTTP API, the schema registry and /metrics. This does not depend on Kafka's listeners, so a stored SCRAM password works over HTTP also where they take only certificates or tokens. If false, this broker refuses passwords and login cookies over HTTP.",
+    "Whether users can log in with a password to the console, the HTTP API, the schema registry and /metrics. This does not depend on Kafka's listeners, so a stored SCRAM password works over HTTP also where they take only certificates or tokens. If false, this broker refuses passwords and their login cookies over HTTP. Single sign-on still works.",
   ),
   ours("console.session.ms", "long", "43200000", "How long a login to the console lasts.", { min: 1000, max: 30 * 86_400_000 }, "low"),
+  ours(
+    "console.oidc.issuer",
+    "string",
+    "",
+    "URL of the OpenID provider for single sign-on, such as https://login.example.com/realms/company. Empty: none. It needs `console.url`. The redirect URI is that URL's page `login`.",
+  ),
+  ours("console.oidc.client.id", "string", "", "The console's client id at the OpenID provider."),
+  ours(
+    "console.oidc.client.secret",
+    "password",
+    null,
+    "That client's secret, with at least 16 characters. `config.providers` reads it from a file. It also protects the login cookies, so all brokers need the same, and a new one ends the sessions.",
+  ),
+  ours(
+    "console.oidc.user.claim",
+    "string",
+    "",
+    "The claim that gives the NAME of the principal User:NAME. Empty: that of `sasl.oauthbearer.sub.claim.name`. With email, the provider must have verified the address.",
+  ),
+  ours(
+    "console.oidc.users",
+    "list",
+    "",
+    "The names that may log in by single sign-on. * stands for all, except the names of super users and of users with a password. Empty: as *, if ACLs refuse what they do not allow. Otherwise it must be set.",
+  ),
+  ours("console.oidc.scopes", "list", "openid,profile,email", "The scopes that a login asks the provider for.", {}, "low"),
+  ours(
+    "console.oidc.truststore.location",
+    "string",
+    "",
+    "PEM file with the certificate authorities of the OpenID provider. Empty: the public ones.",
+    {},
+    "low",
+  ),
   {
     ...ours(
       "link.bytes.per.second",
@@ -365,7 +399,7 @@ export const WEIR_SETTINGS = [
     "audit.log",
     "string",
     "",
-    "File for refusals by ACLs and for administrative actions (the events `acl.refused`, `acl.would-refuse` and `admin.action`). Empty: they are in the ordinary log.",
+    "File for refusals by ACLs, administrative actions and logins to the console (events such as `acl.refused`, `admin.action` and `console.login`). Empty: they are in the ordinary log.",
   ),
   ours(
     "takeover.standby.enable",

@@ -2,6 +2,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
+import type { SendHttp } from "../base/web.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
@@ -15,6 +16,7 @@ export interface ConsoleServices extends Pick<VisitsOptions, "version" | "peers"
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
+  readonly sendHttp: SendHttp;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;

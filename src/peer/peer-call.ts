@@ -9,6 +9,7 @@
 
 export const PEER_CALL_KINDS = [
   "ping",
+  "logout",
   "nudge",
   "controller",
   "markers",

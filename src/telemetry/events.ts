@@ -136,6 +136,11 @@ export const EVENTS = {
     "An address has sent a listener without TLS and logins something other than Kafka requests, a hundred times in a second. The kernel ignores its new connections there for a second.",
   "login.failed":
     "A client could not log in, or sent something else first. One line a minute for each address and reason, with a count. `user` is named only if it exists, or if the issuer of its token has signed it.",
+  "console.login":
+    "A user has logged in to the console, with a password or by single sign-on. The line says who and from where. Belongs to the audit log.",
+  "console.logout": "A user has logged out of the console. Belongs to the audit log.",
+  "console.sso-failed":
+    "A login by single sign-on has failed: the provider is unavailable, its answer is not valid, or the account is refused. One line a minute for each address, account and reason. Belongs to the audit log.",
   "oauth.keys-failed":
     "The keys that sign tokens for OAUTHBEARER cannot be read. The broker tries again. Keys that were read before stay in force. Without any, these logins are refused.",
   "oauth.keys-loaded": "The keys for OAUTHBEARER were read, after attempts that had failed.",
@@ -432,5 +437,8 @@ export const AUDIT_EVENTS: ReadonlySet<string> = new Set<EventName>([
   "acl.refused",
   "acl.would-refuse",
   "admin.action",
+  "console.login",
+  "console.logout",
+  "console.sso-failed",
   "registry.changed",
 ]);

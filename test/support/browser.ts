@@ -48,6 +48,8 @@ export interface TabOptions {
   readonly scheme?: "light" | "dark";
   /** Chromium logs every answer with an error status. These statuses are part of the test. */
   readonly expectedStatuses?: readonly number[];
+  /** Requests to these are part of the test. */
+  readonly otherOrigins?: readonly string[];
 }
 
 export async function launchBrowser(): Promise<Browser> {
@@ -67,7 +69,7 @@ export class Tab {
 
   /** It has cookies of its own. `origin` is "http://127.0.0.1:PORT", so `page.goto` takes a path. */
   static async open(browser: Browser, origin: string, options: TabOptions = {}): Promise<Tab> {
-    const { width = 1440, height = 900, scheme = "light", expectedStatuses = [] } = options;
+    const { width = 1440, height = 900, scheme = "light", expectedStatuses = [], otherOrigins = [] } = options;
     const context = await browser.newContext({
       baseURL: origin,
       viewport: { width, height },
@@ -85,7 +87,7 @@ export class Tab {
         tab.problems.push(`${message.text()} (${message.location().url})`);
     });
     tab.page.on("request", (request) => {
-      if (new URL(request.url()).origin !== origin) tab.problems.push(`foreign request: ${request.url()}`);
+      if (![origin, ...otherOrigins].includes(new URL(request.url()).origin)) tab.problems.push(`foreign request: ${request.url()}`);
     });
     return tab;
   }

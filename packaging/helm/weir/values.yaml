@@ -70,6 +70,7 @@ external:
 # With schema.registry.listener: ":8081", the Service for the bootstrap also has that port.
 settings: {}
 # Settings from Secrets, such as delegation.token.secret.key: {name: weir-tokens, key: secret}.
+# console.oidc.client.secret belongs here too.
 secretSettings: {}
 
 autoscaling:

@@ -31,6 +31,7 @@ import { checkAdvertisedHosts, checkPeers, findRunningNodeId } from "./doctor-pe
 import { checkPorts } from "./doctor-ports.ts";
 import { type Check, failedBy, warning } from "./doctor-rows.ts";
 import { checkHolderDevice, checkSideBucket, checkZoneBuckets } from "./doctor-sides.ts";
+import { checkSingleSignOn } from "./doctor-sso.ts";
 import { checkTlsListeners } from "./doctor-tls.ts";
 import { checkTokenKeys } from "./doctor-tokens.ts";
 import { checkZones } from "./doctor-zones.ts";
@@ -111,6 +112,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
     ...(await checkTlsListeners(reached, world, isRunning)),
     ...(await checkTokenKeys(config, world)),
     ...checkConsole(config),
+    ...(await checkSingleSignOn(config, world)),
     ...(spansMachines(config, image, world) ? await checkAdvertisedHosts(reached, world.routes) : []),
     ...checkRack(config, image, nodeId),
   ];

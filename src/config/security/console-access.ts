@@ -28,6 +28,7 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
   if (readAuthorizerSettings(config) !== undefined) return login("the broker has an authorizer");
   if (config.listeners.some(needsLogin)) return login("Kafka's clients must log in");
   if (!isLoopbackHost(listener.host)) return login(`${setting} is not on loopback`);
+  if (name === "http" && config.get("console.oidc.issuer") !== "") return login("console.oidc.issuer is set");
   const url = name === "http" ? readConsoleUrl(config) : undefined;
   if (url !== undefined && !isLoopbackHost(new URL(url.origin).hostname)) return login("console.url is not on loopback");
   return { mode: "open", reason: `${given}, and ${setting} is on loopback` };

@@ -11,8 +11,8 @@ import { watchStream } from "./watched-stream.ts";
 
 const BODY_BYTES = 1024 ** 2;
 const LOGIN_BODY_BYTES = 16 * 1024;
-/** The only path that needs no login. */
-const SESSION_PATH = `${API_PATH}/session`;
+/** The only paths that need no login. */
+const SESSION_PATHS = ["/session", "/session/sso", "/session/sso/finish"].map((path) => API_PATH + path);
 const RECORDS_PATH = new RegExp(`^${API_PATH}/topics/[^/]+/records$`);
 
 /** `closed` aborts when the broker drains or is fenced. */
@@ -29,7 +29,7 @@ export function admit(services: ConsoleServices, logins: Logins, closed: AbortSi
 
   return async (context, next) => {
     const { raw: request, path } = context.req;
-    const isSession = path === SESSION_PATH;
+    const isSession = SESSION_PATHS.includes(path);
     const { caller } = context.env;
     // A browser may still send an old password that it was once given for /metrics.
     const login = await logins.identify(request, isSession && request.method !== "GET" ? { ...caller, authorization: undefined } : caller);

@@ -1,15 +1,19 @@
 /** Who a request comes from: by its cookie, its Authorization header or its client certificate, in that order. */
 import { parse, serialize } from "hono/utils/cookie";
+import { hostOf } from "../../base/ip-address.ts";
 import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../config/security/console-access.ts";
 import { type ConsoleUrl, readConsoleUrl } from "../../config/security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../../config/security/http-listeners.ts";
+import { readOidcSettings } from "../../config/security/oidc-settings.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { isSameSecret } from "../../security/scram.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { ANONYMOUS, type HttpAuthenticator, type HttpCaller, type Refused } from "../http-authenticator.ts";
+import { ATTEMPT_MS, SingleSignOn } from "../sso/single-sign-on.ts";
 import type { Visitor } from "../visits/visitor.ts";
+import type { EndedSessions } from "./ended-sessions.ts";
 import { type Session, SessionCookies } from "./session-cookies.ts";
 
 export interface LoginParts {
@@ -17,7 +21,7 @@ export interface LoginParts {
   readonly credentials: CredentialStore;
   readonly listener: HttpListenerName;
   /** Shared by the listeners, so that a logout holds at both. */
-  readonly endedSessions: Set<string>;
+  readonly endedSessions: EndedSessions;
 }
 
 export interface Login extends Visitor {
@@ -31,8 +35,9 @@ export class Logins {
   readonly access: ConsoleAccess;
   /** False: everybody may do everything without one. A proxy's own Authorization header then does no harm. */
   readonly takesLogins: boolean;
-  /** A cookie stands for a password. */
+  /** Also the cookies that stand for them. */
   readonly takesPasswords: boolean;
+  readonly singleSignOn: SingleSignOn | undefined;
   /** Browsers do not tell ports apart, so each cluster has its own. */
   readonly cookieName: string;
   readonly #services: ConsoleServices;
@@ -57,6 +62,10 @@ export class Logins {
       hasher: new PasswordHasher(),
       ended: parts.endedSessions,
     });
+    const oidc = this.takesLogins && parts.listener === "http" ? readOidcSettings(config) : undefined;
+    const { clusterId } = metadata.image;
+    this.singleSignOn =
+      oidc && new SingleSignOn(oidc, { ...services, clusterId, credentials: parts.credentials, ended: parts.endedSessions });
     this.#takesCertificates = takesCertificates(config, parts.listener);
   }
 
@@ -67,6 +76,9 @@ export class Logins {
   /** What somebody without a login can do. */
   get remedy(): string {
     const open = `console.access=open lets in everybody who reaches ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
+    if (this.singleSignOn !== undefined && !(this.takesPasswords && this.hasUsers)) {
+      return "log in on the login page, with a token (Bearer) or with a client certificate";
+    }
     if (!this.takesPasswords) return "log in with a token (Bearer) or with a client certificate";
     if (!this.hasUsers) return `the cluster has no users with a password. Restart a broker with ${ADD_USER}. Alternatively, ${open}`;
     return `log in as a user of the cluster: on the login page, by HTTP Basic, with a token (Bearer) or with a client certificate`;
@@ -77,8 +89,8 @@ export class Logins {
     const remoteAddress = caller.remote;
     const nobody: Login = { by: "nothing", principal: ANONYMOUS, remoteAddress, isValid: () => this.access.mode === "open" };
     if (!this.takesLogins) return nobody;
-    const cookies = this.takesPasswords ? request.headers.get("cookie") : null;
-    const session = this.#cookies.tryOpen(parse(cookies ?? "", this.cookieName)[this.cookieName] ?? "");
+    const cookie = this.#readCookie(request);
+    const session = this.singleSignOn?.tryOpen(cookie) ?? (this.takesPasswords ? this.#cookies.tryOpen(cookie) : undefined);
     if (session !== undefined) return toLogin(session, caller);
     const { authenticator, credentials } = this.#parts;
     const identity = await authenticator.identify(this.#takesCertificates ? caller : { ...caller, peerSubject: undefined });
@@ -104,12 +116,53 @@ export class Logins {
     if (identity.kind === "refused") throw this.#toProblem(request, identity);
     const lastsMs = config.getNumber("console.session.ms");
     const value = (await this.#cookies.seal(user, password, clock.wallMs() + lastsMs)) ?? "";
-    const session = this.#cookies.tryOpen(value);
-    if (session === undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user has just been changed" });
-    return { login: toLogin(session, caller), cookie: this.formatCookie(request, value, lastsMs) };
+    const login = this.#admit(request, caller, this.#cookies.tryOpen(value), "password");
+    return { login, cookie: this.#formatCookie(request, value, lastsMs) };
   }
 
-  formatCookie({ headers }: Request, value: string, lastsMs: number): string {
+  /** Throws an ApiProblem. `url`: the provider's login page. */
+  async beginSingleSignOn(request: Request, caller: HttpCaller): Promise<{ url: string; cookie: string }> {
+    const { url, cookie } = await this.#needSingleSignOn().begin(hostOf(caller.remote));
+    return { url, cookie: this.#formatCookie(request, cookie, ATTEMPT_MS) };
+  }
+
+  /** As `logIn`. `query`: with which the provider has sent the browser back. */
+  async finishSingleSignOn(request: Request, caller: HttpCaller, query: string): Promise<{ login: Login; cookie: string }> {
+    const { config, clock } = this.#services;
+    const singleSignOn = this.#needSingleSignOn();
+    const lastsMs = config.getNumber("console.session.ms");
+    const value = await singleSignOn.finish(hostOf(caller.remote), this.#readCookie(request), query, clock.wallMs() + lastsMs);
+    const login = this.#admit(request, caller, singleSignOn.tryOpen(value), "sso");
+    return { login, cookie: this.#formatCookie(request, value, lastsMs) };
+  }
+
+  /** Returns the value of Set-Cookie. */
+  async logOut(request: Request, { session, principal, remoteAddress }: Login): Promise<string> {
+    if (session !== undefined) {
+      this.#services.logger.info("console.logout", `${JSON.stringify(principal)} logged out`, { principal, host: hostOf(remoteAddress) });
+      await session.end();
+    }
+    return this.#formatCookie(request, "", 0);
+  }
+
+  #admit(request: Request, caller: HttpCaller, session: Session | undefined, by: "password" | "sso"): Login {
+    if (session === undefined) throw this.#toProblem(request, { kind: "refused", status: 401, message: "the user has just been changed" });
+    const login = toLogin(session, caller);
+    const { principal } = login;
+    this.#services.logger.info("console.login", `${JSON.stringify(principal)} logged in`, { principal, host: hostOf(caller.remote), by });
+    return login;
+  }
+
+  #needSingleSignOn(): SingleSignOn {
+    if (this.singleSignOn !== undefined) return this.singleSignOn;
+    throw new ApiProblem(409, "no-sso", "this broker has no single sign-on", { remedy: "set console.oidc.issuer on every broker" });
+  }
+
+  #readCookie({ headers }: Request): string {
+    return parse(headers.get("cookie") ?? "", this.cookieName)[this.cookieName] ?? "";
+  }
+
+  #formatCookie({ headers }: Request, value: string, lastsMs: number): string {
     // Only the origin shows what the browser sees. A proxy may have ended TLS, or begun it, and removed the prefix.
     const origin = headers.get("origin");
     const secure = origin === null ? this.#services.config.httpListener?.tls !== undefined : origin.startsWith("https:");

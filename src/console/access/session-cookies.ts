@@ -13,19 +13,19 @@ import type { Random } from "../../base/random.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import type { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { clientKeyOf, hash, isSameSecret, SCRAM_MECHANISMS } from "../../security/scram.ts";
+import type { EndedSessions } from "./ended-sessions.ts";
 
-const CIPHER = "aes-256-gcm";
-const NONCE_BYTES = 12;
+export const CIPHER = "aes-256-gcm";
+export const NONCE_BYTES = 12;
 const END_BYTES = 8;
 const TAG_BYTES = 16;
-const MAX_ENDED = 10_000;
 
 export interface Session {
   readonly user: string;
   readonly endsAtMs: number;
   isValid(): boolean;
-  /** At this broker. The others do not learn of it. */
-  end(): void;
+  /** At the brokers that run now. */
+  end(): Promise<void>;
 }
 
 export interface SessionCookiesOptions {
@@ -33,17 +33,15 @@ export interface SessionCookiesOptions {
   readonly random: Random;
   readonly credentials: Pick<CredentialStore, "find" | "deriveKey">;
   readonly hasher: PasswordHasher;
-  /** The nonces of ended sessions, the oldest first. */
-  readonly ended?: Set<string>;
+  /** A session's id is its nonce. */
+  readonly ended: Pick<EndedSessions, "has" | "end">;
 }
 
 export class SessionCookies {
   readonly #options: SessionCookiesOptions;
-  readonly #ended: Set<string>;
 
   constructor(options: SessionCookiesOptions) {
     this.#options = options;
-    this.#ended = options.ended ?? new Set();
   }
 
   /** The caller has checked the password. With another one, `tryOpen` refuses the cookie. Undefined: the user is gone. */
@@ -61,7 +59,7 @@ export class SessionCookies {
   }
 
   tryOpen(value: string): Session | undefined {
-    const { credentials, clock } = this.#options;
+    const { credentials, clock, ended } = this.#options;
     const [name, sealed] = value.split(".").map((part) => Buffer.from(part, "base64url"));
     if (name === undefined || sealed === undefined) return undefined;
     const user = name.toString();
@@ -72,13 +70,8 @@ export class SessionCookies {
     const endsAtMs = content.readDoubleBE();
     const nonce = sealed.toString("base64", 0, NONCE_BYTES);
     const isValid = (): boolean =>
-      clock.wallMs() < endsAtMs && !this.#ended.has(nonce) && isSameSecret(key, credentials.deriveKey(user) ?? new Uint8Array());
-    return isValid() ? { user, endsAtMs, isValid, end: () => this.#end(nonce) } : undefined;
-  }
-
-  #end(nonce: string): void {
-    if (this.#ended.size >= MAX_ENDED) this.#ended.delete(this.#ended.values().next().value!);
-    this.#ended.add(nonce);
+      clock.wallMs() < endsAtMs && !ended.has(nonce) && isSameSecret(key, credentials.deriveKey(user) ?? new Uint8Array());
+    return isValid() ? { user, endsAtMs, isValid, end: () => ended.end(nonce) } : undefined;
   }
 
   /** The credential that PLAIN checks a password against. */
@@ -89,7 +82,7 @@ export class SessionCookies {
   }
 }
 
-function tryDecrypt(key: Uint8Array, sealed: Buffer): Buffer | undefined {
+export function tryDecrypt(key: Uint8Array, sealed: Buffer): Buffer | undefined {
   if (sealed.length < NONCE_BYTES + END_BYTES + TAG_BYTES) return undefined;
   const decipher = createDecipheriv(CIPHER, key, sealed.subarray(0, NONCE_BYTES)).setAuthTag(sealed.subarray(-TAG_BYTES));
   const content = decipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES));

@@ -76,7 +76,7 @@ function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<s
 }
 
 /** `user_NAME="PASSWORD"` of Kafka's PlainLoginModule. */
-function readListedUsers(jaas: string): ReadonlyMap<string, string> {
+export function readListedUsers(jaas: string): ReadonlyMap<string, string> {
   const entry = parseJaas(jaas);
   const options = entry?.loginModule === "PlainLoginModule" ? [...entry.options] : [];
   return new Map(options.filter(([key]) => key.startsWith(USER_OPTION)).map(([key, value]) => [key.slice(USER_OPTION.length), value]));

@@ -125,6 +125,7 @@ export async function startBroker(
     jobs: syncJobs,
     transport: client,
     secrets: { environment: {}, files: NO_FILES },
+    sendHttp: () => Promise.reject(new Error("there is no web")),
     askWeb: async () => {
       throw new Error("there is no web");
     },

@@ -154,6 +154,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     jobs: new SimJobs(process),
     transport: network.transportOf(process),
     secrets: { environment: {}, files: NO_FILES },
+    sendHttp: () => Promise.reject(new Error("the simulation has no web")),
     askWeb: async () => {
       throw new Error("the simulation has no web");
     },

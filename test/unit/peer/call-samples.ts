@@ -13,6 +13,7 @@ import { NUDGE } from "../../../src/cluster/membership.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
 import { TAKEOVER } from "../../../src/cluster/takeover/takeover.ts";
 import { UPLOAD } from "../../../src/cluster/topic-uploads.ts";
+import { LOGOUT } from "../../../src/console/access/ended-sessions.ts";
 import type { Change, ChangeOutcome } from "../../../src/controller/changes.ts";
 import { CONTROLLER, RELAY } from "../../../src/controller/controller-link.ts";
 import { LAG_BOUNDS, LAG_RECORDS } from "../../../src/group/lag/partition-probes.ts";
@@ -191,6 +192,7 @@ const shareChange = { startOffset: 5, ranges: [7, 2, 2, 1] };
 
 export const CALL_SAMPLES: readonly CallSample[] = [
   asked(PING, { loopDelayMs: 3, isAlert: true }, { loopDelayMs: 5, isCutOff: true, isDraining: true }),
+  asked(LOGOUT, { id: "AAAAAAAAAAAAAAAA" }, null),
   told(NUDGE, copy),
   asked(
     CONTROLLER,

@@ -2,12 +2,12 @@
 import { createRoute } from "@hono/zod-openapi";
 import type { Login, Logins } from "../../access/logins.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
-import { Credentials, Session } from "./session-schemas.ts";
+import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
-export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
-  const describe = ({ by, principal, session }: Login): Session => ({
+function describe(logins: Logins, { by, principal, session }: Login): Session {
+  return {
     access: logins.access.mode === "open" ? "open" : "login",
     reason: logins.access.reason,
     principal: by === "nothing" ? null : principal,
@@ -16,8 +16,11 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
     takesLogins: logins.takesLogins,
     takesPasswords: logins.takesPasswords,
     hasUsers: logins.hasUsers,
-  });
+    singleSignOn: logins.singleSignOn === undefined ? null : { loginUrl: logins.singleSignOn.settings.redirectUrl },
+  };
+}
 
+export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
   api.openapi(
     createRoute({
       ...COMMON,
@@ -26,7 +29,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       summary: "Who is logged in, and whether a login is needed",
       responses: { 200: answers(Session, "Also for a visitor without a login."), ...PROBLEMS },
     }),
-    (context) => context.json(describe(context.var.visitor as Login), 200),
+    (context) => context.json(describe(logins, context.var.visitor as Login), 200),
   );
 
   api.openapi(
@@ -43,7 +46,7 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       const { user, password } = context.req.valid("json");
       const { login, cookie } = await logins.logIn(context.req.raw, context.env.caller, user, password);
       context.header("set-cookie", cookie);
-      return context.json(describe(login), 200);
+      return context.json(describe(logins, login), 200);
     },
   );
 
@@ -53,13 +56,50 @@ export function addSessionRoutes(api: ApiRouter, logins: Logins): void {
       method: "delete",
       operationId: "logOut",
       summary: "Log out",
-      description: "Removes the cookie from the browser. This broker refuses copies of it. Other brokers accept them until it expires.",
+      description: "Removes the cookie from the browser. The brokers that run now refuse copies of it, until they restart.",
       responses: { 204: { description: "Also if nobody was logged in." }, ...PROBLEMS },
     }),
-    (context) => {
-      (context.var.visitor as Login).session?.end();
-      context.header("set-cookie", logins.formatCookie(context.req.raw, "", 0));
+    async (context) => {
+      context.header("set-cookie", await logins.logOut(context.req.raw, context.var.visitor as Login));
       return context.body(null, 204);
+    },
+  );
+  addSingleSignOnRoutes(api, logins);
+}
+
+function addSingleSignOnRoutes(api: ApiRouter, logins: Logins): void {
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      path: "/session/sso",
+      method: "post",
+      operationId: "beginSingleSignOn",
+      summary: "Begin a login at the OpenID provider",
+      description: "Sets a cookie, with which any broker can finish the login within 15 minutes.",
+      responses: { 200: answers(ProviderPage, "The provider's login page."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { url, cookie } = await logins.beginSingleSignOn(context.req.raw, context.env.caller);
+      context.header("set-cookie", cookie);
+      return context.json({ url }, 200);
+    },
+  );
+
+  api.openapi(
+    createRoute({
+      ...COMMON,
+      path: "/session/sso/finish",
+      method: "post",
+      operationId: "finishSingleSignOn",
+      summary: "Finish a login at the OpenID provider",
+      description: "Sets a cookie that every broker accepts. It ends after `console.session.ms`.",
+      request: { body: body(ProviderAnswer, "The query with which the provider has sent the browser back.") },
+      responses: { 200: answers(Session, "The new session."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { login, cookie } = await logins.finishSingleSignOn(context.req.raw, context.env.caller, context.req.valid("json").query);
+      context.header("set-cookie", cookie);
+      return context.json(describe(logins, login), 200);
     },
   );
 }

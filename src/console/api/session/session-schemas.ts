@@ -1,6 +1,11 @@
 /** What /session tells of the access rule and of the visitor. */
 import { z } from "@hono/zod-openapi";
 
+export const SingleSignOnInfo = z.object({
+  loginUrl: z.string().openapi({ description: "The login page below `console.url`. It is the redirect URI." }),
+});
+export type SingleSignOnInfo = z.infer<typeof SingleSignOnInfo>;
+
 export const Session = z
   .object({
     access: z.enum(["open", "login"]).openapi({ description: "What `console.access` means at this broker." }),
@@ -11,6 +16,7 @@ export const Session = z
     takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),
     takesPasswords: z.boolean().openapi({ description: "By `http.passwords.enable`." }),
     hasUsers: z.boolean().openapi({ description: "Whether the cluster has a user with a password." }),
+    singleSignOn: SingleSignOnInfo.nullable().openapi({ description: "Null: this broker has no OpenID provider." }),
   })
   .openapi("Session");
 export type Session = z.infer<typeof Session>;
@@ -19,3 +25,9 @@ export const Credentials = z
   .strictObject({ user: z.string().min(1).max(1000), password: z.string().min(1).max(4000).openapi({ format: "password" }) })
   .openapi("Credentials");
 export type Credentials = z.infer<typeof Credentials>;
+
+export const ProviderPage = z.object({ url: z.string().openapi({ description: "Where the browser must go." }) }).openapi("ProviderPage");
+
+export const ProviderAnswer = z
+  .strictObject({ query: z.string().max(12_000).openapi({ example: "code=a1b2&state=c3d4" }) })
+  .openapi("ProviderAnswer");

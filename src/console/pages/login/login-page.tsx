@@ -16,6 +16,7 @@ import {
   useTitle,
 } from "../kit/kit.ts";
 import { findReturnUrl } from "./return-url.ts";
+import { SingleSignOn } from "./single-sign-on.tsx";
 import "./login.css";
 
 /** Loads the next page anew, so that nothing of the former visitor stays. */
@@ -23,7 +24,8 @@ function goOn(): void {
   location.replace(findReturnUrl(toBrowserUrl("/"), new URLSearchParams(location.search).get("next")));
 }
 
-function LoginForm() {
+/** `isSecond`: single sign-on stands above it. */
+function LoginForm({ isSecond = false }) {
   const [user, setUser] = useState("");
   const [password, setPassword] = useState("");
   const { run, isBusy, error } = useAction();
@@ -39,9 +41,9 @@ function LoginForm() {
   return (
     <form class="stack login-form" onSubmit={submit}>
       <ErrorNotice error={error} />
-      <TextField label="User" value={user} onChange={setUser} autoComplete="username" required autoFocus />
+      <TextField label="User" value={user} onChange={setUser} autoComplete="username" required autoFocus={!isSecond} />
       <TextField label="Password" type="password" value={password} onChange={setPassword} autoComplete="current-password" required />
-      <Button kind="primary" type="submit" busy={isBusy}>
+      <Button kind={isSecond ? undefined : "primary"} type="submit" busy={isBusy}>
         Log in
       </Button>
       {!isSecureContext && <p class="small muted">This connection has no TLS, so the password can be read on the network.</p>}
@@ -75,22 +77,43 @@ function NoPasswords() {
   );
 }
 
+function Choices({ session }: { session: Session | undefined }) {
+  if (!session?.singleSignOn) {
+    return session?.takesPasswords === false ? <NoPasswords /> : session?.hasUsers === false ? <NoUsers /> : <LoginForm />;
+  }
+  return (
+    <>
+      <SingleSignOn info={session.singleSignOn} />
+      {session.takesPasswords && session.hasUsers && (
+        <>
+          <p class="small muted login-or">or with a Kafka user</p>
+          <LoginForm isSecond />
+        </>
+      )}
+    </>
+  );
+}
+
 export function LoginPage() {
   useTitle("Log in");
   const session = useApi<Session>("/session");
   useEffect(() => {
     if (session.data?.takesLogins === false) goOn();
   }, [session.data]);
-  const Form = session.data?.takesPasswords === false ? NoPasswords : session.data?.hasUsers === false ? NoUsers : LoginForm;
+  const { singleSignOn, takesPasswords, access, reason } = session.data ?? {};
   return (
     <>
       <div class="login-head">
         <Logo />
         <h1>Log in to Weir</h1>
-        {Form !== NoPasswords && <p class="muted">Use your Kafka user and password.</p>}
+        {singleSignOn ? (
+          <p class="muted">Use your company account.</p>
+        ) : (
+          takesPasswords && <p class="muted">Use your Kafka user and password.</p>
+        )}
       </div>
-      <Card>{session.isLoading ? <Loading /> : <Form />}</Card>
-      {session.data?.access === "login" && <p class="small muted login-reason">A login is needed because {session.data.reason}.</p>}
+      <Card>{session.isLoading ? <Loading /> : <Choices session={session.data} />}</Card>
+      {access === "login" && !singleSignOn && <p class="small muted login-reason">A login is needed because {reason}.</p>}
     </>
   );
 }

@@ -11,7 +11,7 @@ const NOBODY = basicLogin("nobody");
 const SECRETS = { topic: "secret-topic", group: "secret-group", subject: "secret-topic-value", link: "secret-link" };
 const ABSENT = { topic: "absent-topic", group: "absent-group", subject: "absent-topic-value", link: "absent-link" };
 /** They begin and end a login, and are about no resource. */
-const OF_LOGINS = ["getSession", "logIn", "logOut"];
+const OF_LOGINS = ["getSession", "logIn", "logOut", "beginSingleSignOn", "finishSingleSignOn"];
 /** Where the schema alone gives no request that would change something. */
 const FIELDS: Readonly<Record<string, object>> = {
   returnDeadLetters: { until: [{ partition: 0, offset: "1" }] },

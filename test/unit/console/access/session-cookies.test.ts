@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from "bun:test";
 import { createCipheriv } from "node:crypto";
+import { EndedSessions } from "../../../../src/console/access/ended-sessions.ts";
 import { SessionCookies } from "../../../../src/console/access/session-cookies.ts";
 import { CredentialStore } from "../../../../src/security/credential-store.ts";
 import { PasswordHasher } from "../../../../src/security/sasl/password-hasher.ts";
@@ -15,7 +16,13 @@ let credentials: CredentialStore;
 let cookie: string;
 
 const newBroker = (seed: number) =>
-  new SessionCookies({ clock, credentials, random: new SeededRandom(seed), hasher: new PasswordHasher() });
+  new SessionCookies({
+    clock,
+    credentials,
+    random: new SeededRandom(seed),
+    hasher: new PasswordHasher(),
+    ended: new EndedSessions({ handle: () => {}, request: () => Promise.reject() }, () => [2]),
+  });
 
 async function setPassword(user: string, password: string, mechanism: ScramMechanism = SHA512): Promise<void> {
   const saltedPassword = await saltPassword(mechanism, password, SALT, 2);
@@ -52,7 +59,7 @@ test.each<[string, () => Promise<unknown>, boolean]>([
 test("a broker refuses a session that was ended there, but not the user's others", async () => {
   const broker = newBroker(3);
   const other = (await broker.seal("vera", "secret", clock.wallMs() + 1000))!;
-  broker.tryOpen(cookie)!.end();
+  await broker.tryOpen(cookie)!.end();
   expect([broker.tryOpen(cookie), broker.tryOpen(other)?.user]).toEqual([undefined, "vera"]);
 });
 

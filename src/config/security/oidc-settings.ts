@@ -1,0 +1,79 @@
+/** `console.oidc.*`: the OpenID provider at which users of the console log in. */
+import { mistake } from "../../base/trouble.ts";
+import type { Config } from "../config.ts";
+import { badValue, isLoopbackHost } from "../values.ts";
+import { readAuthorizerSettings } from "./authorizer-settings.ts";
+import { readConsoleUrl } from "./console-url.ts";
+
+export interface OidcSettings {
+  readonly issuer: string;
+  readonly clientId: string;
+  /** Never to be logged or shown. */
+  readonly clientSecret: string;
+  /** The login page, where the provider sends the browser back. */
+  readonly redirectUrl: string;
+  readonly scopes: readonly string[];
+  /** The claim that names the user. */
+  readonly userClaim: string;
+  /** These may log in, also if the name is that of a super user or of a user with a password. */
+  readonly listedUsers: ReadonlySet<string>;
+  /** Accounts that are not listed may log in. */
+  readonly takesOthers: boolean;
+  /** Undefined: the public certificate authorities. */
+  readonly truststore: string | undefined;
+  readonly clockSkewSeconds: number;
+}
+
+/** The key of the cookies derives from the secret. */
+const MIN_SECRET_LENGTH = 16;
+
+type Settings = Pick<Config, "get" | "getList" | "getBoolean" | "getNumber">;
+
+/** Whether ACLs refuse whatever they do not allow. */
+export function limitsStrangers(config: Settings): boolean {
+  const authorizer = readAuthorizerSettings(config);
+  return authorizer !== undefined && !authorizer.isAllowedWithoutAcl && !authorizer.isLogOnly;
+}
+
+/** Nobody on the network can read or change what is sent there. */
+export const isSafeUrl = ({ protocol, hostname }: URL): boolean =>
+  protocol === "https:" || (protocol === "http:" && isLoopbackHost(hostname));
+
+/** Undefined: there is no single sign-on. Throws Trouble "config-bad-value". `source`: of the issuer. */
+export function readOidcSettings(config: Settings, source = "configuration"): OidcSettings | undefined {
+  const issuer = config.get("console.oidc.issuer");
+  if (issuer === "") return undefined;
+  const parsed = URL.parse(issuer);
+  if (parsed === null || !isSafeUrl(parsed) || parsed.href !== parsed.origin + parsed.pathname || issuer.includes("/.well-known/")) {
+    const expected = "the provider's https: URL without /.well-known/openid-configuration. http: is accepted only for loopback";
+    throw badValue("console.oidc.issuer", issuer, expected, source);
+  }
+  const refuse = (fault: string, remedy: string) => mistake("config-bad-value", `console.oidc.issuer is set, and ${fault}`, remedy);
+  const url = readConsoleUrl(config);
+  if (url === undefined) throw refuse("console.url is not", "set it to the address that users open, such as https://weir.example.com/");
+  const [clientId, clientSecret] = [config.get("console.oidc.client.id"), config.get("console.oidc.client.secret")];
+  const redirectUrl = `${url.origin}${url.prefix}/login`;
+  const register = `register a confidential client with the redirect URI ${redirectUrl} at the provider, and set its id and its secret`;
+  if (clientId === "") throw refuse("console.oidc.client.id is not", register);
+  if (clientSecret === "") throw refuse("console.oidc.client.secret is not", register);
+  if (clientSecret.length < MIN_SECRET_LENGTH) {
+    throw refuse(`console.oidc.client.secret has fewer than ${MIN_SECRET_LENGTH} characters`, "let the provider generate a secret");
+  }
+  const users = config.getList("console.oidc.users");
+  if (users.length === 0 && !limitsStrangers(config)) {
+    const remedy = "list those who may log in in console.oidc.users (* is every account), or use ACLs that refuse what they do not allow";
+    throw refuse("no ACLs would limit what the provider's accounts can do", remedy);
+  }
+  return {
+    issuer,
+    clientId,
+    clientSecret,
+    redirectUrl,
+    scopes: [...new Set(["openid", ...config.getList("console.oidc.scopes")])],
+    userClaim: config.get("console.oidc.user.claim") || config.get("sasl.oauthbearer.sub.claim.name"),
+    listedUsers: new Set(users.filter((user) => user !== "*")),
+    takesOthers: users.length === 0 || users.includes("*"),
+    truststore: config.get("console.oidc.truststore.location") || undefined,
+    clockSkewSeconds: config.getNumber("sasl.oauthbearer.clock.skew.seconds"),
+  };
+}

@@ -1,0 +1,39 @@
+/** The sessions whose users have logged out. The running brokers tell each other. Nothing is stored, so a restart forgets them. */
+import { peerCall } from "../../peer/peer-call.ts";
+import type { PeerNetwork } from "../../peer/peer-network.ts";
+
+const MAX_ENDED = 10_000;
+const TELL_WITHIN_MS = 1000;
+
+export const LOGOUT = peerCall<{ readonly id: string }, null>("logout");
+
+export class EndedSessions {
+  /** The oldest first. */
+  readonly #ids = new Set<string>();
+  readonly #peers: Pick<PeerNetwork, "handle" | "request">;
+  readonly #listOthers: () => readonly number[];
+
+  constructor(peers: Pick<PeerNetwork, "handle" | "request">, listOthers: () => readonly number[]) {
+    this.#peers = peers;
+    this.#listOthers = listOthers;
+    peers.handle(LOGOUT, async (_, { id }) => {
+      this.#add(id);
+      return null;
+    });
+  }
+
+  has(id: string): boolean {
+    return this.#ids.has(id);
+  }
+
+  /** Never rejects. A broker that does not answer, or has an older release, accepts the cookie until it expires. */
+  async end(id: string): Promise<void> {
+    this.#add(id);
+    await Promise.allSettled(this.#listOthers().map((nodeId) => this.#peers.request(nodeId, LOGOUT, { id }, TELL_WITHIN_MS)));
+  }
+
+  #add(id: string): void {
+    if (this.#ids.size >= MAX_ENDED) this.#ids.delete(this.#ids.values().next().value!);
+    this.#ids.add(id);
+  }
+}

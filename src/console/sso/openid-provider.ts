@@ -1,0 +1,182 @@
+/**
+ * The two halves of a login at an OpenID provider: the authorization code flow with PKCE, state and nonce. Only this file loads
+ * `openid-client`. It keeps nothing between calls, so any broker can finish a login, and a new signing key counts at once.
+ */
+import * as openid from "openid-client";
+import { isUntrustedCertificate } from "../../base/tls-options.ts";
+import { messageOf, Trouble } from "../../base/trouble.ts";
+import { type SendHttp, WEB_TIMEOUT_MS } from "../../base/web.ts";
+import { isSafeUrl, type OidcSettings } from "../../config/security/oidc-settings.ts";
+import { loadTrusted } from "../../security/certificates.ts";
+
+const MAX_ANSWER_BYTES = 1024 ** 2;
+
+/** The random values of one login. */
+export interface Attempt {
+  readonly state: string;
+  readonly nonce: string;
+  readonly verifier: string;
+}
+
+export type Claims = Readonly<Record<string, unknown>>;
+
+/** All methods reject with Trouble "sso-unavailable" or "sso-failed". Their texts never have the secret. */
+export class OpenIdProvider {
+  readonly #settings: OidcSettings;
+  readonly #send: SendHttp;
+  #discovery: Promise<openid.ServerMetadata> | undefined;
+
+  constructor(settings: OidcSettings, send: SendHttp) {
+    this.#settings = settings;
+    this.#send = send;
+  }
+
+  /** Returns where the browser must go. */
+  begin({ state, nonce, verifier }: Attempt): Promise<string> {
+    return this.#withClient(async (client) => {
+      const { redirectUrl, scopes } = this.#settings;
+      const pkce = { code_challenge: await openid.calculatePKCECodeChallenge(verifier), code_challenge_method: "S256" };
+      return openid.buildAuthorizationUrl(client, { redirect_uri: redirectUrl, scope: scopes.join(" "), state, nonce, ...pkce }).href;
+    });
+  }
+
+  /** `query`: with which the browser has come back. Returns the claims that name the user. */
+  finish({ state, nonce, verifier }: Attempt, query: string): Promise<Claims> {
+    return this.#withClient(async (client) => {
+      const { redirectUrl, userClaim } = this.#settings;
+      const url = Object.assign(new URL(redirectUrl), { search: query });
+      const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier, idTokenExpected: true };
+      const tokens = await openid.authorizationCodeGrant(client, url, checks);
+      const claims = tokens.claims()!;
+      const isComplete = claims[userClaim] !== undefined && (userClaim !== "email" || claims.email_verified !== undefined);
+      if (isComplete || client.serverMetadata().userinfo_endpoint === undefined) return claims;
+      return openid.fetchUserInfo(client, tokens.access_token, claims.sub);
+    });
+  }
+
+  /** For `weir doctor`. It checks the signing keys and the client's secret too. */
+  check(): Promise<void> {
+    return this.#withClient(async (client) => {
+      const answer = await this.#fetch(client.serverMetadata().jwks_uri ?? "", { method: "GET", headers: {}, body: undefined });
+      const { keys } = (await answer.json().catch(() => ({}))) as { keys?: unknown };
+      if (!Array.isArray(keys) || keys.length === 0) throw this.#unavailable("it publishes no signing keys");
+      // A provider checks the client before the code, so a code that does not exist shows whether the secret is right.
+      const grant = { code: "weir-doctor", redirect_uri: this.#settings.redirectUrl, code_verifier: "0".repeat(43) };
+      await openid.genericGrantRequest(client, "authorization_code", grant).catch((error: unknown) => {
+        if (!(error instanceof openid.ResponseBodyError) || isClientRefused(error)) throw error;
+      });
+    });
+  }
+
+  async #withClient<Result>(work: (client: openid.Configuration) => Promise<Result>): Promise<Result> {
+    // Strangers can begin logins, so those that arrive together share one request.
+    this.#discovery ??= this.#discover().finally(() => {
+      this.#discovery = undefined;
+    });
+    const server = await this.#discovery;
+    const { clientId, clientSecret, clockSkewSeconds } = this.#settings;
+    const takesBasic = server.token_endpoint_auth_methods_supported?.includes("client_secret_basic") ?? true;
+    const login = takesBasic ? sendBasic(clientId, clientSecret) : openid.ClientSecretPost(clientSecret);
+    try {
+      const client = new openid.Configuration(server, clientId, { [openid.clockTolerance]: clockSkewSeconds }, login);
+      client[openid.customFetch] = this.#fetch;
+      // `#fetch` refuses http: beyond loopback.
+      openid.allowInsecureRequests(client);
+      // Without this, the library trusts TLS alone and checks no signature.
+      openid.enableNonRepudiationChecks(client);
+      return await work(client);
+    } catch (error) {
+      throw findTrouble(error) ?? this.#explain(error);
+    }
+  }
+
+  async #discover(): Promise<openid.ServerMetadata> {
+    const { issuer, clientId } = this.#settings;
+    const options = { [openid.customFetch]: this.#fetch, execute: [openid.allowInsecureRequests] };
+    const found = await openid.discovery(new URL(issuer), clientId, undefined, undefined, options).catch((error: unknown) => {
+      const { cause } = error as { cause?: { status?: number; body?: { issuer?: unknown } } };
+      const named = cause?.body?.issuer;
+      if (typeof named === "string") throw this.#unavailable(`it calls itself ${named}`);
+      throw findTrouble(error) ?? this.#unavailable(`it has no OpenID configuration there (status ${cause?.status ?? 200})`);
+    });
+    const { supportsPKCE: _, ...server } = found.serverMetadata();
+    const page = URL.parse(server.authorization_endpoint ?? "");
+    if (page === null || !isSafeUrl(page)) throw this.#unavailable("its login page is not an https: URL");
+    return server;
+  }
+
+  readonly #fetch = async (url: string, { method, headers, body }: Pick<openid.CustomFetchOptions, "method" | "headers" | "body">) => {
+    try {
+      if (!isSafeUrl(new URL(url))) throw new Error(`${url} is not an https: URL`);
+      const names = { location: "console.oidc.truststore.location" };
+      const ca = loadTrusted({ truststore: { location: this.#settings.truststore, password: undefined, certificates: undefined, names } });
+      const limits = { timeoutMs: WEB_TIMEOUT_MS, maxAnswerBytes: MAX_ANSWER_BYTES };
+      const answer = await this.#send({
+        url,
+        method,
+        headers,
+        body: Buffer.from(String(body ?? "")),
+        tls: { ca, verify: "host" },
+        ...limits,
+      });
+      if (answer.status >= 500) throw new Error(`it answers with status ${answer.status}`);
+      return new Response(answer.body, { status: answer.status, headers: { "content-type": "application/json" } });
+    } catch (error) {
+      if (isUntrustedCertificate(error)) {
+        throw this.#unavailable("its certificate is not trusted", "put its certificate authority into console.oidc.truststore.location");
+      }
+      const { name, code } = error as { name?: string; code?: string };
+      if (name === "TimeoutError") throw this.#unavailable(`it does not answer within ${WEB_TIMEOUT_MS / 1000} s`);
+      throw this.#unavailable(
+        /^(?:ConnectionRefused|ECONNREFUSED)$/.test(code ?? "") ? "the broker cannot connect to it" : messageOf(error),
+      );
+    }
+  };
+
+  #unavailable(reason: string, remedy = "try again later, or check the provider and console.oidc.issuer"): Trouble {
+    const message = `the login provider at ${this.#settings.issuer} cannot be used: ${this.#clean(reason)}`;
+    return new Trouble({ code: "sso-unavailable", message, remedy, retryable: true });
+  }
+
+  #explain(error: unknown): Trouble {
+    const fail = (message: string, remedy: string) =>
+      new Trouble({ code: "sso-failed", message: this.#clean(message), remedy, retryable: false });
+    if (isClientRefused(error)) {
+      return fail("the login provider does not accept Weir as its client", "check console.oidc.client.id and console.oidc.client.secret");
+    }
+    if (error instanceof openid.AuthorizationResponseError || error instanceof openid.ResponseBodyError) {
+      const reason = error.error_description === undefined ? error.error : `${error.error_description} (${error.error})`;
+      return fail(`the login provider has refused the login: ${reason}`, "try again, or ask its administrator for access");
+    }
+    // The library's own error is general, and its cause names the check.
+    const { cause } = error as { cause?: unknown };
+    const reason = messageOf(cause instanceof Error ? cause : error);
+    return fail(
+      `the login provider's answer is not valid: ${reason}`,
+      "try again, or check the settings console.oidc.* and the broker's clock",
+    );
+  }
+
+  /** A provider may repeat what it was sent. */
+  #clean(text: string): string {
+    const { clientId, clientSecret } = this.#settings;
+    const forms = [toBasic(clientId, clientSecret), encodeURIComponent(clientSecret), clientSecret];
+    return forms.reduce((rest, form) => rest.replaceAll(form, "[hidden]"), text).slice(0, 300);
+  }
+}
+
+const toBasic = (id: string, secret: string): string => btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`);
+
+/** The library's own also escapes "-", "_" and ".", which a provider that does not decode them would refuse. */
+function sendBasic(id: string, secret: string): openid.ClientAuth {
+  return (_server, _client, _body, headers) => headers.set("authorization", `Basic ${toBasic(id, secret)}`);
+}
+
+function isClientRefused(error: unknown): boolean {
+  return error instanceof openid.ResponseBodyError && (error.status === 401 || /^(?:invalid|unauthorized)_client$/.test(error.error));
+}
+
+/** The library wraps what `#fetch` throws. */
+function findTrouble(error: unknown): Trouble | undefined {
+  return error instanceof Trouble ? error : error instanceof Error ? findTrouble(error.cause) : undefined;
+}

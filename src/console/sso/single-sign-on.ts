@@ -1,0 +1,127 @@
+/** Turns an account of the OpenID provider into a session of `User:NAME`, and decides which accounts get one. ACLs decide the rest. */
+import { Trouble } from "../../base/trouble.ts";
+import { readAuthorizerSettings } from "../../config/security/authorizer-settings.ts";
+import type { OidcSettings } from "../../config/security/oidc-settings.ts";
+import type { CredentialStore } from "../../security/credential-store.ts";
+import { readListedUsers } from "../../security/sasl/mechanisms.ts";
+import type { EndedSessions } from "../access/ended-sessions.ts";
+import type { Session } from "../access/session-cookies.ts";
+import { ApiProblem } from "../api/problems.ts";
+import type { ConsoleServices } from "../console-services.ts";
+import type { Claims, OpenIdProvider } from "./openid-provider.ts";
+import { SsoCookies } from "./sso-cookies.ts";
+
+/** So long may a user take at the provider. */
+export const ATTEMPT_MS = 15 * 60_000;
+
+export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clock" | "random" | "logger" | "sendHttp"> {
+  readonly clusterId: string;
+  readonly credentials: Pick<CredentialStore, "has">;
+  readonly ended: Pick<EndedSessions, "has" | "end">;
+}
+
+export class SingleSignOn {
+  readonly settings: OidcSettings;
+  readonly #parts: SingleSignOnParts;
+  readonly #cookies: SsoCookies;
+  readonly #superUsers: ReadonlySet<string>;
+  readonly #jaasUsers: ReadonlySet<string>;
+  #provider: Promise<OpenIdProvider> | undefined;
+
+  constructor(settings: OidcSettings, parts: SingleSignOnParts) {
+    this.settings = settings;
+    this.#parts = parts;
+    this.#cookies = new SsoCookies(settings, parts.clusterId, parts);
+    this.#superUsers = readAuthorizerSettings(parts.config)?.superUsers ?? new Set();
+    this.#jaasUsers = new Set(
+      parts.config.listeners.flatMap(({ security }) => [...readListedUsers(security?.sasl?.plainJaas ?? "").keys()]),
+    );
+  }
+
+  /** Returns the provider's login page, and the cookie that `finish` needs. Throws an ApiProblem. `host`: of the visitor. */
+  begin(host: string): Promise<{ url: string; cookie: string }> {
+    return this.#logRefusal(host, async () => {
+      const { random, clock } = this.#parts;
+      const draw = (): string => Buffer.from(random.fillBytes(new Uint8Array(32))).toString("base64url");
+      const attempt = { state: draw(), nonce: draw(), verifier: draw() };
+      const url = await (await this.#loadProvider()).begin(attempt);
+      return { url, cookie: this.#cookies.seal({ attempt, endsAtMs: clock.wallMs() + ATTEMPT_MS }) };
+    });
+  }
+
+  /** Returns the cookie of the session. Throws an ApiProblem. `query`: with which the provider has sent the browser back. */
+  finish(host: string, cookie: string, query: string, endsAtMs: number): Promise<string> {
+    return this.#logRefusal(host, async () => {
+      const attempt = this.#cookies.tryOpen(cookie)?.attempt;
+      if (attempt === undefined || new URLSearchParams(query).get("state") !== attempt.state) {
+        const remedy = "try again. If it happens again, allow cookies, and check that all brokers have the same settings console.oidc.*";
+        throw new ApiProblem(401, "sso-not-begun", "this login took too long, or was begun in another tab or browser", { remedy });
+      }
+      const user = this.#readUser(await (await this.#loadProvider()).finish(attempt, query));
+      const objection = this.#findObjection(user);
+      if (objection === undefined) return this.#cookies.seal({ user, endsAtMs });
+      // A list of only this name would lock all others out.
+      const entries = this.settings.takesOthers ? "this name and *" : "this name";
+      throw new RefusedAccount(user, objection, `an administrator can allow it by listing ${entries} in console.oidc.users`);
+    });
+  }
+
+  tryOpen(cookie: string): Session | undefined {
+    const { clock, ended } = this.#parts;
+    const content = this.#cookies.tryOpen(cookie);
+    if (content?.user === undefined) return undefined;
+    const { user, endsAtMs, id } = content;
+    const isValid = (): boolean => clock.wallMs() < endsAtMs && !ended.has(id) && this.#findObjection(user) === undefined;
+    return isValid() ? { user, endsAtMs, isValid, end: () => ended.end(id) } : undefined;
+  }
+
+  #readUser(claims: Claims): string {
+    const { userClaim } = this.settings;
+    const user = claims[userClaim];
+    const remedy = "an administrator can choose another claim in console.oidc.user.claim, or ask for it in console.oidc.scopes";
+    // Trimming would make "alice " into alice.
+    if (typeof user !== "string" || !/^[^\p{C}]{1,256}$/u.test(user) || user.trim() !== user || user === "ANONYMOUS" || user === "*") {
+      throw new ApiProblem(403, "sso-no-name", `the login provider gave no usable name in the claim "${userClaim}"`, { remedy });
+    }
+    // Some providers send the flag as text.
+    if (userClaim === "email" && String(claims.email_verified) !== "true") {
+      throw new RefusedAccount(user, "the provider has not verified this e-mail address", "verify it there, and log in again");
+    }
+    return user;
+  }
+
+  /** Users can often choose their name at a provider. It must not give them the rights of a user that the cluster knows in another way. */
+  #findObjection(user: string): string | undefined {
+    const { listedUsers, takesOthers } = this.settings;
+    if (listedUsers.has(user)) return undefined;
+    if (!takesOthers) return "it is not among the users of this console";
+    const isTaken = this.#superUsers.has(`User:${user}`) || this.#parts.credentials.has(user) || this.#jaasUsers.has(user);
+    return isTaken ? "a super user or a user with a password has the same name" : undefined;
+  }
+
+  #loadProvider(): Promise<OpenIdProvider> {
+    this.#provider ??= import("./openid-provider.ts").then(({ OpenIdProvider }) => new OpenIdProvider(this.settings, this.#parts.sendHttp));
+    return this.#provider;
+  }
+
+  async #logRefusal<Result>(host: string, work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof Trouble || error instanceof ApiProblem)) throw error;
+      const { code, message, remedy = "try again" } = error;
+      const who = error instanceof RefusedAccount ? { principal: `User:${error.user}` } : {};
+      this.#parts.logger.warn("console.sso-failed", message, { ...who, host, reason: code });
+      throw error instanceof ApiProblem ? error : new ApiProblem(error.retryable ? 503 : 401, code, message, { remedy });
+    }
+  }
+}
+
+class RefusedAccount extends ApiProblem {
+  readonly user: string;
+
+  constructor(user: string, reason: string, remedy: string) {
+    super(403, "sso-account-refused", `the account ${JSON.stringify(user)} may not log in: ${reason}`, { remedy });
+    this.user = user;
+  }
+}

@@ -1,0 +1,280 @@
+/** Logins at a stand-in for an OpenID provider, which can be told to misbehave. Each login is finished at another broker. */
+import { beforeEach, expect, test } from "bun:test";
+import { createHash } from "node:crypto";
+import type { SendHttp } from "../../../../src/base/web.ts";
+import { checkSingleSignOn } from "../../../../src/cli/doctor/doctor-sso.ts";
+import { loadConfig } from "../../../../src/config/load-config.ts";
+import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
+import { readConsoleAccess } from "../../../../src/config/security/console-access.ts";
+import { readOidcSettings } from "../../../../src/config/security/oidc-settings.ts";
+import { ATTEMPT_MS, SingleSignOn } from "../../../../src/console/sso/single-sign-on.ts";
+import { type TokenClaims, TokenMint } from "../../../support/token-issuer.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
+
+const ISSUER = "https://issuer.example.com";
+const SECRET = "the-secret_of/the+console";
+const HOST = "10.0.0.9";
+const SESSION_MS = 3_600_000;
+const SETTINGS = [
+  `authorizer.class.name=${STANDARD_AUTHORIZER}`,
+  "super.users=User:root",
+  "console.url=https://tools.example.com/weir/",
+  `console.oidc.issuer=${ISSUER}`,
+  "console.oidc.client.id=weir",
+  `console.oidc.client.secret=${SECRET}`,
+];
+
+async function makeMint(): Promise<TokenMint> {
+  const mint = new TokenMint(ISSUER);
+  await mint.addKey("ES256");
+  return mint;
+}
+
+class StandIn {
+  readonly mint: TokenMint;
+  metadata: object = {};
+  userInfo: object = { sub: "alice" };
+  sign = (claims: TokenClaims): string | Promise<string> => this.mint.issue(claims);
+  readonly #codes = new Map<string, { readonly asked: URLSearchParams; readonly claims: TokenClaims }>();
+
+  constructor(mint: TokenMint) {
+    this.mint = mint;
+  }
+
+  /** The user logs in at `url`. Returns the query with which the browser comes back. */
+  logIn(url: string, claims: TokenClaims = {}): string {
+    const [asked, code] = [new URL(url).searchParams, crypto.randomUUID()];
+    this.#codes.set(code, { asked, claims });
+    return `code=${code}&state=${asked.get("state")}`;
+  }
+
+  send: SendHttp = async ({ url, headers, body }) => {
+    const [status, answer] = await this.#answer(url.slice(ISSUER.length), headers, new URLSearchParams(Buffer.from(body).toString()));
+    return { status, body: Buffer.from(JSON.stringify(answer)) };
+  };
+
+  async #answer(path: string, { authorization = "" }: Readonly<Record<string, string>>, form: URLSearchParams): Promise<[number, object]> {
+    if (path === "/keys") return [200, JSON.parse(this.mint.keySet)];
+    if (path === "/user") return [200, this.userInfo];
+    if (path !== "/token") {
+      const pages = { authorization_endpoint: `${ISSUER}/login`, token_endpoint: `${ISSUER}/token`, userinfo_endpoint: `${ISSUER}/user` };
+      const algorithms = { id_token_signing_alg_values_supported: ["ES256", "HS256", "none"] };
+      return [200, { issuer: ISSUER, jwks_uri: `${ISSUER}/keys`, ...pages, ...algorithms, ...this.metadata }];
+    }
+    const secret = form.get("client_secret") ?? decodeURIComponent(atob(authorization.slice("Basic ".length)).slice("weir:".length));
+    if (secret !== SECRET) return [401, { error: "invalid_client" }];
+    const grant = this.#codes.get(form.get("code")!);
+    this.#codes.delete(form.get("code")!);
+    const challenge = createHash("sha256").update(form.get("code_verifier")!).digest("base64url");
+    if (grant?.asked.get("code_challenge") !== challenge) {
+      return [400, { error: "invalid_grant", error_description: `${secret} and ${authorization} have no such code` }];
+    }
+    return [
+      200,
+      { token_type: "Bearer", access_token: "a", id_token: await this.sign({ nonce: grant.asked.get("nonce"), ...grant.claims }) },
+    ];
+  }
+}
+
+let provider: StandIn;
+let clock: ManualClock;
+let logger: RecordingLogger;
+let passwordUsers: Set<string>;
+let ended: Set<string>;
+const random = new SeededRandom(1);
+
+beforeEach(async () => {
+  provider = new StandIn(await makeMint());
+  [clock, logger, passwordUsers, ended] = [new ManualClock(), new RecordingLogger(), new Set(["billing"]), new Set()];
+});
+
+const load = (...more: string[]) =>
+  loadConfig({ environment: {}, overrides: [...SETTINGS, ...more], inMemory: true, memoryLimitBytes: 2 ** 32, hostName: "h" }).config;
+
+function newBroker(more: readonly string[] = [], clusterId = "one"): SingleSignOn {
+  const config = load(...more);
+  return new SingleSignOn(readOidcSettings(config)!, {
+    ...{ config, clock, random, logger, clusterId, credentials: passwordUsers },
+    sendHttp: (request) => provider.send(request),
+    ended: { has: (id) => ended.has(id), end: async (id) => void ended.add(id) },
+  });
+}
+
+const finish = (cookie: string, query: string, more: readonly string[] = []) =>
+  newBroker(more).finish(HOST, cookie, query, clock.wallMs() + SESSION_MS);
+
+async function logIn(claims: TokenClaims = {}, ...more: string[]): Promise<string> {
+  const { url, cookie } = await newBroker(more).begin(HOST);
+  return finish(cookie, provider.logIn(url, claims), more);
+}
+
+const whoLogsIn = async (claims: TokenClaims, ...more: string[]) => newBroker(more).tryOpen(await logIn(claims, ...more))?.user;
+
+test("the provider is asked for a code with PKCE, and a third broker accepts the session until it ends", async () => {
+  const { url, cookie } = await newBroker().begin(HOST);
+  expect(Object.fromEntries(new URL(url).searchParams)).toMatchObject({
+    response_type: "code",
+    code_challenge_method: "S256",
+    redirect_uri: "https://tools.example.com/weir/login",
+    scope: "openid profile email",
+  });
+  expect(newBroker().tryOpen(cookie)).toBeUndefined();
+  const session = newBroker().tryOpen(await finish(cookie, provider.logIn(url)))!;
+  clock.wallOffsetMs += SESSION_MS - 1;
+  expect([session.user, session.isValid()]).toEqual(["alice", true]);
+  clock.wallOffsetMs += 1;
+  expect(session.isValid()).toBe(false);
+});
+
+test("a cookie does not count after a logout, a change, a new secret, or in another cluster", async () => {
+  const [cookie, other] = [await logIn(), await logIn()];
+  const changed = cookie.slice(0, 30) + (cookie[30] === "A" ? "B" : "A") + cookie.slice(31);
+  expect([
+    ...[changed, cookie.slice(0, 20), "~", ""].map((value) => newBroker().tryOpen(value)),
+    newBroker(["console.oidc.client.secret=another-secret-of-it"]).tryOpen(cookie),
+    newBroker(["console.oidc.users=bob"]).tryOpen(cookie),
+    newBroker([], "two").tryOpen(cookie),
+  ]).toEqual(Array(7).fill(undefined));
+  await newBroker().tryOpen(cookie)!.end();
+  expect([newBroker().tryOpen(cookie), newBroker().tryOpen(other)?.user]).toEqual([undefined, "alice"]);
+});
+
+test.each<[string, TokenClaims, RegExp]>([
+  ["a wrong nonce", { nonce: "other" }, /"nonce"/],
+  ["no nonce", { nonce: undefined }, /"nonce"/],
+  ["another issuer", { iss: "https://other.example.com" }, /"iss"/],
+  ["another audience", { aud: "other" }, /"aud"/],
+  ["an end in the past", { lifetimeS: -120 }, /"exp"/],
+])("a token with %s is refused", async (_, claims, reason) => {
+  await expect(logIn(claims)).rejects.toThrow(reason);
+  expect(logger.events).toMatchObject([{ event: "console.sso-failed", fields: { host: HOST, reason: "sso-failed" } }]);
+});
+
+test("a token is refused unless a published key has signed it, and a new key counts at once", async () => {
+  const [broker, stranger] = [newBroker(), await makeMint()];
+  const logInHere = async () => {
+    const { url, cookie } = await broker.begin(HOST);
+    return broker.tryOpen(await broker.finish(HOST, cookie, provider.logIn(url), clock.wallMs() + 1))?.user;
+  };
+  expect(await logInHere()).toBe("alice");
+  await provider.mint.addKey("ES256");
+  expect(await logInHere()).toBe("alice");
+  provider.sign = (claims) => stranger.issue(claims);
+  await expect(logInHere()).rejects.toThrow("signature");
+  provider.sign = (claims) => provider.mint.issueUnsigned(claims);
+  await expect(logInHere()).rejects.toThrow('"alg"');
+  provider.sign = (claims) => provider.mint.issueWithSharedSecret(claims);
+  await expect(logInHere()).rejects.toThrow("algorithm");
+});
+
+test("an answer for another browser, or one that comes too late, is refused", async () => {
+  const [mine, other] = [await newBroker().begin(HOST), await newBroker().begin(HOST)];
+  const ofOther = provider.logIn(other.url);
+  for (const cookie of [mine.cookie, "", await logIn()])
+    await expect(finish(cookie, ofOther)).rejects.toMatchObject({ code: "sso-not-begun" });
+  const withMyState = ofOther.replace(/state=.*/, `state=${new URL(mine.url).searchParams.get("state")}`);
+  await expect(finish(mine.cookie, withMyState)).rejects.toThrow("invalid_grant");
+  clock.wallOffsetMs += ATTEMPT_MS;
+  await expect(finish(mine.cookie, provider.logIn(mine.url))).rejects.toMatchObject({ code: "sso-not-begun" });
+});
+
+test("a replayed code is refused, and a secret that the provider repeats is hidden", async () => {
+  const { url, cookie } = await newBroker().begin(HOST);
+  const query = provider.logIn(url);
+  await finish(cookie, query);
+  const message = "the login provider has refused the login: [hidden] and Basic [hidden] have no such code (invalid_grant)";
+  await expect(finish(cookie, query)).rejects.toMatchObject({ status: 401, message });
+  expect(logger.events).toMatchObject([{ message }]);
+});
+
+test("the user is told why the provider has refused them", async () => {
+  const { url, cookie } = await newBroker().begin(HOST);
+  const query = provider.logIn(url).replace(/code=[^&]*/, "error=access_denied&error_description=Not+assigned");
+  await expect(finish(cookie, query)).rejects.toThrow("Not assigned (access_denied)");
+});
+
+test("a provider may want the secret in the form", async () => {
+  provider.metadata = { token_endpoint_auth_methods_supported: ["client_secret_post"] };
+  const { send } = provider;
+  provider.send = (request) => send({ ...request, headers: {} });
+  expect(await whoLogsIn({})).toBe("alice");
+});
+
+test("the name comes from the claim of OAUTHBEARER, or from the console's own, if need be by the user info", async () => {
+  const claims = { name: "a", nick: "b" };
+  expect(await whoLogsIn(claims, "sasl.oauthbearer.sub.claim.name=name")).toBe("a");
+  expect(await whoLogsIn(claims, "sasl.oauthbearer.sub.claim.name=name", "console.oidc.user.claim=nick")).toBe("b");
+  await expect(logIn({}, "console.oidc.user.claim=nick")).rejects.toThrow('the claim "nick"');
+  provider.userInfo = { sub: "alice", nick: "c" };
+  expect(await whoLogsIn({}, "console.oidc.user.claim=nick")).toBe("c");
+  provider.userInfo = { sub: "bob", nick: "c" };
+  await expect(logIn({}, "console.oidc.user.claim=nick")).rejects.toThrow('"sub"');
+});
+
+test("an e-mail address counts only if it is verified", async () => {
+  const [email, setting] = ["alice@example.com", "console.oidc.user.claim=email"];
+  provider.userInfo = { sub: "alice", email };
+  expect(await whoLogsIn({ email, email_verified: true }, setting)).toBe(email);
+  for (const flag of [false, "false", undefined])
+    await expect(logIn({ email, email_verified: flag }, setting)).rejects.toThrow("not verified");
+});
+
+test.each(["ANONYMOUS", "*", "bob ", "a\nb", "a\u200bb"])("%j is no name", async (sub) => {
+  await expect(logIn({ sub })).rejects.toMatchObject({ status: 403, code: "sso-no-name" });
+});
+
+test.each(["root", "billing", "legacy"])("the name of the cluster's user %s must be listed", async (sub) => {
+  const jaas = [
+    "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
+    "sasl.enabled.mechanisms=PLAIN",
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_legacy="a";',
+  ];
+  await expect(logIn({ sub }, ...jaas)).rejects.toThrow("has the same name");
+  expect(logger.events).toMatchObject([{ fields: { principal: `User:${sub}` } }]);
+  expect(await whoLogsIn({ sub }, ...jaas, `console.oidc.users=*,${sub}`)).toBe(sub);
+});
+
+test("a session ends when a user with a password gets its name", async () => {
+  const session = newBroker().tryOpen(await logIn())!;
+  passwordUsers.add("alice");
+  expect(session.isValid()).toBe(false);
+});
+
+test("without ACLs that refuse strangers, the users must be listed", async () => {
+  for (const lax of ["authorizer.class.name=", "allow.everyone.if.no.acl.found=true", "authorizer.log.only=true"]) {
+    expect(() => load(lax)).toThrow("no ACLs would limit");
+  }
+  const listed = ["authorizer.class.name=", "console.oidc.users=bob", "console.url=http://localhost:8080"];
+  expect(readConsoleAccess(load(...listed)).mode).toBe("login");
+  expect(await whoLogsIn({ sub: "bob" }, ...listed)).toBe("bob");
+  await expect(logIn({}, ...listed)).rejects.toThrow("not among the users");
+});
+
+test.each(["console.url=", "console.oidc.client.id=", "console.oidc.client.secret=short", "console.oidc.issuer=http://issuer.example.com"])(
+  "%s stops the start",
+  (setting) => expect(() => load(setting)).toThrow(setting.split("=")[0]!),
+);
+
+test.each<[string, () => unknown]>([
+  ["does not answer within 5 s", () => (provider.send = () => Promise.reject(new DOMException("late", "TimeoutError")))],
+  ["status 502", () => (provider.send = async () => ({ status: 502, body: Buffer.from("<html>") }))],
+  ["no OpenID configuration there (status 404)", () => (provider.send = async () => ({ status: 404, body: Buffer.from("<html>") }))],
+  ["calls itself https://other.example.com", () => (provider.metadata = { issuer: "https://other.example.com" })],
+  ["login page is not an https: URL", () => (provider.metadata = { authorization_endpoint: "javascript:1" })],
+  ["is not an https: URL", () => (provider.metadata = { token_endpoint: "http://issuer.example.com/token" })],
+])("the user and weir doctor learn: %s", async (text, spoil) => {
+  spoil();
+  const message = expect.stringContaining(text);
+  await expect(logIn()).rejects.toMatchObject({ status: 503, code: "sso-unavailable", message });
+  expect(await checkSingleSignOn(load(), { sendHttp: provider.send })).toMatchObject([{ verdict: "failed", detail: message }]);
+});
+
+test("weir doctor names the redirect URI, finds a wrong secret, and warns of accounts without limits", async () => {
+  const check = async (...more: string[]) => (await checkSingleSignOn(load(...more), { sendHttp: provider.send }))[0];
+  expect(await check()).toMatchObject({ verdict: "ok", detail: expect.stringContaining("https://tools.example.com/weir/login") });
+  expect((await check("console.oidc.client.secret=another-secret-of-it"))?.remedy).toContain("console.oidc.client.secret");
+  expect((await check("authorizer.class.name=", "console.oidc.users=*"))?.verdict).toBe("warning");
+  expect(await check("console.oidc.issuer=")).toBeUndefined();
+});
