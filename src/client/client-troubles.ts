@@ -1,46 +1,43 @@
 /** What a broker or the way to it answered, as Troubles: one line, Kafka's name of the error as code, and what the user can do. */
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
-import { type ErrorCodeName, ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
+import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
+import { explainRefusal, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
 
-const REMEDIES: Partial<Record<ErrorCodeName, string>> = {
-  UNKNOWN_TOPIC_OR_PARTITION: "`weir topic list` shows the existing topics",
-  TOPIC_ALREADY_EXISTS: "choose another name, or delete the topic first",
-  INVALID_TOPIC_EXCEPTION: "use 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'",
-  INVALID_REPLICA_ASSIGNMENT: "`weir cluster brokers` shows the brokers that are running",
-  GROUP_ID_NOT_FOUND: "`weir group list` shows the existing groups",
-  NON_EMPTY_GROUP: "stop the members of the group first",
-  OFFSET_OUT_OF_RANGE: "`weir topic describe` shows the valid offsets; or use --from beginning",
-  MESSAGE_TOO_LARGE: "raise max.message.bytes of the topic, or send smaller records",
-  RECORD_LIST_TOO_LARGE: "raise max.message.bytes of the topic, or send smaller records",
-  REQUEST_TIMED_OUT: "try again; `weir doctor` on the broker's machine measures its device and its object store",
-  SASL_AUTHENTICATION_FAILED: "check the name and the password, or the token, in --command-config",
-  UNSUPPORTED_SASL_MECHANISM: "set sasl.mechanism to one that the listener has",
-  DELEGATION_TOKEN_AUTH_DISABLED: "set delegation.token.secret.key on every broker",
-  DELEGATION_TOKEN_NOT_FOUND: "`weir token list` shows the tokens that you can see",
-  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: "log in with a password or a certificate",
-  TOPIC_AUTHORIZATION_FAILED: "add an ACL for this principal",
-};
+/** A broker's answer. Its `remedy` may name commands and their options. */
+export class KafkaTrouble extends Trouble {
+  /** For the console. */
+  readonly plainRemedy: string | undefined;
+
+  constructor(options: Pick<Trouble, "code" | "message" | "retryable">, plainRemedy: string | undefined, remedy = plainRemedy) {
+    super({ ...options, ...(remedy === undefined ? {} : { remedy }) });
+    this.plainRemedy = plainRemedy;
+  }
+}
 
 /**
  * `code`: Kafka's numeric error code, not NONE. `said`: the broker's own words, when it gave some. A topic that is not there is worth
  * another try only to who has just asked for its creation (`isAwaited`), though Kafka calls it retriable.
  */
-export function kafkaTrouble(code: number, subject: string, said?: string | null, isAwaited = false): Trouble {
+export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false): Trouble {
   const info = errorInfo(code);
   const name = info?.name ?? `error-${code}`;
-  const remedy = info === undefined ? undefined : REMEDIES[info.name];
-  const text = said === undefined || said === null || said === "" ? (info?.message ?? `error code ${code}`) : said;
-  return new Trouble({
+  const facts = {
     code: name.toLowerCase().replaceAll("_", "-"),
-    message: `${subject}: ${text.replace(/\.$/, "")}`,
     retryable: info?.retriable === true && (isAwaited || code !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION),
-    ...(remedy === undefined ? {} : { remedy }),
-  });
+  };
+  const [standard, sentence] = [info?.message ?? `error code ${code}`, said ?? ""].map((text) => text.replace(/\.$/, ""));
+  const detail = sentence === standard ? undefined : rewordSentence(sentence!);
+  // A broker that explains its refusal knows better what is missing.
+  const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
+  if (refusal !== undefined) return new KafkaTrouble({ ...facts, message: refusal.message }, refusal.remedy);
+  const { text = standard, remedy, commandRemedy } = (info && PLAIN_ERRORS[info.name]) ?? {};
+  const message = `${typeof subject === "string" ? subject : subject.failure}: ${detail ?? text}`;
+  return new KafkaTrouble({ ...facts, message }, remedy, commandRemedy);
 }
 
 /** Throws unless `code` is NONE. */
-export function expectNone(code: number, subject: string, said?: string | null, isAwaited = false): void {
+export function expectNone(code: number, subject: string | Task, said?: string | null, isAwaited = false): void {
   if (code !== ErrorCodes.NONE) throw kafkaTrouble(code, subject, said, isAwaited);
 }
 

@@ -2,6 +2,7 @@
  * Reads assigned partitions: offsets by place or time, and records in rounds, each round one Fetch to every leader. Records of a partition
  * come in offset order; control batches and what lies below the asked offset are left out, as every Kafka client does.
  */
+
 import { Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { decompress } from "../protocol/compression.ts";
@@ -21,6 +22,7 @@ import {
 import { type DecodedRecord, iterateRecords } from "../protocol/records.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "./kafka-client.ts";
+import { reading } from "./plain-errors.ts";
 
 /** Timestamps of ListOffsets that are places. */
 export const LATEST = -1n;
@@ -222,7 +224,7 @@ export class Consumer {
         [...leaders].map(([leaderId, partitions]) => this.#fetch(leaderId, partitions, maxWaitMs, partitionMaxBytes)),
       );
       const data = answers.flat();
-      for (const { partitionIndex, errorCode } of data) expectNone(errorCode, `${this.#topic.name}-${partitionIndex}`);
+      for (const { partitionIndex, errorCode } of data) expectNone(errorCode, reading(this.#topic.name, partitionIndex));
       for (const { partitionIndex, preferredReadReplica } of data)
         if (preferredReadReplica >= 0) this.#replicas.set(partitionIndex, preferredReadReplica);
       return data.flatMap((each) => this.#takeRecords(each));

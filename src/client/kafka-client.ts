@@ -3,6 +3,7 @@
  * that brokers are reached where the cluster says they are. Retries are bounded in number and wait longer each time, with jitter; only
  * troubles that call themselves retryable are tried again, each time with fresh metadata.
  */
+
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
@@ -15,6 +16,7 @@ import { OWNER_LISTING } from "../protocol/own-tags.ts";
 import { ClientConnection, type ConnectionOptions, formatPlace, type Place } from "./client-connection.ts";
 import { expectNone, isEndedByTakeover, kafkaTrouble, peerTrouble } from "./client-troubles.ts";
 import { connectFirst } from "./connect-first.ts";
+import { task } from "./plain-errors.ts";
 
 export interface KafkaClientOptions extends ConnectionOptions {
   readonly clock: Clock;
@@ -138,7 +140,11 @@ export class KafkaClient {
       newFindCoordinatorRequest(version >= FIRST_WITH_MANY_KEYS ? { coordinatorKeys: [groupId] } : { key: groupId });
     const answer = await connection.request(findCoordinatorApi, request);
     const found = connection.pickVersion(findCoordinatorApi, {}) >= FIRST_WITH_MANY_KEYS ? answer.coordinators[0] : answer;
-    expectNone(found?.errorCode ?? ErrorCodes.COORDINATOR_NOT_AVAILABLE, `coordinator of group ${groupId}`, found?.errorMessage);
+    expectNone(
+      found?.errorCode ?? ErrorCodes.COORDINATOR_NOT_AVAILABLE,
+      task(`group ${groupId}`, `see group ${groupId}`, ["DESCRIBE", "group", groupId]),
+      found?.errorMessage,
+    );
     const { nodeId = -1, host = "", port = 0 } = found ?? {};
     return this.#reach(`broker ${nodeId}, which coordinates group ${groupId}`, nodeId, { host, port });
   }
@@ -168,7 +174,10 @@ export class KafkaClient {
   async topics(names: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<readonly TopicInfo[]> {
     const { topics } = await this.metadata(names, allowAutoTopicCreation, wantsOwners);
     return topics.map((topic) => {
-      expectNone(topic.errorCode, `topic ${topic.name}`, undefined, allowAutoTopicCreation);
+      if (topic.errorCode !== ErrorCodes.NONE) {
+        const seeing = task(`topic ${topic.name}`, `see or use topic ${topic.name}`, ["DESCRIBE", "topic", `${topic.name}`]);
+        throw kafkaTrouble(topic.errorCode, seeing, undefined, allowAutoTopicCreation);
+      }
       const partitions = topic.partitions.map((each) => ({
         partition: each.partitionIndex,
         leaderId: each.leaderId,

@@ -1,15 +1,17 @@
 /** Makes one of Weir's own calls (`protocol/own-tags.ts`). */
+
 import { describeClusterApi, newDescribeClusterRequest } from "../protocol/messages/describe-cluster.ts";
 import type { OwnCall } from "../protocol/own-tags.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { expectNone } from "./client-troubles.ts";
+import type { Task } from "./plain-errors.ts";
 
 /** Undefined: the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without `failure`, it gives undefined. */
 export async function askBroker<Question, Answer>(
   connection: ClientConnection,
   call: OwnCall<Question, Answer>,
   question: Question,
-  failure?: string,
+  failure?: string | Task,
   extraWaitMs = 0,
 ): Promise<Answer | undefined> {
   const request = newDescribeClusterRequest({ unknownTaggedFields: call.question.write(question) });

@@ -18,6 +18,7 @@ import {
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
 import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
+import { task } from "./plain-errors.ts";
 
 export interface ProducerOptions {
   readonly client: KafkaClient;
@@ -100,7 +101,11 @@ export class Producer {
       const errorCode = result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR;
       // An earlier try of this batch has been written, and its answer was lost.
       if (errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
-      expectNone(errorCode, `records were not written to ${topic}-${partition}`, result?.errorMessage);
+      expectNone(
+        errorCode,
+        task(`records were not written to ${topic}-${partition}`, `write to topic ${topic}`, ["WRITE", "topic", topic]),
+        result?.errorMessage,
+      );
     } catch (error) {
       this.#leaders = undefined;
       throw error;

@@ -8,6 +8,7 @@ import { type Acl, type AclFilter, PatternType, Permission } from "../../securit
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { task } from "../plain-errors.ts";
 
 /** `onAdded` is also called if another ACL fails, and again after a retry. */
 export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAdded?: (acl: Acl) => void): Promise<void> {
@@ -17,7 +18,8 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
   await client.retrying(async () => {
     const { results } = await (await client.any()).request(createAclsApi, newCreateAclsRequest({ creations }));
     for (const [index, { errorCode }] of results.entries()) if (errorCode === ErrorCodes.NONE) onAdded?.(acls[index]!);
-    for (const [index, { errorCode, errorMessage }] of results.entries()) expectNone(errorCode, describe(acls[index]!), errorMessage);
+    for (const [index, { errorCode, errorMessage }] of results.entries())
+      expectNone(errorCode, task(describe(acls[index]!), "grant rights", ["ALTER", "cluster"]), errorMessage);
   });
 }
 
@@ -28,7 +30,7 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
     const answer = await client.retrying(async () => {
       const request = newDescribeAclsRequest(toRequest(filter));
       const described = await (await client.any()).request(describeAclsApi, request);
-      expectNone(described.errorCode, "ACLs cannot be listed", described.errorMessage);
+      expectNone(described.errorCode, task("ACLs cannot be listed", "see roles and ACLs", ["DESCRIBE", "cluster"]), described.errorMessage);
       return described;
     });
     for (const { acls, ...pattern } of answer.resources) {
@@ -50,7 +52,8 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
     const matches = filterResults.flatMap(({ matchingAcls }) => matchingAcls);
     const removed = matches.filter(({ errorCode }) => errorCode === ErrorCodes.NONE);
     const failure = removed.length === 0 ? "no ACL was removed" : `only ${removed.length} of the ACLs were removed`;
-    for (const { errorCode, errorMessage } of [...filterResults, ...matches]) expectNone(errorCode, failure, errorMessage);
+    for (const { errorCode, errorMessage } of [...filterResults, ...matches])
+      expectNone(errorCode, task(failure, "revoke rights", ["ALTER", "cluster"]), errorMessage);
     return removed.map(({ permissionType, ...acl }): Acl => ({ ...acl, permission: permissionType }));
   });
 }

@@ -1,4 +1,5 @@
 /** The brokers of a cluster: their reports, their balance and their marks. */
+
 import { Trouble } from "../../base/trouble.ts";
 import { BALANCE_CALL, type BalanceReport, MARK_ORDER, type MarkOrder } from "../../protocol/balance-report.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
@@ -9,11 +10,17 @@ import {
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { task } from "../plain-errors.ts";
 
 const TIMEOUT_MS = 20_000;
 
 export async function describeBrokers(client: KafkaClient): Promise<readonly BrokerReportFields[]> {
-  const reports = await askBroker(await client.any(), BROKERS_CALL, null, "the brokers cannot be described");
+  const reports = await askBroker(
+    await client.any(),
+    BROKERS_CALL,
+    null,
+    task("the brokers cannot be described", "see the brokers", ["DESCRIBE", "cluster"]),
+  );
   if (reports === undefined) throw unsupported("report its brokers");
   return reports;
 }
@@ -33,7 +40,11 @@ export async function orderMark(client: KafkaClient, order: MarkOrder): Promise<
       unknownTaggedFields: MARK_ORDER.write(order),
     });
     const answered = await (await client.any()).request(alterPartitionReassignmentsApi, request);
-    expectNone(answered.errorCode, `the mark of broker ${order.nodeId} cannot be changed`, answered.errorMessage);
+    expectNone(
+      answered.errorCode,
+      task(`the mark of broker ${order.nodeId} cannot be changed`, "drain or undrain brokers", ["ALTER", "cluster"]),
+      answered.errorMessage,
+    );
     return answered;
   });
   if (MARK_ORDER.read(answer) === undefined) throw unsupported("keep a broker empty");

@@ -1,4 +1,5 @@
 /** Reads and changes the settings of a topic, a broker or a group. Each function tries once, and rejects with a Trouble. */
+
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
@@ -10,6 +11,7 @@ import {
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { type Need, task } from "../plain-errors.ts";
 import { toKafkaValue } from "./setting-values.ts";
 
 /** DescribeConfigsResponse.ConfigSource. */
@@ -50,13 +52,22 @@ function connect(client: KafkaClient, { resourceType, resourceName }: ConfigReso
   return resourceType === ConfigResourceType.BROKER && /^\d{1,9}$/.test(resourceName) ? client.broker(Number(resourceName)) : client.any();
 }
 
+function needOn({ resourceType, resourceName }: ConfigResource, operation: Need[0]): Need {
+  if (resourceType === ConfigResourceType.TOPIC) return [operation, "topic", resourceName];
+  return resourceType === ConfigResourceType.GROUP ? [operation, "group", resourceName] : [operation, "cluster"];
+}
+
 /** In order of name. */
 export async function readConfigs(client: KafkaClient, resource: ConfigResource): Promise<readonly DescribedConfig[]> {
   const { title, resourceType, resourceName } = resource;
   const resources = [newDescribeConfigsResource({ resourceType, resourceName, configurationKeys: null })];
   const connection = await connect(client, resource);
   const [answer] = (await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }))).results;
-  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, title, answer?.errorMessage);
+  expectNone(
+    answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
+    task(title, `see the settings of ${title}`, needOn(resource, "DESCRIBE_CONFIGS")),
+    answer?.errorMessage,
+  );
   return (answer?.configs ?? [])
     .map((each) => ({
       name: each.name,
@@ -86,5 +97,9 @@ export async function changeConfigs(
   const resources = [newAlterConfigsResource({ resourceType, resourceName, configs })];
   const request = newIncrementalAlterConfigsRequest({ resources, validateOnly });
   const [answer] = (await (await connect(client, resource)).request(incrementalAlterConfigsApi, request)).responses;
-  expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `the settings of ${title} were not changed`, answer?.errorMessage);
+  expectNone(
+    answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR,
+    task(`the settings of ${title} were not changed`, `change the settings of ${title}`, needOn(resource, "ALTER_CONFIGS")),
+    answer?.errorMessage,
+  );
 }

@@ -1,15 +1,22 @@
 /** Requests, bytes and dollars of the object store, for each GB that was produced and for a month at the present rate, and by topic. */
+
 import { mistake } from "../../base/trouble.ts";
 import { COSTS_CALL, type CostReportFields } from "../../protocol/cost-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { task } from "../plain-errors.ts";
 import { GIGABYTE, perMonth, type Spent, sumZoneBucketCosts } from "./zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zone-costs.ts";
 
 /** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */
 export async function readCostReports(client: KafkaClient): Promise<readonly CostReportFields[]> {
   const read = async (nodeId: number): Promise<CostReportFields> => {
-    const report = await askBroker(await client.broker(nodeId), COSTS_CALL, null, `the costs of broker ${nodeId} cannot be read`);
+    const report = await askBroker(
+      await client.broker(nodeId),
+      COSTS_CALL,
+      null,
+      task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]),
+    );
     if (report !== undefined) return report;
     const message = `broker ${nodeId} does not report costs`;
     throw mistake("usage", message, "upgrade it to this release of Weir");

@@ -1,9 +1,11 @@
 /** Lists, undeletes and purges deleted topics. Each function tries once, and rejects with a Trouble. The broker's part is in `api/topics/topic-undelete.ts`. */
+
 import { Trouble } from "../../base/trouble.ts";
 import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { task } from "../plain-errors.ts";
 import { purgeById, requestTopic, type WantedTopic } from "./topic-changes.ts";
 
 const UNSUPPORTED: DeletedTopics = { undeleteMs: 0, obstacle: "This server keeps no deleted topics.", topics: [] };
@@ -44,7 +46,16 @@ export async function undeleteTopic(
   { name, settings }: Pick<WantedTopic, "name" | "settings">,
 ): Promise<Undeleted> {
   const wanted = { name, settings: [...settings, [UNDELETE_SOURCE, source.name], [UNDELETE_ID, source.topicId]] } as const;
-  const created = await requestTopic(await client.controller(), wanted, `topic ${source.name} was not undeleted`).catch(replaceRemedy);
+  const created = await requestTopic(
+    await client.controller(),
+    wanted,
+    task(
+      `topic ${source.name} was not undeleted`,
+      `undelete topic ${source.name}`,
+      ["READ", "topic", source.name],
+      ["CREATE", "topic", wanted.name],
+    ),
+  ).catch(replaceRemedy);
   const has = (setting: string): boolean => created.configs?.some((each) => each.name === setting) === true;
   const { topicId } = created;
   if (has(FORK_INHERITED)) {

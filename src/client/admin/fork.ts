@@ -1,8 +1,10 @@
 /** Forks a topic: the new one begins with its log and shares its objects. The broker's part is in `api/topics/topic-fork.ts`. */
+
 import { FORK_AT, FORK_COMPLETE_FROM, FORK_INHERITED, FORK_SOURCE, FORK_UNCLEANED } from "../../config/fork-settings.ts";
 import type { CreatableTopicResult } from "../../protocol/messages/create-topics.ts";
 import { byLeader, LATEST, readOffsets } from "../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../kafka-client.ts";
+import { task } from "../plain-errors.ts";
 import { requestTopic, type WantedTopic } from "./topic-changes.ts";
 
 /** By partition. */
@@ -33,7 +35,12 @@ export async function createFork(client: KafkaClient, source: TopicInfo, { name,
   ];
   if (isUncleaned) ofFork.push([FORK_UNCLEANED, "true"]);
   const wanted = { name, settings: [...settings, ...ofFork] };
-  const failure = `topic ${source.name} was not ${isUncleaned ? "restored" : "forked"}`;
+  const failure = task(
+    `topic ${source.name} was not ${isUncleaned ? "restored" : "forked"}`,
+    `make topic ${wanted.name} from topic ${source.name}`,
+    ["READ", "topic", source.name],
+    ["CREATE", "topic", wanted.name],
+  );
   const leaders = [...byLeader(source).keys()];
   // Each of several owners uploads what it has; a single one does so when it is asked to fork.
   if (leaders.length > 1) await Promise.all(leaders.map(async (id) => requestTopic(await client.broker(id), wanted, failure, true)));

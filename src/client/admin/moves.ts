@@ -1,4 +1,5 @@
 /** Plans the drain of a broker, and asks for moves of partitions. */
+
 import { Trouble } from "../../base/trouble.ts";
 import { BROKERS_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
@@ -13,6 +14,7 @@ import { OWNER_MOVE } from "../../protocol/own-tags.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { task } from "../plain-errors.ts";
 
 export interface Move {
   readonly topic: string;
@@ -66,7 +68,7 @@ export async function submitMoves(client: KafkaClient, moves: readonly Move[], i
       alterPartitionReassignmentsApi,
       newAlterPartitionReassignmentsRequest({ topics, timeoutMs: TIMEOUT_MS, unknownTaggedFields: OWNER_MOVE.write({ isDrain }) }),
     );
-    expectNone(answer.errorCode, "the partitions cannot be moved", answer.errorMessage);
+    expectNone(answer.errorCode, task("the partitions cannot be moved", "move partitions", ["ALTER", "cluster"]), answer.errorMessage);
     for (const { name, partitions } of answer.responses)
       for (const { partitionIndex, errorCode, errorMessage } of partitions)
         expectNone(errorCode, `partition ${partitionIndex} of topic ${name} cannot be moved`, errorMessage);

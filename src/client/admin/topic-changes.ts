@@ -1,4 +1,5 @@
 /** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
+
 import { Trouble } from "../../base/trouble.ts";
 import { PURGE } from "../../protocol/deleted-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -21,6 +22,7 @@ import type { ClientConnection } from "../client-connection.ts";
 import { expectNone, kafkaTrouble } from "../client-troubles.ts";
 import { byLeader } from "../consumer.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { type Task, task } from "../plain-errors.ts";
 import { toKafkaValue } from "./setting-values.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -44,14 +46,14 @@ interface Result {
   readonly errorMessage: string | null;
 }
 
-function findTrouble(result: Result | undefined, failure: string, throttleTimeMs: number): Trouble | undefined {
+function findTrouble(result: Result | undefined, failure: string | Task, throttleTimeMs: number): Trouble | undefined {
   const code = result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR;
   if (code === ErrorCodes.NONE) return undefined;
   const trouble = kafkaTrouble(code, failure, result?.errorMessage);
   return code === ErrorCodes.THROTTLING_QUOTA_EXCEEDED ? new MutationsThrottled(trouble, throttleTimeMs) : trouble;
 }
 
-function expectDone(result: Result | undefined, failure: string, throttleTimeMs: number): asserts result is Result {
+function expectDone(result: Result | undefined, failure: string | Task, throttleTimeMs: number): asserts result is Result {
   const trouble = findTrouble(result, failure, throttleTimeMs);
   if (trouble !== undefined) throw trouble;
 }
@@ -68,7 +70,7 @@ export interface WantedTopic {
 export async function requestTopic(
   broker: ClientConnection,
   { name, partitions = -1, replicationFactor = -1, settings }: WantedTopic,
-  failure: string,
+  failure: string | Task,
   validateOnly = false,
 ): Promise<CreatableTopicResult> {
   const configs = settings.map(([key, value]) => newCreatableTopicConfig({ name: key, value: toKafkaValue(key, value) }));
@@ -87,7 +89,11 @@ export interface CreatedTopic {
 }
 
 export async function createTopic(client: KafkaClient, wanted: WantedTopic): Promise<CreatedTopic> {
-  const { topicId, numPartitions } = await requestTopic(await client.controller(), wanted, `topic ${wanted.name} was not created`);
+  const { topicId, numPartitions } = await requestTopic(
+    await client.controller(),
+    wanted,
+    task(`topic ${wanted.name} was not created`, `create topic ${wanted.name}`, ["CREATE", "topic", wanted.name]),
+  );
   return { topicId, partitions: numPartitions > 0 ? numPartitions : (wanted.partitions ?? null) };
 }
 
@@ -104,7 +110,11 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
   const results = new Map(answer.responses.map((each) => [each.name, each]));
   const failures = new Map<string, Trouble>();
   for (const name of names) {
-    const trouble = findTrouble(results.get(name), `topic ${name} was not deleted`, answer.throttleTimeMs);
+    const trouble = findTrouble(
+      results.get(name),
+      task(`topic ${name} was not deleted`, `delete topic ${name}`, ["DELETE", "topic", name]),
+      answer.throttleTimeMs,
+    );
     if (trouble !== undefined) failures.set(name, trouble);
   }
   return failures;
@@ -128,12 +138,16 @@ export async function growTopic(client: KafkaClient, name: string, total: number
   const controller = await client.controller();
   const topics = [newCreatePartitionsTopic({ name, count: total, assignments: null })];
   const answer = await controller.request(createPartitionsApi, newCreatePartitionsRequest({ topics, timeoutMs: TIMEOUT_MS }));
-  expectDone(answer.results[0], `partitions were not added to topic ${name}`, answer.throttleTimeMs);
+  expectDone(
+    answer.results[0],
+    task(`partitions were not added to topic ${name}`, `add partitions to topic ${name}`, ["ALTER", "topic", name]),
+    answer.throttleTimeMs,
+  );
 }
 
 /** Deletes the records below `offset`. Resolves with the partition's start offset. */
 export async function deleteRecords(client: KafkaClient, name: string, partition: number, offset: bigint): Promise<bigint> {
-  const failure = `no records of ${name}-${partition} were deleted`;
+  const failure = task(`no records of ${name}-${partition} were deleted`, `delete records of topic ${name}`, ["DELETE", "topic", name]);
   const [topic] = await client.owners([name]);
   const [ownerId] = topic === undefined ? [] : byLeader(topic, (each) => each === partition).keys();
   if (ownerId === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, failure, "there is no such partition");

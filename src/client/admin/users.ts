@@ -1,4 +1,5 @@
 /** Users with SCRAM credentials. A password is hashed here, and only the result reaches a broker. */
+
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AlterUserScramCredentialsRequest,
@@ -13,6 +14,7 @@ import type { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { findScramMechanism, randomText, type ScramMechanism, scramTypeOf } from "../../security/scram.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { task } from "../plain-errors.ts";
 
 export interface ScramUser {
   readonly name: string;
@@ -24,7 +26,7 @@ export function readUsers(client: KafkaClient, name: string | null): Promise<rea
   return client.retrying(async () => {
     const request = newDescribeUserScramCredentialsRequest({ users: name === null ? null : [{ name }] });
     const { errorCode, errorMessage, results } = await (await client.any()).request(describeUserScramCredentialsApi, request);
-    expectNone(errorCode, "users cannot be listed", errorMessage);
+    expectNone(errorCode, task("users cannot be listed", "see the users", ["DESCRIBE", "cluster"]), errorMessage);
     return results.flatMap(({ user, credentialInfos, ...result }) => {
       if (result.errorCode === ErrorCodes.RESOURCE_NOT_FOUND) return [];
       expectNone(result.errorCode, `user ${JSON.stringify(user)}`, result.errorMessage);
@@ -52,12 +54,13 @@ export function deleteUser(client: KafkaClient, { name, credentials }: ScramUser
 
 /** Kafka's protocol takes one change of a user in a request. */
 async function alterUser(client: KafkaClient, name: string, changes: readonly Partial<AlterUserScramCredentialsRequest>[]): Promise<void> {
+  const changing = task(`user ${JSON.stringify(name)}`, "create, change or delete users", ["ALTER", "cluster"]);
   for (const change of changes) {
     await client.retrying(async () => {
       const { results } = await (await client.any()).request(alterUserScramCredentialsApi, newAlterUserScramCredentialsRequest(change));
       // A deletion that is retried may have happened already.
       for (const { errorCode, errorMessage } of results)
-        if (errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectNone(errorCode, `user ${JSON.stringify(name)}`, errorMessage);
+        if (errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectNone(errorCode, changing, errorMessage);
     });
   }
 }

@@ -21,12 +21,25 @@ export interface ApiEnv {
 
 export type ApiRouter = OpenAPIHono<ApiEnv>;
 
+/** Zod's own words for limits are for programmers. A schema's own message is kept. */
+function describeIssue(issue: z.core.$ZodIssue): string {
+  if (issue.code === "invalid_type" && issue.expected === "int") return "it must be a whole number";
+  if ((issue.code !== "too_small" && issue.code !== "too_big") || !/^Too (small|big):/.test(issue.message)) return issue.message;
+  const [side, limit] = issue.code === "too_small" ? (["least", issue.minimum] as const) : (["most", issue.maximum] as const);
+  const shown = limit.toLocaleString("en");
+  if (issue.origin !== "string" && issue.origin !== "array") {
+    return `it must be ${issue.inclusive === false ? (side === "least" ? "above" : "below") : `at ${side}`} ${shown}`;
+  }
+  if (side === "least" && limit === 1) return "it must not be empty";
+  return `it must have at ${side} ${shown} ${issue.origin === "string" ? "characters" : "items"}`;
+}
+
 /** Each route that is added to it refuses the input that it does not declare. */
 export function makeRouter(): ApiRouter {
   const router = new OpenAPIHono<ApiEnv>({
     defaultHook(result) {
       if (result.success) return;
-      const reasons = result.error.issues.slice(0, 5).map(({ path, message }) => `${path.join(".") || result.target}: ${message}`);
+      const reasons = result.error.issues.slice(0, 5).map((issue) => `${issue.path.join(".") || result.target}: ${describeIssue(issue)}`);
       const field = result.error.issues[0]?.path.join(".");
       throw new ApiProblem(400, "invalid-request", reasons.join("; "), field ? { field } : {});
     },

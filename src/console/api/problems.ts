@@ -3,7 +3,7 @@ import { HTTPException } from "hono/http-exception";
 import { nameVisitedBrokers } from "../../api/visit-endpoint.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
-import { hasTimedOut } from "../../client/client-troubles.ts";
+import { hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
 import type { ConsoleServices } from "../console-services.ts";
 
 export class ApiProblem extends Error {
@@ -40,6 +40,11 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^throttling-quota-exceeded$/, 429],
 ];
 
+/** Other remedies of the client name options of the command line. */
+export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
+  return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
+}
+
 export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices, "logger" | "onBug">): ApiProblem {
   if (error instanceof ApiProblem) return error;
   if (error instanceof HTTPException) {
@@ -51,18 +56,12 @@ export function toProblem(error: unknown, { logger, onBug }: Pick<ConsoleService
     const who = /\bbroker \d+/.exec(nameVisitedBrokers(error.message))?.[0] ?? "a broker";
     const remedy = hasTimedOut(error)
       ? "the broker may be waiting for the object store: see the cluster's health. A change can still take effect"
-      : "try again; if that broker serves Kafka clients, it runs a release without the HTTP API and needs an upgrade";
+      : "try again; the cluster's health says whether it has stopped. If it serves Kafka clients, it needs an upgrade to a release with the HTTP API";
     return new ApiProblem(503, error.code, `${who} does not answer`, { remedy });
   }
-  if (error instanceof Trouble && error.code === "not-leader-or-follower") {
-    // Kafka's sentence for it is about a client that has asked the wrong broker.
-    const message = `${error.message.split(": ")[0]}: the partition is not served now`;
-    return new ApiProblem(503, error.code, message, { remedy: "try again; the cluster's health says what the brokers wait for" });
-  }
   if (error instanceof Trouble) {
-    // The remedies of the client name options of the command line.
     const status = STATUSES.find(([pattern]) => pattern.test(error.code))?.[1] ?? (error.retryable ? 503 : 400);
-    return new ApiProblem(status, error.code, nameVisitedBrokers(error.message));
+    return new ApiProblem(status, error.code, nameVisitedBrokers(error.message), remedyOf(error));
   }
   if (error instanceof AssertionFailure) onBug(error);
   else logger.error("request.failed", "an HTTP request failed", { error: stackOf(error) });

@@ -1,4 +1,5 @@
 /** The committed offsets of groups that are no share groups, and their lag. */
+
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import {
   newOffsetCommitRequest,
@@ -17,6 +18,7 @@ import { ZERO_UUID } from "../../../protocol/reader.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import { expectNone } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
+import { task } from "../../plain-errors.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
 import { type Bounds, laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
 
@@ -144,6 +146,15 @@ export async function commitOffsets(
     },
   );
   for (const { name, partitions } of answer.topics) {
-    for (const { partitionIndex, errorCode } of partitions) expectNone(errorCode, `${failure}: ${name}-${partitionIndex}`);
+    for (const { partitionIndex, errorCode } of partitions)
+      expectNone(
+        errorCode,
+        task(
+          `${failure}: ${name}-${partitionIndex}`,
+          `change the offsets of group ${groupId}`,
+          ["READ", "group", groupId],
+          ["READ", "topic", name],
+        ),
+      );
   }
 }

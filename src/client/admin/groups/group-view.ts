@@ -99,7 +99,7 @@ export async function readGroup(client: KafkaClient, groupId: string): Promise<G
     const group = (await describe(coordinator, [groupId]))[0]?.();
     if (group !== undefined) return group;
   }
-  throw kafkaTrouble(ErrorCodes.GROUP_ID_NOT_FOUND, `group ${groupId}`, `Group ${groupId} not found`);
+  throw kafkaTrouble(ErrorCodes.GROUP_ID_NOT_FOUND, `group ${groupId}`);
 }
 
 /** A type that the cluster has turned off has no groups. Throws for other errors. */

@@ -1,4 +1,5 @@
 /** The start offsets of a share group, and what `weir group describe` shows of them. */
+
 import { Trouble } from "../../../base/trouble.ts";
 import type { BlockCodecs } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
@@ -10,6 +11,7 @@ import {
 import { expectNone } from "../../client-troubles.ts";
 import { Consumer } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
+import { task } from "../../plain-errors.ts";
 import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from "./group-view.ts";
 import { laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
 
@@ -71,9 +73,14 @@ export async function alterShareStarts(
     partitions: ofTopic.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }));
   const answer = await (await client.coordinator(groupId)).request(alterShareGroupOffsetsApi, { groupId, topics });
-  expectNone(answer.errorCode, failure, answer.errorMessage);
+  expectNone(answer.errorCode, task(failure, `change the offsets of group ${groupId}`, ["READ", "group", groupId]), answer.errorMessage);
   for (const { topicName, partitions } of answer.responses) {
-    for (const each of partitions) expectNone(each.errorCode, `${failure}: ${topicName}-${each.partitionIndex}`, each.errorMessage);
+    for (const each of partitions)
+      expectNone(
+        each.errorCode,
+        task(`${failure}: ${topicName}-${each.partitionIndex}`, `change the offsets of group ${groupId}`, ["READ", "topic", topicName]),
+        each.errorMessage,
+      );
   }
 }
 

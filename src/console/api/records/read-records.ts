@@ -2,12 +2,14 @@
  * One read: it fetches in rounds, and merges the partitions by time, until the answer is full, the partitions end or a budget is spent.
  * It keeps nothing for the next read. Every read sends at least one Fetch, so the right to read is always checked.
  */
+
 import { Trouble } from "../../../base/trouble.ts";
 import { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { expectNone } from "../../../client/client-troubles.ts";
 import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { reading } from "../../../client/plain-errors.ts";
 import { hasInternalFormat } from "../../../client/records/internal-decoders.ts";
 import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import { decompress } from "../../../protocol/compression.ts";
@@ -242,7 +244,7 @@ class RecordRead {
       // The next try finds the present range.
       if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE)
         throw new Trouble({ code: "range-changed", message: `${subject}: its records were deleted during the read`, retryable: true });
-      expectNone(errorCode, subject);
+      expectNone(errorCode, reading(this.#start.topic.name, partitionIndex));
       if (preferredReadReplica >= 0) this.#replicas.set(partitionIndex, preferredReadReplica);
     }
   };

@@ -4,11 +4,13 @@
  * A request gets no producer id of its own: that would fill each partition's table of producers. So without the caller's id, a batch is
  * sent again only if it was certainly not appended. After a failure, the later records of that partition are not sent.
  */
+
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
 import { Turns } from "../../../base/turns.ts";
 import { expectNone, kafkaTrouble } from "../../../client/client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "../../../client/kafka-client.ts";
+import { task } from "../../../client/plain-errors.ts";
 import { makeProduceRequest, PRODUCE_MAX_VERSION, splitBySize } from "../../../client/producer.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { produceApi } from "../../../protocol/messages/produce.ts";
@@ -109,7 +111,11 @@ export class RecordWriter {
       const message = `broker ${leaderId} did not confirm the records for ${name}-${partition}, and may have stored them`;
       throw new Trouble({ code: "outcome-unknown", message, retryable: sequence !== undefined });
     }
-    expectNone(result.errorCode, `records were not written to ${name}-${partition}`, result.errorMessage);
+    expectNone(
+      result.errorCode,
+      task(`records were not written to ${name}-${partition}`, `write to topic ${name}`, ["WRITE", "topic", name]),
+      result.errorMessage,
+    );
     return result.baseOffset;
   }
 

@@ -1,7 +1,9 @@
 /** Quotas of users, client ids and addresses, as kafka-configs.sh has them. */
+
 import { createRoute } from "@hono/zod-openapi";
 import { expectNone } from "../../../client/client-troubles.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { task } from "../../../client/plain-errors.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { alterClientQuotasApi, newAlterClientQuotasRequest } from "../../../protocol/messages/alter-client-quotas.ts";
 import { describeClientQuotasApi, newDescribeClientQuotasRequest } from "../../../protocol/messages/describe-client-quotas.ts";
@@ -74,7 +76,7 @@ export function addQuotaRoutes(api: ApiRouter): void {
 function readQuotas(kafka: KafkaClient): Promise<readonly Quota[]> {
   return kafka.retrying(async () => {
     const answer = await (await kafka.any()).request(describeClientQuotasApi, newDescribeClientQuotasRequest({}));
-    expectNone(answer.errorCode, "quotas cannot be listed", answer.errorMessage);
+    expectNone(answer.errorCode, task("quotas cannot be listed", "see the quotas", ["DESCRIBE_CONFIGS", "cluster"]), answer.errorMessage);
     return (answer.entries ?? []).map(({ entity, values }) => ({
       entity: Object.fromEntries(
         ENTITY_TYPES.flatMap(([field, type]) => entity.filter((part) => part.entityType === type).map((part) => [field, part.entityName])),
@@ -95,8 +97,15 @@ async function replaceQuota(kafka: KafkaClient, { entity, values }: Quota): Prom
     const request = newAlterClientQuotasRequest({ entries: [{ entity: parts, ops }] });
     const { entries } = await (await kafka.any()).request(alterClientQuotasApi, request);
     for (const { errorCode, errorMessage } of entries) {
-      if (errorCode === ErrorCodes.INVALID_REQUEST) throw new ApiProblem(400, "invalid-quota", errorMessage ?? "this quota is invalid");
-      expectNone(errorCode, "no quota was changed", errorMessage);
+      if (errorCode === ErrorCodes.INVALID_REQUEST) throw new ApiProblem(400, "invalid-quota", explainInvalid(errorMessage));
+      expectNone(errorCode, task("no quota was changed", "change quotas", ["ALTER_CONFIGS", "cluster"]), errorMessage);
     }
   });
+}
+
+function explainInvalid(said: string | null): string {
+  if (said?.startsWith("Invalid empty client quota entity")) return "a quota needs a user, a client id or an address";
+  const key = /^Invalid configuration key (\w+)/.exec(said ?? "")?.[1];
+  if (key === undefined) return said ?? "this quota is invalid";
+  return key === "connection_creation_rate" ? `only an address can have the quota ${key}` : `only a user or a client id can have the quota ${key}`;
 }

@@ -2,7 +2,7 @@
 import { Trouble } from "../../../base/trouble.ts";
 import { MutationsThrottled } from "../../../client/admin/topic-changes.ts";
 import type { ApiEnv } from "../api-router.ts";
-import { ApiProblem } from "../problems.ts";
+import { ApiProblem, remedyOf } from "../problems.ts";
 
 export interface Inputs {
   /** The field for the code of a Trouble. */
@@ -15,11 +15,9 @@ export const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exce
 
 /** Kafka names the setting only in its message, which may also quote a value that looks like another setting. */
 export function findFaultySetting(message: string, names: readonly string[]): string | undefined {
+  const refused = /(?:^|: )([\w.-]+) cannot be /.exec(message)?.[1];
   const words = new Set(message.split(/[\s:,()]+/));
-  return (
-    names.find((name) => message.includes(` for configuration ${name}: `) || message.endsWith(`config name: ${name}`)) ??
-    names.find((name) => words.has(name))
-  );
+  return names.find((name) => name === refused || message.endsWith(`no setting ${name}`)) ?? names.find((name) => words.has(name));
 }
 
 export function explain(error: unknown, { fields = {}, settings = [] }: Inputs): unknown {
@@ -30,7 +28,8 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   }
   const setting = code === "invalid-config" ? findFaultySetting(message, settings) : undefined;
   const field = setting === undefined ? fields[code] : `settings.${setting}`;
-  return field === undefined ? error : new ApiProblem(code === "topic-already-exists" ? 409 : 400, code, message, { field });
+  const status = code === "topic-already-exists" ? 409 : 400;
+  return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
 }
 
 /** Makes a change, with retries. This broker then reads on in the metadata log, so that the visitor's next request shows the change. */

@@ -13,11 +13,17 @@ export function invalidField(field: string, message: string): ApiError {
   return new ApiError(400, { code: "invalid-request", message, field });
 }
 
+/** The open dialog already shows that nothing was changed. */
+function describeAtField({ field, message, remedy }: ApiError): string {
+  const reason = message.replace(`${field}: `, "").replace(/^[^:]* (was|were) not [^:]*: /, "");
+  return [reason, remedy].flatMap((text) => (text ? [toSentence(toVisibleText(text))] : [])).join(" ");
+}
+
 export function useFieldErrors(): FieldErrors {
   const [error, setError] = useState<ApiError>();
   useEffect(() => document.querySelector<HTMLElement>("dialog[open] [aria-invalid]")?.focus(), [error]);
   return {
-    at: (field) => (error?.field === field ? toSentence(toVisibleText(error.message.replace(`${field}: `, ""))) : undefined),
+    at: (field) => (error?.field === field ? describeAtField(error) : undefined),
     async submit(fields, work) {
       setError(undefined);
       try {

@@ -1,0 +1,147 @@
+/** Kafka's errors in the words of a user's task, for the commands and the console. The code of an error stays Kafka's name for it. */
+import { findUnit } from "../base/units.ts";
+import type { ErrorCodeName } from "../protocol/error-codes.ts";
+import { AclResource, Operation } from "../security/authorizer.ts";
+import { ROLE_NAMES, ROLES } from "../security/roles.ts";
+
+export interface PlainError {
+  /** It replaces Kafka's standard sentence. What a broker adds to that is kept. */
+  readonly text?: string;
+  readonly remedy?: string;
+  /** It names commands or their options, so it replaces `remedy` only on the command line. */
+  readonly commandRemedy?: string;
+}
+
+const NAME_RULE = "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'";
+const ASK_FOR_RIGHT = "ask an administrator to grant the right";
+const TOO_LARGE = {
+  text: "the records are larger than the topic allows",
+  remedy: "raise max.message.bytes of the topic, or send smaller records",
+};
+const NO_BROKER = { remedy: "try again; a broker may have stopped, and the cluster's health says what the others wait for" };
+const NOT_SERVED = { ...NO_BROKER, text: "no broker serves it now", commandRemedy: "try again; `weir cluster` shows what is wrong" };
+const HAS_MEMBERS = { text: "the group still has members", remedy: "stop the members of the group first" };
+const NO_TOPIC = { remedy: "check the name in the list of topics", commandRemedy: "`weir topic list` shows the existing topics" };
+
+export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
+  UNKNOWN_TOPIC_OR_PARTITION: { ...NO_TOPIC, text: "it does not exist" },
+  UNKNOWN_TOPIC_ID: { ...NO_TOPIC, text: "the topic was deleted meanwhile" },
+  TOPIC_ALREADY_EXISTS: { text: "a topic of this name already exists", remedy: "choose another name, or delete the topic first" },
+  INVALID_TOPIC_EXCEPTION: { text: NAME_RULE },
+  INVALID_REPLICA_ASSIGNMENT: { commandRemedy: "`weir cluster brokers` shows the brokers that are running" },
+  TOPIC_DELETION_DISABLED: { text: "this cluster does not delete topics", remedy: "set delete.topic.enable=true on every broker" },
+  THROTTLING_QUOTA_EXCEEDED: { text: "you have created or deleted more partitions than your quota allows", remedy: "try again later" },
+  GROUP_ID_NOT_FOUND: {
+    text: "it does not exist",
+    remedy: "check the name in the list of groups",
+    commandRemedy: "`weir group list` shows the existing groups",
+  },
+  NON_EMPTY_GROUP: HAS_MEMBERS,
+  GROUP_SUBSCRIBED_TO_TOPIC: { ...HAS_MEMBERS, text: "members of the group still read this topic" },
+  OFFSET_OUT_OF_RANGE: {
+    text: "the partition does not have this offset",
+    remedy: "the topic's page shows the offsets of each partition",
+    commandRemedy: "`weir topic describe` shows the valid offsets; or use --from beginning",
+  },
+  MESSAGE_TOO_LARGE: TOO_LARGE,
+  RECORD_LIST_TOO_LARGE: TOO_LARGE,
+  LEADER_NOT_AVAILABLE: NOT_SERVED,
+  NOT_LEADER_OR_FOLLOWER: { ...NOT_SERVED, text: "the partition is not served now" },
+  COORDINATOR_NOT_AVAILABLE: NOT_SERVED,
+  NOT_COORDINATOR: NOT_SERVED,
+  COORDINATOR_LOAD_IN_PROGRESS: { text: "a broker is still loading it", remedy: "try again in a moment" },
+  NOT_CONTROLLER: { ...NOT_SERVED, text: "no broker makes changes to the cluster now" },
+  REQUEST_TIMED_OUT: {
+    text: "the cluster did not finish in time",
+    remedy: "a change can still take effect, so look before you try again",
+    commandRemedy: "try again; `weir doctor` on the broker's machine measures its device and its object store",
+  },
+  SECURITY_DISABLED: { text: "this cluster has no ACLs", remedy: "set authorizer.class.name on every broker" },
+  SASL_AUTHENTICATION_FAILED: { commandRemedy: "check the name and the password, or the token, in --command-config" },
+  UNSUPPORTED_SASL_MECHANISM: { commandRemedy: "set sasl.mechanism to one that the listener has" },
+  DELEGATION_TOKEN_AUTH_DISABLED: { remedy: "set delegation.token.secret.key on every broker" },
+  DELEGATION_TOKEN_NOT_FOUND: { commandRemedy: "`weir token list` shows the tokens that you can see" },
+  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { remedy: "log in with a password or a certificate" },
+  TOPIC_AUTHORIZATION_FAILED: { text: "a right on the topic is missing", remedy: ASK_FOR_RIGHT },
+  GROUP_AUTHORIZATION_FAILED: { text: "a right on the group is missing", remedy: ASK_FOR_RIGHT },
+  CLUSTER_AUTHORIZATION_FAILED: { text: "a right on the cluster is missing", remedy: ASK_FOR_RIGHT },
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a right on the transactional id is missing", remedy: ASK_FOR_RIGHT },
+};
+
+/** Sentences of brokers that say no more than the error's name. */
+const EMPTY_SENTENCES = /^(Authorization failed|The topic '.*' does not exist|Topic '.*' already exists|Group .* not found)$/s;
+
+type Rewording = readonly [RegExp, (...parts: string[]) => string];
+
+/** Brokers answer in the sentences of Apache Kafka, which its tools and tests expect. The first match counts. */
+const SENTENCES: readonly Rewording[] = [
+  [/^Invalid value (.*) for configuration ([\w.-]+): (.*)$/s, (value, name, why) => refuseValue(name, value, rewordRule(name, value, why))],
+  [/^Unknown topic config name: (.*)$/s, (name) => `topics have no setting ${name}`],
+  [/^Topic '.*' collides with existing topics?: (.*)$/, (other) => `the name differs from that of topic ${other} only in '.' and '_'`],
+  [/^Topic already has (\d+) partition/, (count) => `it already has ${count}, so ask for a higher total`],
+  [
+    /^The topic .* currently has (\d+) partition\(s\); \d+ would not be an increase/,
+    (count) => `it has ${count}, and partitions cannot be removed`,
+  ],
+  [/^Topic name is invalid: .* contains one or more characters/s, () => NAME_RULE],
+  [/Compacted topic cannot accept message without key/, () => "the topic is compacted, so each record needs a key"],
+];
+
+export function refuseValue(setting: string, value: string, why: string): string {
+  return `${setting} cannot be ${value === "" ? "empty" : JSON.stringify(value)}: ${why}`;
+}
+
+function rewordRule(name: string, value: string, why: string): string {
+  const type = /^Not a number of type (\w+)$/.exec(why)?.[1];
+  if (type === undefined) {
+    return why.replace(/^(Value|String) must be/, "it must be").replace(/^Expected value to be either/, "it must be");
+  }
+  if (type === "DOUBLE") return "write a number such as 0.5";
+  if (/^\d+$/.test(value)) return `it must be at most ${2n ** (type === "LONG" ? 63n : type === "INT" ? 31n : 15n) - 1n}`;
+  const unit = findUnit(name);
+  if (unit === undefined) return "write a whole number";
+  return unit === "bytes" ? 'write a size such as "500 MB"' : 'write a duration such as "3 days" or "2h"';
+}
+
+/** Undefined: the sentence adds nothing to the error's name. */
+export function rewordSentence(said: string): string | undefined {
+  if (said === "" || EMPTY_SENTENCES.test(said)) return undefined;
+  for (const [pattern, reword] of SENTENCES) {
+    const match = pattern.exec(said);
+    if (match !== null) return reword(...match.slice(1));
+  }
+  return said;
+}
+
+const RESOURCES = { topic: AclResource.TOPIC, group: AclResource.GROUP, cluster: AclResource.CLUSTER } as const;
+
+/** An operation of an ACL, and what it is on. */
+export type Need = readonly [keyof typeof Operation, "topic" | "group", name: string] | readonly [keyof typeof Operation, "cluster"];
+
+/** What a request is for. */
+export interface Task {
+  /** How the message of any other error begins: "topic orders was not deleted". */
+  readonly failure: string;
+  /** It follows "you may not": "delete topic orders". */
+  readonly action: string;
+  readonly needs: readonly Need[];
+}
+
+export const task = (failure: string, action: string, ...needs: Need[]): Task => ({ failure, action, needs });
+
+export const reading = (topic: string, partition: number): Task =>
+  task(`partition ${topic}-${partition}`, `read topic ${topic}`, ["READ", "topic", topic]);
+
+/** Undefined: the error is no refusal for something that the task is known to need. */
+export function explainRefusal(name: string, { action, needs }: Task): { readonly message: string; readonly remedy: string } | undefined {
+  const missing = needs.filter(([, kind]) => name === `${kind.toUpperCase()}_AUTHORIZATION_FAILED`);
+  if (missing.length === 0) return undefined;
+  const grants = missing.map(([operation, kind, name]) => `${operation} on ${name === undefined ? "the cluster" : `${kind} ${name}`}`);
+  const role = ROLE_NAMES.findLast((role) => missing.every((need) => includes(role, need))) ?? "admin";
+  return { message: `you may not ${action}`, remedy: `ask an administrator for ${grants.join(" and ")}, which the role ${role} includes` };
+}
+
+function includes(role: keyof typeof ROLES, [operation, kind]: Need): boolean {
+  const rights: ReadonlyMap<number, readonly number[]> = ROLES[role].rights;
+  return rights.get(RESOURCES[kind])?.includes(Operation[operation]) === true;
+}
