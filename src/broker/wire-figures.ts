@@ -2,7 +2,10 @@
 
 import { FigureSampler } from "../api/figures/figure-sampler.ts";
 import type { FigureSources } from "../api/figures/figure-sources.ts";
+import { LagHistory } from "../api/figures/lag-history.ts";
 import { OwnershipLog } from "../api/figures/ownership-log.ts";
+import type { LagSources } from "../api/services.ts";
+import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
 import { LATENCY_BUCKETS_SECONDS } from "../server/dispatcher.ts";
 import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
@@ -15,10 +18,16 @@ export function wireFigures(
   { world, metadata, owned, server }: ServingParts,
   cluster: Cluster,
   status: HttpStatus,
+  groups: GroupCoordinator,
+  lag: LagSources | undefined,
 ): FigureSources | undefined {
   if (world.startHttpServer === undefined) return undefined;
   const { wal, storage, ownership, partitions, handOver } = owned;
+  const lagHistory = new LagHistory({ clock: world.clock, hasTopic: (topicId) => metadata.image.getTopicById(topicId) !== undefined });
+  lag?.sampler.onSample((lags, atMs) => lagHistory.record(lags, atMs));
+  groups.onGroupDeleted = (groupId) => lagHistory.forget(groupId);
   return {
+    lagHistory,
     sampler: new FigureSampler({
       clock: world.clock,
       onBug: world.onBug,

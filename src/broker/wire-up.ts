@@ -272,7 +272,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
   services.add("ended", relay?.zoneStores);
   const lag = wireLag(parts, coordinators);
   services.add("begun", lag?.sampler);
-  const figures = wireFigures(parts, cluster, status);
+  const figures = wireFigures(parts, cluster, status, coordinators.groups, lag);
   services.add("handed-over", figures?.sampler);
   const links = wireLinks({ ...parts, cluster, security, coordinators, registry, waiters }, services);
   const handlers = wireHandlers({ ...parts, cluster, security, coordinators, registry, waiters, relay, figures, lag, links });

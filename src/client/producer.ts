@@ -16,7 +16,7 @@ import {
   produceApi,
 } from "../protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
-import { expectNone, kafkaTrouble } from "./client-troubles.ts";
+import { expectNone, KafkaTrouble, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
 import { task } from "./plain-errors.ts";
 
@@ -128,6 +128,11 @@ export class Producer {
 export async function requestProducerId(client: KafkaClient): Promise<ProducerIdentity> {
   const request = newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 });
   const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
+  // Kafka refuses this in the name of the cluster, but WRITE on any topic is enough.
+  if (answer.errorCode === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) {
+    const remedy = "ask an administrator for WRITE on the topic, which the role producer includes";
+    throw new KafkaTrouble({ code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false }, remedy);
+  }
   expectNone(answer.errorCode, "no producer id was assigned");
   return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
 }

@@ -408,6 +408,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       for (const at of offsets) this.#applyOffset(groupId, at, undefined);
       this.#groups.delete(groupId);
       group.end("unknown-member");
+      this.#options.onGroupDeleted?.(groupId);
       this.#options.logger.info("group.deleted", why, { group: groupId, offsets: offsets.length });
     });
   }

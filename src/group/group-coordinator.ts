@@ -91,6 +91,8 @@ export class GroupCoordinator {
   gate: GroupGate | undefined;
   /** Also set then: the end of another broker's partition, as `lag/lag-sampler.ts` has seen it last. */
   getSampledEnd: GetSampledEnd | undefined;
+  /** Also set then. */
+  onGroupDeleted: ((groupId: string) => void) | undefined;
   readonly #options: GroupCoordinatorOptions;
   readonly #settings: ShardSettings;
   readonly #metrics: GroupMetrics;
@@ -203,6 +205,7 @@ export class GroupCoordinator {
         maxBatchBytes: () => readMaxBatchBytes(this.#options, GROUPS_TOPIC),
         image: () => metadata.image,
         topicsVersion: () => this.#topicWatch.version,
+        onGroupDeleted: (groupId) => this.onGroupDeleted?.(groupId),
         patterns: this.#patterns,
       },
       log,

@@ -44,6 +44,7 @@ export interface ShardOptions {
   image(): ImageView;
   /** Rises when topics come, go or grow. */
   topicsVersion(): number;
+  onGroupDeleted?(groupId: string): void;
   readonly patterns: PatternMatches;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;

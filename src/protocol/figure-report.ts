@@ -24,6 +24,8 @@ export interface FigureQuestion {
   readonly hasMoves?: boolean | undefined;
   /** Of a topic, or with null of all that the client may describe. */
   readonly history?: string | null | undefined;
+  /** Asks only for the past lag of this group. It needs `span`. */
+  readonly group?: string | undefined;
   readonly span?: HistorySpan | undefined;
 }
 
@@ -92,6 +94,22 @@ export interface HistoryFields {
   readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
 }
 
+/** The sum of the highest samples of a group's topics, and the longest time among them. */
+export interface LagCell {
+  readonly firstStep: number;
+  readonly endStep: number;
+  readonly lag: number;
+  readonly lagMs: number | null;
+  /** One of the group's topics has no sample. */
+  readonly isPartial: boolean;
+}
+
+export interface LagHistoryFields {
+  readonly cells: readonly LagCell[];
+  /** When this broker has last deleted a group of that name. */
+  readonly deletionStep?: number | undefined;
+}
+
 /** Everything about topics is filtered by the client's rights before it is added up. */
 export interface FigureReport {
   /** Without internal topics. */
@@ -102,6 +120,8 @@ export interface FigureReport {
   /** Only with DESCRIBE on the cluster. */
   readonly vitals?: VitalFields | undefined;
   readonly history?: HistoryFields | undefined;
+  /** Only with DESCRIBE on the group. */
+  readonly lagHistory?: LagHistoryFields | undefined;
 }
 
 export const FIGURES_CALL = ownCall<FigureQuestion, FigureReport>(10_110, { ...json(), decode: decodeQuestion }, json());
@@ -109,13 +129,14 @@ export const FIGURES_CALL = ownCall<FigureQuestion, FigureReport>(10_110, { ...j
 function decodeQuestion(data: Uint8Array): FigureQuestion | undefined {
   if (data.length > QUESTION_BYTES_MAX) return undefined;
   try {
-    const { topics, isSurveyed, hasMoves, history, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
+    const { topics, isSurveyed, hasMoves, history, group, span } = json<Record<string, unknown> | null>().decode(data) ?? {};
     const names = Array.isArray(topics) ? topics.filter((name) => typeof name === "string") : undefined;
     return {
       topics: topics === "all" || topics === "busiest" ? topics : names,
       isSurveyed: isSurveyed === true,
       hasMoves: hasMoves === true,
       history: history === null || typeof history === "string" ? history : undefined,
+      group: typeof group === "string" ? group : undefined,
       span: decodeSpan(span),
     };
   } catch {

@@ -8,13 +8,13 @@ const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
 /** Ten minutes. */
 export const FINE_STEPS = 60;
-export const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
-export const HALF_HOURS: Tier = { cellSteps: 180, keptSteps: DAY_STEPS };
+const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
+const HALF_HOURS: Tier = { cellSteps: 180, keptSteps: DAY_STEPS };
 /** A topic takes 1.5 kB. */
-const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HALF_HOURS];
+export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HALF_HOURS];
 const TOTAL_TIERS = [{ cellSteps: 1, keptSteps: HISTORY_STEPS }, HALF_HOURS];
 /** The rows of deleted topics are freed this often. */
-const SWEEP_STEPS = 60;
+export const SWEEP_STEPS = 60;
 
 export interface FigureSamplerOptions extends PeriodicOptions {
   readonly flows: Pick<Flows, "isIdle" | "onActive" | "take">;

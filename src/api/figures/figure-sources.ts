@@ -3,11 +3,13 @@ import type { HandOverNote } from "../../partition/hand-over.ts";
 import type { VitalFields } from "../../protocol/figure-report.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { FigureSampler } from "./figure-sampler.ts";
+import type { LagHistory } from "./lag-history.ts";
 import type { OwnershipLog } from "./ownership-log.ts";
 
 export interface FigureSources {
   readonly sampler: FigureSampler;
   readonly ownershipLog: OwnershipLog;
+  readonly lagHistory: LagHistory;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
   /** Bytes of a partition that are not uploaded yet. */
   getTailBytes(id: StreamId): number;

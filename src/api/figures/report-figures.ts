@@ -17,7 +17,7 @@ import {
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
 import { getVisibility, HIDDEN_TOPICS } from "../own/own-service.ts";
-import { isAllowedOnCluster, RIGHTS } from "../rights.ts";
+import { isAllowed, isAllowedOnCluster, RIGHTS } from "../rights.ts";
 import type { ApiServices } from "../services.ts";
 import type { FigureSources } from "./figure-sources.ts";
 import { reportTopicHistory } from "./report-history.ts";
@@ -56,6 +56,12 @@ export function reportFigures(
     findByName: (name) => ifVisible(image.getTopic(name)),
     survey: () => surveyTopics(services, context.connection, isVisible),
   };
+  if (question.group !== undefined && question.span !== undefined) {
+    const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
+    const mayDescribe = isAllowed(services, context, RIGHTS[15].group, question.group, true);
+    const lagHistory = mayDescribe ? figures.lagHistory.read(question.group, isShown, question.span) : undefined;
+    return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
+  }
   const { rates, latencies } = figures.sampler.readRecent();
   const tails = countTails(asked);
   const active = [...new Set([...rates.keys(), ...tails.keys()])].flatMap((topicId) => asked.findById(topicId) ?? []);

@@ -71,7 +71,7 @@ check("a topic is created with the keyboard only, and Kafka's error leads to its
   await page.getByLabel("Value 1").waitFor();
   await page.keyboard.type("compression.type");
   await typeInto("Value 1", "zip\n");
-  await page.getByText("Invalid value zip for configuration compression.type").waitFor();
+  await page.getByText('compression.type cannot be "zip"').waitFor();
   await page.locator("[aria-invalid]:focus").waitFor();
   expect(await readFocus(page)).toBe("Value 1");
   await inspect(tab, "topics-create");

@@ -49,6 +49,20 @@ export const History = z
   .openapi("History", { description: "Columns of equal length. Rates are a second. Null stands for an unknown value." });
 export type History = z.infer<typeof History>;
 
+export const LagHistory = z
+  .object({
+    stepMs: z.number(),
+    timesMs: History.shape.timesMs,
+    lag: column.openapi({ description: "Unread records." }),
+    lagMs: column.openapi({ description: "For how long the oldest unread record had waited." }),
+    isPartial: z.array(z.boolean()).openapi({ description: "The step lacks a topic whose lag could not be measured." }),
+    missing: z.array(MissingBroker),
+  })
+  .openapi("LagHistory", {
+    description: "Columns of equal length, with the highest samples of each step. Null stands for an unknown value.",
+  });
+export type LagHistory = z.infer<typeof LagHistory>;
+
 export const TopicsEvent = z
   .object({ atMs: z.number(), topics: z.array(NamedTopicFigures), missing: z.array(MissingBroker) })
   .openapi("TopicsEvent");

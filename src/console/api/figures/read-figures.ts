@@ -1,10 +1,12 @@
 /** The figures of topics, for any route. They contain only what the visitor may describe. */
 import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
+import { askBroker } from "../../../client/own-calls.ts";
+import { DAY_STEPS, FIGURES_CALL, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
 import { addTopics, nameRates } from "./add-figures.ts";
 import { addHistories } from "./add-histories.ts";
 import { askBrokers } from "./ask-brokers.ts";
-import type { History, HistoryRange, MissingBroker, TopicFigures } from "./figure-schemas.ts";
+import type { History, HistoryRange, LagHistory, MissingBroker, TopicFigures } from "./figure-schemas.ts";
+import { joinLagHistories } from "./join-lag-histories.ts";
 
 const IDLE: TopicFigures = { ...nameRates([]), storedBytes: 0 };
 
@@ -31,4 +33,20 @@ export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic
   const span = getSpan(kafka, range);
   const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span });
   return { ...addHistories([...reports.values()], span, topic !== undefined), missing };
+}
+
+/** Every broker is asked, because any may have been the group's coordinator. */
+export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
+  const span = getSpan(kafka, range);
+  const { reports, missing } = await askBrokers(kafka, { group, span });
+  const histories = [...reports.values()].flatMap(({ lagHistory }) => lagHistory ?? []);
+  return { ...joinLagHistories(histories, span), missing };
+}
+
+/** The complete samples of the last hour at the present coordinator, and then `lag`. No other broker can hold this up. */
+export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
+  const report = await askBroker(await kafka.coordinator(group), FIGURES_CALL, { group, span: getSpan(kafka, "hour") });
+  const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];
+  const past = cells.map((cell) => ({ atMs: (cell.endStep - 1) * STEP_MS, lag: String(BigInt(cell.lag)) }));
+  return lag === null ? past : [...past, { atMs: kafka.options.clock.wallMs(), lag: String(lag) }];
 }

@@ -16,12 +16,12 @@ import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
+import { readLagTrend } from "../figures/read-figures.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
 import { toText } from "./group-figures.ts";
 import { hidesMembers, typeOf } from "./group-list.ts";
 import type { GroupDetail, GroupMember, GroupMemberList, GroupPartition, GroupPartitionList, PartitionQuery } from "./group-schemas.ts";
 import type { GroupVisit } from "./group-visit.ts";
-import type { LagTrends } from "./lag-trends.ts";
 import { toOpenTransaction } from "./transaction-routes.ts";
 
 interface VisibleGroup extends GroupView {
@@ -31,15 +31,11 @@ interface VisibleGroup extends GroupView {
 type Position = Omit<GroupPartition, "lag" | keyof LagCause> & { readonly lag: bigint | null };
 type Row = Position & LagCause;
 
-export async function readDetail(visit: GroupVisit, groupId: string, trends: LagTrends): Promise<GroupDetail> {
-  const { kafka, services } = visit;
+export async function readDetail(visit: GroupVisit, groupId: string): Promise<GroupDetail> {
+  const { kafka } = visit;
   const group = await readVisibleGroup(visit, groupId);
   const { rows, isComplete, lagMs, committedAtMs } = await readPartitions(visit, group, false);
   const lag = isComplete ? sumLag(rows) : null;
-  // With the id, a topic that was created again is another topic.
-  const summed = rows
-    .filter((row) => row.lag !== null)
-    .map(({ topic, partition }) => `${topic} ${services.metadata.image.getTopic(topic)?.topicId} ${partition}`);
   const byTopic = Map.groupBy(rows, ({ topic }) => topic);
   for (const topic of group.inputTopics ?? []) if (!byTopic.has(topic)) byTopic.set(topic, []);
   return {
@@ -55,7 +51,7 @@ export async function readDetail(visit: GroupVisit, groupId: string, trends: Lag
     committedAtMs,
     ...sumCauses(rows),
     topics: [...byTopic].map(([name, own]) => ({ name, partitions: own.length, lag: isComplete ? toText(sumLag(own)) : null })),
-    trend: trends.sample(groupId, summed, services.clock.wallMs(), lag),
+    trend: await readLagTrend(kafka, groupId, lag),
     isComplete,
   };
 }

@@ -1,8 +1,10 @@
 /** The routes for groups of all four types. */
-import { createRoute } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { deleteGroup } from "../../../client/admin/groups/group-listing.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS } from "../api-router.ts";
+import { HistoryRange, LagHistory } from "../figures/figure-schemas.ts";
+import { readLagHistory } from "../figures/read-figures.ts";
 import { busy, Claim, RecordLimits, throttled } from "../records/record-limits.ts";
 import { readDeadLetters, returnLetters, STEP_BYTES_MAX } from "./dead-letters.ts";
 import { commitForGroup, resetGroup } from "./group-changes.ts";
@@ -24,7 +26,6 @@ import {
   PartitionQuery,
 } from "./group-schemas.ts";
 import { toGroupVisit } from "./group-visit.ts";
-import { LagTrends } from "./lag-trends.ts";
 import { addTransactionRoutes } from "./transaction-routes.ts";
 
 const tags = ["Groups"];
@@ -35,14 +36,14 @@ const idOf = ({ req }: { readonly req: { valid(target: "param"): { group: string
   req.valid("param").group.replace(/^~/, "");
 
 export function addGroupRoutes(api: ApiRouter, { clock }: ConsoleServices): void {
-  const trends = new LagTrends();
-  addViews(api, trends);
-  addChanges(api, trends);
+  addViews(api);
+  addHistory(api);
+  addChanges(api);
   addTransactionRoutes(api);
   addDeadLetters(api, new RecordLimits(clock, STEPS_AT_ONCE * STEP_BYTES_MAX));
 }
 
-function addViews(api: ApiRouter, trends: LagTrends): void {
+function addViews(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "get",
@@ -66,8 +67,7 @@ function addViews(api: ApiRouter, trends: LagTrends): void {
       request: { params: GroupPath },
       responses: { 200: answers(GroupDetail, "The group."), ...PROBLEMS },
     }),
-    async (context) =>
-      context.json(await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context), trends)), 200),
+    async (context) => context.json(await context.var.kafka.retrying(() => readDetail(toGroupVisit(context.var), idOf(context))), 200),
   );
   api.openapi(
     createRoute({
@@ -101,7 +101,27 @@ function addViews(api: ApiRouter, trends: LagTrends): void {
   );
 }
 
-function addChanges(api: ApiRouter, trends: LagTrends): void {
+function addHistory(api: ApiRouter): void {
+  api.openapi(
+    createRoute({
+      method: "get",
+      path: "/groups/{group}/history",
+      operationId: "readGroupHistory",
+      summary: "Show a group's lag in records and in time during the last hour or day",
+      tags,
+      request: { params: GroupPath, query: z.object({ range: HistoryRange }) },
+      responses: { 200: answers(LagHistory, "Of the topics that the visitor may describe. An unknown group has only nulls."), ...PROBLEMS },
+    }),
+    async (context) => {
+      const { kafka } = context.var;
+      // Refuses a group that is hidden.
+      await kafka.retrying(() => kafka.coordinator(idOf(context)));
+      return context.json(await readLagHistory(kafka, context.req.valid("query").range, idOf(context)), 200);
+    },
+  );
+}
+
+function addChanges(api: ApiRouter): void {
   api.openapi(
     createRoute({
       method: "post",
@@ -143,7 +163,6 @@ function addChanges(api: ApiRouter, trends: LagTrends): void {
     }),
     async (context) => {
       await context.var.kafka.retrying(() => deleteGroup(context.var.kafka, idOf(context)));
-      trends.forget(idOf(context));
       return context.body(null, 204);
     },
   );

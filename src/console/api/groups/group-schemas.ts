@@ -121,7 +121,7 @@ export const GroupDetail = z
     topics: z.array(z.object({ name: z.string(), partitions: Count, lag: Lag })),
     trend: z
       .array(LagSample)
-      .openapi({ description: "What this route has answered at this broker in the last hour, for the same partitions." }),
+      .openapi({ description: "The coordinator's samples of the last hour, rounded by up to 0.05 %, and the present lag." }),
     isComplete,
   })
   .openapi("GroupDetail");

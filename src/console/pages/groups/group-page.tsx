@@ -6,7 +6,6 @@ import {
   api,
   Badge,
   Button,
-  Card,
   ConfirmDialog,
   formatAgo,
   formatCompact,
@@ -16,7 +15,6 @@ import {
   PageHeader,
   Stat,
   Stats,
-  TimeChart,
   toast,
   UserText,
   useApi,
@@ -27,19 +25,21 @@ import { DeadLettersCard } from "./dead-letters-card.tsx";
 import { formatLagTime, IncompleteNotice, REFRESH_MS, StateBadge, TYPE_NAMES } from "./group-parts.tsx";
 import { MembersCard, PartitionsCard } from "./group-tables.tsx";
 import { LagCauses } from "./lag-causes.tsx";
+import { LagCharts } from "./lag-charts.tsx";
 import { MembersNotice, ResetDialog } from "./reset-dialog.tsx";
 
-/** Samples that lie further apart are not joined by a line. */
-const GAP_MS = 30_000;
+/** Past samples are rounded, so a change below this share of the lag is none. */
+const ROUNDED_SHARE = 2_000n;
 
 function describeChange({ trend, lag, isComplete }: GroupDetail): string {
   const [first, last] = [trend[0], trend.at(-1)];
   if (lag === null) return isComplete ? "No offsets to show" : "Not known";
   if (first === undefined || last === undefined || first === last) return "Records that wait";
   const [change, time] = [BigInt(lag) - BigInt(first.lag), formatDuration(Math.round((last.atMs - first.atMs) / 1000) * 1000)];
-  return change === 0n
+  const size = change < 0n ? -change : change;
+  return size <= BigInt(lag) / ROUNDED_SHARE
     ? `The same as ${time} ago`
-    : `${change > 0n ? "Up" : "Down"} ${formatInteger(String(change).replace("-", ""))} in ${time}`;
+    : `${change > 0n ? "Up" : "Down"} ${formatCompact(Number(size))} in ${time}`;
 }
 
 function Summary({ detail }: { detail: GroupDetail }) {
@@ -56,19 +56,6 @@ function Summary({ detail }: { detail: GroupDetail }) {
       <Stat label="Members" value={formatInteger(detail.members)} hint={detail.members === null ? "They cannot be shown" : assignor} />
       <Stat label="Coordinator" value={`Broker ${detail.coordinator}`} hint={detail.epoch !== null && `Group epoch ${detail.epoch}`} />
     </Stats>
-  );
-}
-
-function Trend({ trend }: Pick<GroupDetail, "trend">) {
-  const points = trend.flatMap(({ atMs, lag }, index) => {
-    const point = { atMs, value: Number(lag) };
-    return atMs - (trend[index - 1]?.atMs ?? atMs) > GAP_MS ? [{ atMs: atMs - 1, value: null }, point] : [point];
-  });
-  const series = [{ label: "Lag", values: points.map(({ value }) => value) }];
-  return (
-    <Card title="Lag over time" description="Sampled while somebody looks at this group, and kept for an hour.">
-      <TimeChart label="Lag over time" timesMs={points.map(({ atMs }) => atMs)} series={series} format={formatCompact} height={150} />
-    </Card>
   );
 }
 
@@ -136,7 +123,7 @@ export function GroupPage({ group: segment = "" }: { group?: string }) {
               <>
                 <LagCauses detail={shown} />
                 {shown.type === "share" && <DeadLettersCard group={group} onChanged={onChanged} />}
-                {shown.lag !== null && <Trend trend={shown.trend} />}
+                {shown.lag !== null && <LagCharts group={group} />}
                 <PartitionsCard key={changes} detail={shown} />
               </>
             )}

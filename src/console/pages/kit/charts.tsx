@@ -16,9 +16,13 @@ interface TimeChartProps {
   series: readonly { readonly label: string; readonly values: Values }[];
   /** At these times the true values may be higher. */
   isPartial?: readonly boolean[];
+  /** Says why. */
+  partialNote?: string;
   format: (value: number) => string;
   height?: number;
 }
+
+const FORGOTTEN = "Dashed lines and gaps lack the share of a broker that was restarted or lost.";
 
 const RANGES = [
   ["hour", "Hour"],
@@ -112,9 +116,7 @@ export function TimeChart(props: TimeChartProps) {
       </figcaption>
       <div ref={holder} class={hasLine ? "plot" : "plot blank"} style={{ height: `${height}px` }} />
       {!hasLine && <p class="chart-note">No measurements yet</p>}
-      {hasLine && isPartial?.includes(true, first) && (
-        <p class="small muted">Dashed lines and gaps lack the share of a broker that was restarted or lost.</p>
-      )}
+      {hasLine && isPartial?.includes(true, first) && <p class="small muted">{props.partialNote ?? FORGOTTEN}</p>}
     </figure>
   );
 }

@@ -109,13 +109,13 @@ check("the list has all four types, and is searched, filtered, sorted and paged"
 
 check("a visitor sees only the groups and the topics that ACLs allow, also in sums and in the trend", async () => {
   expect(await get<GroupList>("/groups?sort=lag", "nobody")).toEqual({ items: [], total: 0, isComplete: true });
-  for (const path of ["billing", "missing", "billing/partitions", "live/members", "workers/dead-letters"]) {
+  for (const path of ["billing", "missing", "billing/partitions", "billing/history", "live/members", "workers/dead-letters"]) {
     expect(await call("GET", `/groups/${path}`, undefined, "nobody")).toBe("403 group-authorization-failed");
   }
   expect(await call("DELETE", "/groups/billing", undefined, "nobody")).toBe("403 group-authorization-failed");
   const grant = ["acl", "grant", "consumer", "--user", "olga", "--topic", "orders", "--group", "billing", "--group", "live"];
   await mustRunTool([weirExecutable, ...grant, "--bootstrap-server", broker.weir.bootstrap]);
-  expect((await get<GroupDetail>("/groups/billing")).trend).toMatchObject([{ lag: "909" }]);
+  expect((await get<GroupDetail>("/groups/billing")).trend.at(-1)).toMatchObject({ lag: "909" });
   const paths = ["", "?topic=secret", "/billing", "/live", "/live/partitions", "/live/members"];
   const seen = await Promise.all(paths.map((path) => get(`/groups${path}`, "olga")));
   expect(seen.slice(0, 4)).toMatchObject([
@@ -127,9 +127,10 @@ check("a visitor sees only the groups and the topics that ACLs allow, also in su
       ],
     },
     { total: 0 },
-    { lag: "9", trend: [{ lag: "9" }] },
+    { lag: "9" },
     { type: "consumer", lag: "1", members: null },
   ]);
+  expect((seen[2] as GroupDetail).trend.at(-1)?.lag).toBe("9");
   expect(JSON.stringify(seen)).not.toContain("secret");
   expect(await call("POST", "/groups/billing/reset", { to: { kind: "latest" }, topics: [{ name: "secret" }] }, "olga")).toBe(
     "403 topic-authorization-failed",

@@ -1,16 +1,17 @@
 import { expect, test } from "bun:test";
 import { FigureSampler } from "../../../../src/api/figures/figure-sampler.ts";
 import type { FigureSources } from "../../../../src/api/figures/figure-sources.ts";
+import { LagHistory } from "../../../../src/api/figures/lag-history.ts";
 import { OwnershipLog } from "../../../../src/api/figures/ownership-log.ts";
 import { reportFigures } from "../../../../src/api/figures/report-figures.ts";
 import { HIDDEN_TOPICS } from "../../../../src/api/own/own-service.ts";
 import { Flow, Flows } from "../../../../src/partition/flows.ts";
-import { FIGURES_CALL, type FigureQuestion, STEP_MS } from "../../../../src/protocol/figure-report.ts";
+import { FIGURES_CALL, type FigureQuestion, HISTORY_STEPS, STEP_MS } from "../../../../src/protocol/figure-report.ts";
 import { ALLOW_ALL, CLUSTER_NAME } from "../../../../src/security/authorizer.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-test("the history of totals and the moves tell nothing of a hidden topic, even with DESCRIBE on the cluster", async () => {
+test("the histories and the moves tell nothing of a hidden topic, even with DESCRIBE on the cluster", async () => {
   const [harness, clock, flows] = [new ApiHarness(), new ManualClock(), new Flows()];
   for (const name of ["open", "secret"]) harness.metadata.addTopic(name, 1);
   const idOf = (name: string) => harness.metadata.image.getTopic(name)!.topicId;
@@ -25,6 +26,7 @@ test("the history of totals and the moves tell nothing of a hidden topic, even w
       countLatencies: () => [],
     }),
     ownershipLog: new OwnershipLog({ clock, metadata: harness.metadata, ownership: { onChange() {} } }),
+    lagHistory: new LagHistory({ clock, hasTopic: () => true }),
     getVitals: () => ({
       version: "",
       problems: [],
@@ -46,7 +48,13 @@ test("the history of totals and the moves tell nothing of a hidden topic, even w
   const bytesOf = (allowed: readonly string[], history: string | null) => ask(allowed, { history }).history?.rows.map((row) => row[1]);
   new Flow(idOf("open"), flows).countProduced(10, 1);
   new Flow(idOf("secret"), flows).countProduced(700, 1);
+  const lagOf = (topic: string, lag: number) => ({ groupId: "billing", topic, topicId: idOf(topic), lag, lagMs: lag * 2 });
+  figures.lagHistory.record([lagOf("open", 9), lagOf("secret", 900)], clock.wallMs());
   await clock.advance(STEP_MS);
+  const ofGroup = { group: "billing", span: { endStep: clock.wallMs() / STEP_MS, steps: HISTORY_STEPS } };
+  expect(ask(["open", "secret", "billing"], ofGroup).lagHistory?.cells).toMatchObject([{ lag: 909, lagMs: 1800 }]);
+  expect(ask(["open", "billing"], ofGroup).lagHistory?.cells).toMatchObject([{ lag: 9, lagMs: 18, isPartial: false }]);
+  expect(ask(["open", "secret", CLUSTER_NAME], ofGroup).lagHistory).toBeUndefined();
   expect(bytesOf(["open", "secret", CLUSTER_NAME], null)).toEqual([710]);
   expect(bytesOf(["open", CLUSTER_NAME], null)).toEqual([10]);
   expect(bytesOf(["open", CLUSTER_NAME], "secret")).toBeUndefined();

@@ -1,0 +1,90 @@
+/**
+ * The past lag of the groups that this broker coordinates or has coordinated. Each topic of a group has its own row, so that a sum can
+ * leave out hidden topics. A cell has its highest sample.
+ */
+import type { Clock } from "../../base/clock.ts";
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import type { TopicLag } from "../../group/lag/watched-group.ts";
+import { DAY_STEPS, type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "../../protocol/figure-report.ts";
+import { FINE_STEPS, SWEEP_STEPS, TOPIC_TIERS } from "./figure-sampler.ts";
+import { StepTable } from "./step-table.ts";
+
+/** Both columns store one more than their value, because 0 stands for no sample. */
+const [RECORDS, MS] = [0, 1];
+const DELETIONS_MAX = 10_000;
+
+export interface LagHistoryOptions {
+  readonly clock: Clock;
+  readonly hasTopic: (topicId: string) => boolean;
+}
+
+export class LagHistory {
+  readonly #options: LagHistoryOptions;
+  readonly #table = new StepTable(TOPIC_TIERS, 2);
+  /** By group and topic id. */
+  readonly #rows = new Map<string, Map<string, number>>();
+  /** By row: the step of its last sample. */
+  readonly #lastSteps: number[] = [];
+  /** By group. An earlier coordinator may still have the past of a deleted group. */
+  readonly #deletionSteps = new BoundedMap<string, number>(DELETIONS_MAX);
+  #sweptStep = 0;
+
+  constructor(options: LagHistoryOptions) {
+    this.#options = options;
+  }
+
+  record(lags: readonly TopicLag[], atMs: number): void {
+    const step = Math.floor(atMs / STEP_MS);
+    if (Math.abs(step - this.#sweptStep) >= SWEEP_STEPS) this.#sweep(step);
+    for (const { groupId, topicId, lag, lagMs } of lags) {
+      const rows = this.#rows.get(groupId) ?? this.#rows.getOrInsert(groupId, new Map());
+      const row = rows.get(topicId) ?? rows.getOrInsert(topicId, this.#table.addRow());
+      this.#lastSteps[row] = step;
+      this.#table.raise(step, row, RECORDS, lag + 1);
+      if (lagMs !== undefined) this.#table.raise(step, row, MS, Math.round(lagMs) + 1);
+    }
+  }
+
+  /** The group was deleted. */
+  forget(groupId: string): void {
+    for (const row of this.#rows.get(groupId)?.values() ?? []) this.#table.removeRow(row);
+    this.#rows.delete(groupId);
+    this.#deletionSteps.set(groupId, Math.floor(this.#options.clock.wallMs() / STEP_MS));
+  }
+
+  read(groupId: string, isShown: (topicId: string) => boolean, span: HistorySpan): LagHistoryFields {
+    const rows = [...(this.#rows.get(groupId) ?? [])].flatMap(([topicId, row]) => (isShown(topicId) ? [row] : []));
+    const begun = new Set<number>();
+    const cells = this.#table.listCells(span).flatMap(({ firstStep, endStep, get }): LagCell[] => {
+      if (get === undefined) return [];
+      let [lag, lagMs, isSampled, isPartial] = [0, -1, false, false];
+      for (const row of rows) {
+        if (get(row, RECORDS) === 0) {
+          // A topic has no sample while one of its partitions is unavailable. After a while, the group is taken to have left it.
+          isPartial ||= begun.has(row) && firstStep <= this.#lastSteps[row]! + FINE_STEPS;
+          continue;
+        }
+        begun.add(row);
+        isSampled = true;
+        lag += get(row, RECORDS) - 1;
+        lagMs = Math.max(lagMs, get(row, MS) - 1);
+      }
+      // Records wait, and only topics without lag have a known time.
+      const isTimeKnown = lagMs > 0 || (lagMs === 0 && lag === 0);
+      return isSampled ? [{ firstStep, endStep, lag, lagMs: isTimeKnown ? lagMs : null, isPartial }] : [];
+    });
+    return { cells, deletionStep: this.#deletionSteps.get(groupId) };
+  }
+
+  #sweep(step: number): void {
+    this.#sweptStep = step;
+    for (const [groupId, rows] of this.#rows) {
+      for (const [topicId, row] of rows) {
+        if (this.#lastSteps[row]! >= step - DAY_STEPS && this.#options.hasTopic(topicId)) continue;
+        rows.delete(topicId);
+        this.#table.removeRow(row);
+      }
+      if (rows.size === 0) this.#rows.delete(groupId);
+    }
+  }
+}

@@ -1,0 +1,26 @@
+/** The past lag of a group, in records and in time. */
+import type { LagHistory } from "../../api/figures/figure-schemas.ts";
+import { Await, Card, formatCompact, formatDuration, groupUrl, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
+
+/** The coordinator takes a sample this often. */
+const STEP_MS = 10_000;
+
+export function LagCharts({ group }: { group: string }) {
+  const { range, rangeSwitch } = useChartRange();
+  const loaded = useApi<LagHistory>(`${groupUrl(group)}/history`, { query: { range }, refreshMs: STEP_MS });
+  return (
+    <Card title="Lag over time" actions={rangeSwitch}>
+      <Await loaded={loaded}>
+        {({ timesMs, lag, lagMs, isPartial }) => {
+          const shared = { timesMs, isPartial, height: 150, partialNote: "Dashed lines lack a topic whose lag could not be measured." };
+          return (
+            <div class="columns">
+              <TimeChart {...shared} label="Lag in records" series={[{ label: "Unread records", values: lag }]} format={formatCompact} />
+              <TimeChart {...shared} label="Lag in time" series={[{ label: "Longest wait", values: lagMs }]} format={formatDuration} />
+            </div>
+          );
+        }}
+      </Await>
+    </Card>
+  );
+}
