@@ -52,7 +52,7 @@ export type History = z.infer<typeof History>;
 export const LagHistory = z
   .object({
     stepMs: z.number(),
-    timesMs: History.shape.timesMs,
+    timesMs: z.array(z.number()).openapi({ description: "When the last sample of each step was due." }),
     lag: column.openapi({ description: "Unread records." }),
     lagMs: column.openapi({ description: "For how long the oldest unread record had waited." }),
     isPartial: z.array(z.boolean()).openapi({ description: "The step lacks a topic whose lag could not be measured." }),

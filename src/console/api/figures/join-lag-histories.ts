@@ -26,7 +26,7 @@ export function joinLagHistories(histories: readonly LagHistoryFields[], span: H
     });
   return {
     stepMs: pointSteps * STEP_MS,
-    timesMs: ends.map((end) => end * STEP_MS),
+    timesMs: ends.map((end) => (end - 1) * STEP_MS),
     lag: highest("lag"),
     lagMs: highest("lagMs"),
     isPartial,

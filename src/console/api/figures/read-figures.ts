@@ -28,6 +28,12 @@ function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
 }
 
+/** The lag is sampled when a step begins, so the present step counts too. */
+function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
+  const { endStep, steps } = getSpan(kafka, range);
+  return { endStep: endStep + 1, steps };
+}
+
 /** Without a topic: of the totals. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
   const span = getSpan(kafka, range);
@@ -37,7 +43,7 @@ export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic
 
 /** Every broker is asked, because any may have been the group's coordinator. */
 export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
-  const span = getSpan(kafka, range);
+  const span = getLagSpan(kafka, range);
   const { reports, missing } = await askBrokers(kafka, { group, span });
   const histories = [...reports.values()].flatMap(({ lagHistory }) => lagHistory ?? []);
   return { ...joinLagHistories(histories, span), missing };
@@ -45,7 +51,7 @@ export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, gr
 
 /** The complete samples of the last hour at the present coordinator, and then `lag`. No other broker can hold this up. */
 export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
-  const report = await askBroker(await kafka.coordinator(group), FIGURES_CALL, { group, span: getSpan(kafka, "hour") });
+  const report = await askBroker(await kafka.coordinator(group), FIGURES_CALL, { group, span: getLagSpan(kafka, "hour") });
   const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];
   const past = cells.map((cell) => ({ atMs: (cell.endStep - 1) * STEP_MS, lag: String(BigInt(cell.lag)) }));
   return lag === null ? past : [...past, { atMs: kafka.options.clock.wallMs(), lag: String(lag) }];

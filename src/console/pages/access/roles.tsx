@@ -89,8 +89,17 @@ function parseNames(text: string) {
     .map((name) => (name.length > 1 && name.endsWith("*") ? { name: name.slice(0, -1), pattern: "PREFIXED" } : { name }));
 }
 
-function GrantDialog({ roles, ...ends }: { roles: AccessRules["roles"]; onDone: () => void; onClose: () => void }) {
-  const [user, setUser] = useState("");
+interface GrantDialogProps {
+  roles: AccessRules["roles"];
+  /** Undefined: the dialog asks for it. */
+  grantee?: string;
+  onDone: () => void;
+  onClose: () => void;
+}
+
+export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
+  const [user, setUser] = useState(grantee === undefined ? "" : `User:${grantee}`);
+  const title = grantee === undefined ? "Grant a role" : `Grant a role to ${grantee}`;
   const [role, setRole] = useState<RoleEdit["role"]>("viewer");
   const [texts, setTexts] = useState<Readonly<Record<string, string>>>({});
   const { summary, takes, needs } = roles.find(({ name }) => name === role)!;
@@ -98,8 +107,8 @@ function GrantDialog({ roles, ...ends }: { roles: AccessRules["roles"]; onDone: 
   const isComplete = !["", "User:"].includes(user) && needs.every((needed) => scope.some(({ resource }) => resource === needed));
   const body = isComplete ? { role, principal: toPrincipal(user), scope } : undefined;
   return (
-    <AclChangeDialog title="Grant a role" submitLabel="Grant" path="/access/roles/grant" body={body} {...ends}>
-      <UserField value={user} onChange={setUser} />
+    <AclChangeDialog title={title} submitLabel="Grant" path="/access/roles/grant" body={body} {...ends}>
+      {grantee === undefined && <UserField value={user} onChange={setUser} />}
       <Select label="Role" options={roles.map(({ name }) => name)} hint={toSentence(summary)} value={role} onChange={setRole} />
       {takes.length > 0 && (
         <>

@@ -16,10 +16,11 @@ import {
   withQuery,
 } from "../kit/kit.ts";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
+import { GrantDialog } from "./roles.tsx";
 
-type Task = { kind: "create" } | { kind: "password" | "delete"; name: string };
+type Task = { kind: "create" } | { kind: "password" | "delete" | "grant"; name: string };
 
-export function Users({ rules }: SectionProps) {
+export function Users({ rules, onRightsChange }: SectionProps) {
   const rows = useRows<UserRow>("/access/users");
   const [task, setTask] = useState<Task>();
   const onClose = () => setTask(undefined);
@@ -29,6 +30,26 @@ export function Users({ rules }: SectionProps) {
     toast(done);
     rows.loaded.reload();
   };
+  const onGranted = () => {
+    rows.loaded.reload();
+    onRightsChange();
+  };
+  const showRoles = (user: UserRow) => (
+    <span class="row">
+      <RolesOf user={user} />
+      {rules.mayChangeRights && !user.isSuperUser && (
+        <Button
+          kind="quiet"
+          small
+          icon="plus"
+          label={`Grant a role to ${toVisibleText(user.name)}`}
+          onClick={() => setTask({ kind: "grant", name: user.name })}
+        >
+          Grant
+        </Button>
+      )}
+    </span>
+  );
   const columns: Column<UserRow>[] = [
     {
       title: "Name",
@@ -38,7 +59,7 @@ export function Users({ rules }: SectionProps) {
         </span>
       ),
     },
-    { title: "Roles", cell: (user) => (rules.acls === "off" ? <span class="muted">May do everything</span> : <RolesOf user={user} />) },
+    { title: "Roles", cell: (user) => (rules.acls === "off" ? <span class="muted">May do everything</span> : showRoles(user)) },
     {
       title: "Mechanisms",
       wide: true,
@@ -73,6 +94,7 @@ export function Users({ rules }: SectionProps) {
         A user has a name and a password, for Kafka clients and for this console.
       </ListCard>
       {task?.kind === "create" && <PasswordDialog onClose={onClose} onSubmit={(body) => send("", body, "User created")} />}
+      {task?.kind === "grant" && <GrantDialog roles={rules.roles} grantee={task.name} onDone={onGranted} onClose={onClose} />}
       {task?.kind === "password" && (
         <PasswordDialog
           user={task.name}

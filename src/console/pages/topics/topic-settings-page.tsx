@@ -150,7 +150,7 @@ function EditDialog(props: DialogProps) {
       {type === "boolean" ? (
         <Select {...field} options={["true", "false"]} />
       ) : (
-        <TextField {...field} hint={explainValue(name, value) ?? `Type: ${type}`} mono />
+        <TextField {...field} hint={field.error === undefined ? (explainValue(name, value) ?? `Type: ${type}`) : undefined} mono />
       )}
       {setting.default !== null && (
         <p>
@@ -208,6 +208,9 @@ function LossDialog(props: DialogProps & { value: string | null; loss: RecordLos
           Retention deletes about {formatInteger(deleted)} of {formatCount(total, "record")}.{" "}
           {undeleteMs === 0 || props.isInternal ? "This cannot be undone." : undeleteMs && undo}
         </Notice>
+      )}
+      {deleted !== "0" && (
+        <p class="muted">It begins within minutes. A record that was stored together with newer ones stays until those expire too.</p>
       )}
       {compacted !== "0" && (
         <Notice tone="warning">
@@ -271,6 +274,9 @@ function Settings({ topic }: { topic: TopicDetail }) {
         <div class="toolbar">
           <SearchField label="Search settings" value={search} onChange={(text) => change({ search: text })} />
           <Segmented<string> label="Settings to show" options={VIEWS} value={view} onChange={(next) => change({ view: next })} />
+          {!topic.allowed.changeSettings && (
+            <span class="muted small">To change them, ask an administrator for ALTER_CONFIGS on this topic.</span>
+          )}
         </div>
         <Await loaded={settings}>
           {(items) => <Table label="Settings" columns={columns} rows={items.filter(isShown)} rowKey={(row) => row.name} empty={empty} />}
@@ -293,7 +299,7 @@ export function TopicSettingsPage({ topic: name = "" }: { topic?: string }) {
   const refusal = (
     <Card>
       <Empty icon="access" title="Not allowed">
-        The settings need the right DESCRIBE_CONFIGS on this topic.
+        You may not see the settings of this topic. Ask an administrator for DESCRIBE_CONFIGS on it, which the role viewer includes.
       </Empty>
     </Card>
   );

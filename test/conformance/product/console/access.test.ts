@@ -105,7 +105,7 @@ check("quotas are set, replaced and removed, and a default is not a name", async
     { entity: { user: "null" }, values: { consumer_byte_rate: 7 } },
   ]);
   const wrong = { entity: { ip: "10.0.0.7" }, values: { producer_byte_rate: 1 } };
-  expect(await refusal("PUT", "quotas", wrong)).toBe("400 invalid-quota: Invalid configuration key producer_byte_rate");
+  expect(await refusal("PUT", "quotas", wrong)).toBe("400 invalid-quota: only a user or a client id can have the quota producer_byte_rate");
   await audited("AlterClientQuotas", "");
 });
 
