@@ -162,11 +162,11 @@ async function measureMemory(): Promise<void> {
   const lagHistory = new LagHistory({ clock, hasTopic: () => true });
   const lagSampler = new LagSampler(options);
   lagSampler.onSample((lags, atMs) => lagHistory.record(lags, atMs));
-  // Each cell of each tier gets a value: half hours, minutes, and steps with all their ticks.
+  // Each cell of each tier gets a value: hours, minutes, and steps with all their ticks.
   for (const [rounds, roundMs] of [
-    [52, 1_800_000],
+    [27, 3_600_000],
     [64, 60_000],
-    [64, STEP_MS],
+    [34, STEP_MS],
   ] as const) {
     for (let round = 0; round < rounds; round++) {
       progress.end += 100;

@@ -6,13 +6,13 @@ import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** Ten minutes. */
-export const FINE_STEPS = 60;
+/** Five minutes. */
+export const FINE_STEPS = 30;
 const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
-const HALF_HOURS: Tier = { cellSteps: 180, keptSteps: DAY_STEPS };
-/** A topic takes 1.5 kB. */
-export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HALF_HOURS];
-const TOTAL_TIERS = [{ cellSteps: 1, keptSteps: HISTORY_STEPS }, HALF_HOURS];
+const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
+/** A topic takes 1.1 kB. */
+export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HOURS];
+const TOTAL_TIERS = [{ cellSteps: 1, keptSteps: HISTORY_STEPS }, { cellSteps: 30, keptSteps: DAY_STEPS }];
 /** The rows of deleted topics are freed this often. */
 export const SWEEP_STEPS = 60;
 

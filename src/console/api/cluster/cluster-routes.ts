@@ -41,7 +41,7 @@ export function addClusterRoutes(api: ApiRouter): void {
       path: "/cluster/history",
       operationId: "readHistory",
       summary: "Show the rates and the latency of the last hour or day",
-      description: "Older steps have the mean of a longer time: of a minute after ten minutes for topics, and of 30 minutes after an hour.",
+      description: "Older steps have the mean of a longer time: for topics, of a minute after five minutes, and of an hour after an hour.",
       tags: ["Cluster"],
       request: { query: z.object({ topic: TopicName.optional(), range: HistoryRange }) },
       responses: { 200: answers(History, "Of the topic, or of all topics that the visitor may describe."), ...PROBLEMS },

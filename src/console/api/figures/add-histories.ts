@@ -85,6 +85,7 @@ function findShares(histories: readonly HistoryFields[], firstStep: number, endS
   const lastStep = Math.max(endStep, ...brokers.flatMap(({ changes }) => [...changes.keys()]));
   for (let step = lastStep; step >= firstStep; step--) {
     let [owned, isRemembered] = [0, false];
+    const existing = partitions;
     for (const broker of brokers) {
       const { gained = 0, created = 0 } = broker.changes.get(step) ?? {};
       if (step > broker.firstStep) owned += Math.max(broker.owned, broker.owned - gained);
@@ -94,7 +95,7 @@ function findShares(histories: readonly HistoryFields[], firstStep: number, endS
       broker.owned -= gained;
       partitions -= created;
     }
-    if (owned > 0 || (isRemembered && !isOfTopic && partitions <= 0)) shares.set(step, owned >= partitions ? "all" : "some");
+    if (owned > 0 || (isRemembered && !isOfTopic && existing <= 0)) shares.set(step, owned >= existing ? "all" : "some");
   }
   return shares;
 }

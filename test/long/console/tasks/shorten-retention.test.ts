@@ -33,7 +33,7 @@ testIf(canBrowse && hasKcat, hasKcat ? browserMissing : "kcat is not on the PATH
     };
     await send("old", 900, 5 * HOUR_MS);
     // Records that are uploaded together expire together.
-    const readWaiting = (id: number) => cluster.get(id).metric("weir_upload_waiting_bytes");
+    const readWaiting = (id: number) => cluster.get(id).readMetric("weir_upload_waiting_bytes");
     await askUntil(
       () => Promise.all([1, 2, 3].map(readWaiting)),
       (bytes) => bytes.every((each) => each === 0),

@@ -138,3 +138,11 @@ test("the steps of an earlier release are added", async () => {
   const now = cluster.clock.wallMs() / STEP_MS;
   expect(cluster.read(2, HISTORY_STEPS, [{ firstStep: now - 2, rows: [[now - 1, 50, 1, 0, 0]] }])).toEqual(["1+", 6]);
 });
+
+test("the step in which a topic was created is partial too, if one of its first owners is lost", async () => {
+  const cluster = await Cluster.start(1);
+  await cluster.metadata.createPartitions([{ topicId: cluster.topicId, totalCount: 2, owners: [2] }]);
+  await cluster.run(1, [0, 1]);
+  cluster.brokers.delete(2);
+  expect(cluster.read(2)).toEqual([null, "1+"]);
+});
