@@ -12,7 +12,10 @@ const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
 const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
 /** A topic takes 1.1 kB. */
 export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HOURS];
-const TOTAL_TIERS = [{ cellSteps: 1, keptSteps: HISTORY_STEPS }, { cellSteps: 30, keptSteps: DAY_STEPS }];
+const TOTAL_TIERS = [
+  { cellSteps: 1, keptSteps: HISTORY_STEPS },
+  { cellSteps: 30, keptSteps: DAY_STEPS },
+];
 /** The rows of deleted topics are freed this often. */
 export const SWEEP_STEPS = 60;
 

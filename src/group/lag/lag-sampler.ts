@@ -65,7 +65,7 @@ export class LagSampler {
   readonly #groups = new Map<string, WatchedGroup>();
   readonly #troubled = new Set<WatchedGroup>();
   /** By topic id and partition. */
-  readonly #partitions = new Map<string, Map<number, WatchedPartition>>();
+  readonly #partitions = new Map<string, (WatchedPartition | undefined)[]>();
   #lags: readonly TopicLag[] = [];
   #measurements = 0;
 
@@ -98,7 +98,7 @@ export class LagSampler {
 
   /** The high watermark that the partition's owner has told last. */
   getEnd(topicId: string, partition: number): number | undefined {
-    return this.#partitions.get(topicId)?.get(partition)?.end;
+    return this.#partitions.get(topicId)?.[partition]?.end;
   }
 
   listFindings(): GroupFindingFields[] {
@@ -158,8 +158,10 @@ export class LagSampler {
 
   #forgetPartitions(measurement: number): void {
     for (const [topicId, partitions] of this.#partitions) {
-      for (const [number, { askedIn }] of partitions) if (askedIn < measurement) partitions.delete(number);
-      if (partitions.size === 0) this.#partitions.delete(topicId);
+      for (let number = 0; number < partitions.length; number++) {
+        if ((partitions[number]?.askedIn ?? measurement) < measurement) partitions[number] = undefined;
+      }
+      if (partitions.every((partition) => partition === undefined)) this.#partitions.delete(topicId);
     }
   }
 
@@ -211,9 +213,11 @@ export class LagSampler {
   }
 
   #watch({ topicId, partitionCount }: TopicView, number: number): WatchedPartition | undefined {
-    const known = this.#partitions.get(topicId)?.get(number);
+    const known = this.#partitions.get(topicId)?.[number];
     if (known !== undefined || number < 0 || number >= partitionCount) return known;
-    return this.#partitions.getOrInsert(topicId, new Map()).getOrInsert(number, new WatchedPartition([topicId, number]));
+    const partition = new WatchedPartition([topicId, number]);
+    this.#partitions.getOrInsert(topicId, [])[number] = partition;
+    return partition;
   }
 
   /** A group is left out if a part of its state cannot be read now. */

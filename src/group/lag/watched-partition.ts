@@ -4,13 +4,8 @@
  */
 import type { Bounds, Place } from "./partition-probes.ts";
 
-/** The partition had this end from `firstMs` to `lastMs` at least. */
-interface Mark {
-  readonly end: number;
-  readonly firstMs: number;
-  lastMs: number;
-}
-
+/** A mark says that the partition had this end from a first to a last time at least. It is three numbers, which take half as much as an object. */
+const [END, FIRST_MS, LAST_MS, MARK_LENGTH] = [0, 1, 2, 3];
 const MARKS_MAX = 8;
 
 export class WatchedPartition {
@@ -22,7 +17,9 @@ export class WatchedPartition {
   /** The last measurement that has asked for it. */
   askedIn = 0;
   #answeredIn = 0;
-  readonly #marks: Mark[] = [];
+  readonly #marks = new Array<number>((MARKS_MAX + 1) * MARK_LENGTH).fill(Number.NEGATIVE_INFINITY);
+  /** Of the part of `#marks` that is in use. */
+  #length = 0;
 
   constructor(place: Place) {
     this.place = place;
@@ -33,10 +30,14 @@ export class WatchedPartition {
     if (measurement < this.#answeredIn) return;
     this.#answeredIn = measurement;
     const marks = this.#marks;
-    if (end < this.end) marks.length = 0;
-    if (end === this.end) marks.at(-1)!.lastMs = askedMs;
-    else marks.push({ end, firstMs: nowMs, lastMs: askedMs });
-    if (marks.length > MARKS_MAX) this.#thin(nowMs);
+    if (end < this.end) this.#length = 0;
+    if (end !== this.end) {
+      marks[this.#length + END] = end;
+      marks[this.#length + FIRST_MS] = nowMs;
+      this.#length += MARK_LENGTH;
+    }
+    marks[this.#length - MARK_LENGTH + LAST_MS] = askedMs;
+    if (this.#length === marks.length) this.#thin(nowMs);
     this.start = start;
     this.stableEnd = stableEnd;
     this.end = end;
@@ -45,9 +46,11 @@ export class WatchedPartition {
   /** The time nearest to `timestampMs` at which the record can have arrived. A negative timestamp is none. */
   findArrival(offset: number, timestampMs: number): number {
     let earliestMs = Number.NEGATIVE_INFINITY;
-    for (const { end, firstMs, lastMs } of this.#marks) {
-      if (end > offset) return timestampMs < 0 ? firstMs : Math.min(Math.max(timestampMs, earliestMs), firstMs);
-      earliestMs = lastMs;
+    const marks = this.#marks;
+    for (let at = 0; at < this.#length; at += MARK_LENGTH) {
+      const firstMs = marks[at + FIRST_MS]!;
+      if (marks[at + END]! > offset) return timestampMs < 0 ? firstMs : Math.min(Math.max(timestampMs, earliestMs), firstMs);
+      earliestMs = marks[at + LAST_MS]!;
     }
     return Math.max(timestampMs, earliestMs);
   }
@@ -55,13 +58,15 @@ export class WatchedPartition {
   /** Drops the mark that leaves the smallest gap for its age. The oldest and the newest stay. */
   #thin(nowMs: number): void {
     const marks = this.#marks;
-    let [best, bestShare] = [1, Number.POSITIVE_INFINITY];
-    for (let at = 1; at < marks.length - 1; at++) {
-      const share = (marks[at + 1]!.firstMs - marks[at - 1]!.lastMs) / (nowMs - marks[at - 1]!.lastMs + 1);
+    let [best, bestShare] = [MARK_LENGTH, Number.POSITIVE_INFINITY];
+    for (let at = MARK_LENGTH; at < this.#length - MARK_LENGTH; at += MARK_LENGTH) {
+      const beforeMs = marks[at - MARK_LENGTH + LAST_MS]!;
+      const share = (marks[at + MARK_LENGTH + FIRST_MS]! - beforeMs) / (nowMs - beforeMs + 1);
       if (share >= bestShare) continue;
       best = at;
       bestShare = share;
     }
-    marks.splice(best, 1);
+    for (let at = best + MARK_LENGTH; at < this.#length; at++) marks[at - MARK_LENGTH] = marks[at]!;
+    this.#length -= MARK_LENGTH;
   }
 }

@@ -107,5 +107,7 @@ function explainInvalid(said: string | null): string {
   if (said?.startsWith("Invalid empty client quota entity")) return "a quota needs a user, a client id or an address";
   const key = /^Invalid configuration key (\w+)/.exec(said ?? "")?.[1];
   if (key === undefined) return said ?? "this quota is invalid";
-  return key === "connection_creation_rate" ? `only an address can have the quota ${key}` : `only a user or a client id can have the quota ${key}`;
+  return key === "connection_creation_rate"
+    ? `only an address can have the quota ${key}`
+    : `only a user or a client id can have the quota ${key}`;
 }
