@@ -165,7 +165,7 @@ async function measureMemory(): Promise<void> {
   // Each cell of each tier gets a value: hours, minutes, and steps with all their ticks.
   for (const [rounds, roundMs] of [
     [27, 3_600_000],
-    [64, 60_000],
+    [68, 60_000],
     [34, STEP_MS],
   ] as const) {
     for (let round = 0; round < rounds; round++) {

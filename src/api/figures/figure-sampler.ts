@@ -8,7 +8,7 @@ const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
 /** Five minutes. */
 export const FINE_STEPS = 30;
-const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS };
+const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS + FINE_STEPS };
 const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
 /** A topic takes 1.1 kB. */
 export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HOURS];

@@ -7,7 +7,10 @@
  */
 import type { HistorySpan } from "../../protocol/figure-report.ts";
 
-/** Tiers are listed from fine to coarse. The length of a cell is a multiple of the finer ones. */
+/**
+ * Tiers are listed from fine to coarse. The length of a cell is a multiple of the finer ones. A tier reaches further back than the one
+ * before by at least a cell of the next, so that it has a border at which that one can take over.
+ */
 export interface Tier {
   readonly cellSteps: number;
   readonly keptSteps: number;
