@@ -344,7 +344,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   asked(LINK_DOUBTS, { partitions: [{ topicId, partition: 3 }], slot: 9 }, [15_000]),
   asked(RESYNC, { topicId, attemptId: "a", slot: 7, partitions: [0] }, [{ partition: 0, endOffset: 9, commonEnd: 4 }]),
   asked(LAG_BOUNDS, [[topicId, 3]], [[2, 7, 9], null]),
-  asked(LAG_RECORDS, [[topicId, 3, 4, 9, true]], [["exact", 5, 1000], null]),
+  asked(LAG_RECORDS, [[topicId, 3, 4, 9, true]], [["exact", 5, 1000, 4], null]),
   asked(
     FIND_TRANSACTIONS,
     { producerIds: [7] },
