@@ -20,10 +20,12 @@ export class ForeignPages {
   /** A proxy that publishes /metrics of a loopback listener must not publish the console by accident. */
   readonly #refusesProxies: boolean;
   readonly #what: string;
+  readonly #hasAssets: boolean;
 
   /** `what`: for the refusals. */
   constructor(config: Config, listener: HttpListenerName = "http", what = "the console") {
     this.#what = what;
+    this.#hasAssets = listener === "http";
     this.#listed = config.getList("console.hosts").map((host) => host.toLowerCase());
     const url = listener === "http" ? readConsoleUrl(config) : undefined;
     this.#hosts = url === undefined ? this.#listed : [...this.#listed, new URL(url.origin).host];
@@ -66,7 +68,9 @@ export class ForeignPages {
     };
   }
 
-  #checkOrigin({ method, headers }: Request): Refusal | undefined {
+  #checkOrigin({ method, url, headers }: Request): Refusal | undefined {
+    // Browsers send Origin for a script too. Assets hold no data, and without them no page could show this refusal.
+    if (this.#hasAssets && method === "GET" && new URL(url).pathname.startsWith("/assets/")) return undefined;
     const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
     const isLink = method === "GET" && headers.get("sec-fetch-mode") === "navigate" && headers.get("sec-fetch-dest") === "document";
     const isOwnSite = site === null || site === "same-origin" || site === "none";

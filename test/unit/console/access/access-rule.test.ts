@@ -105,6 +105,12 @@ test.each<[string, string, Record<string, string>, string | undefined]>([
   expect(new ForeignPages(load(settings)).check(ask(method, headers))?.code).toBe(code);
 });
 
+test("the page's script is served to an unknown origin, so that the page can show the remedy", () => {
+  const headers = { host: "127.0.0.1:8080", origin: "https://tools.example" };
+  const check = (path: string) => new ForeignPages(load("")).check(new Request(`http://127.0.0.1:8080${path}`, { headers }))?.code;
+  expect([check("/assets/main.js"), check("/assets/../api/v1/topics")]).toEqual([undefined, "foreign-origin"]);
+});
+
 test("a refusal gives the whole setting for a host or an origin, but not for a page that is known to be foreign", async () => {
   const pages = new ForeignPages(load("console.hosts=a.example"));
   const show = (request: Request) => answerRefusal(request, pages.check(request)!).text();
