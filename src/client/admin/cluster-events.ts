@@ -1,4 +1,6 @@
 /** What has happened in a cluster: its events, and the failures of its brokers. */
+
+import { Trouble } from "../../base/trouble.ts";
 import {
   type BrokerReportFields,
   EVENTS_CALL,
@@ -10,6 +12,7 @@ import { newUnregisterBrokerRequest, unregisterBrokerApi } from "../../protocol/
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { describeBrokers } from "./brokers.ts";
 
 export interface ListedBroker extends BrokerReportFields {
   /** Null: it has not failed within a day, or the server keeps no events. */
@@ -45,6 +48,15 @@ export function hasFailed({ failure }: Pick<ListedBroker, "failure">): boolean {
 
 /** Removes a broker that owns nothing from the list, with the warning of its failure. */
 export async function forgetBroker(client: KafkaClient, brokerId: number): Promise<void> {
+  // Only Weir reports its brokers. Kafka would unregister one that runs.
+  const reported = await describeBrokers(client);
+  const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
+  const broker = addFailures(reported, failures).find(({ id }) => id === brokerId);
+  if (broker === undefined) throw new Trouble({ code: "broker-not-found", message: `there is no broker ${brokerId}`, retryable: false });
+  if (broker.state !== "left" || broker.partitions) {
+    const message = `broker ${brokerId} cannot be forgotten before it has stopped and other brokers have its partitions`;
+    throw new Trouble({ code: "broker-in-use", message, retryable: false });
+  }
   const answer = await (await client.any()).request(unregisterBrokerApi, newUnregisterBrokerRequest({ brokerId }));
   expectNone(answer.errorCode, `broker ${brokerId} cannot be forgotten`, answer.errorMessage);
 }

@@ -34,7 +34,7 @@ export class ApiProblem extends Error {
 const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/authorization-failed$|^forbidden$/, 403],
   [/^unknown-topic|not-found$/, 404],
-  [/already-exists$|^non-empty-group$|^group-subscribed-to-topic$|^security-disabled$|in-progress$/, 409],
+  [/already-exists$|^broker-in-use$|^non-empty-group$|^group-subscribed-to-topic$|^security-disabled$|in-progress$/, 409],
   [/^offset-out-of-range$/, 410],
   [/too-large$/, 413],
   [/^throttling-quota-exceeded$/, 429],

@@ -1,7 +1,7 @@
 /** The routes for brokers. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { describeBrokers, orderMark } from "../../../client/admin/brokers.ts";
-import { addFailures, forgetBroker, readClusterEvents } from "../../../client/admin/cluster-events.ts";
+import { forgetBroker } from "../../../client/admin/cluster-events.ts";
 import { prepareDrain, submitMoves } from "../../../client/admin/moves.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { type ApiRouter, answers, body, PROBLEMS, wholeNumber } from "../api-router.ts";
@@ -73,21 +73,10 @@ export function addBrokerRoutes(api: ApiRouter): void {
       responses: { 204: { description: "The broker and the warning of its failure are removed. Its events stay." }, ...PROBLEMS },
     }),
     async (context) => {
-      await forget(context.var.kafka, context.req.valid("param").id);
+      await forgetBroker(context.var.kafka, context.req.valid("param").id);
       return context.body(null, 204);
     },
   );
-}
-
-async function forget(kafka: KafkaClient, id: number): Promise<void> {
-  const failures = (await readClusterEvents(kafka, { limit: 0 }))?.failures ?? [];
-  const broker = addFailures(await describeBrokers(kafka), failures).find((each) => each.id === id);
-  if (broker === undefined) throw new ApiProblem(404, "broker-not-found", `there is no broker ${id}`);
-  if (broker.state !== "left" || broker.partitions) {
-    const remedy = "stop it, or wait until other brokers have its partitions";
-    throw new ApiProblem(409, "broker-in-use", `broker ${id} is still part of the cluster`, { remedy });
-  }
-  await forgetBroker(kafka, id);
 }
 
 const notServing = (id: number, state: string): ApiProblem => new ApiProblem(409, "broker-not-serving", `broker ${id} is ${state}`);
