@@ -67,8 +67,10 @@ export function judgeCluster({ offlinePartitions, missing, findings = [], cluste
     const remedy = "The brokers log the reason and the remedy at partitions.offline.";
     noteOf(null)("error", "partitions-offline", `${partitionsHave(offlinePartitions)} no leader.`, remedy);
   }
+  // A lost broker is often the cause of the other warnings.
+  attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []));
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
-  attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []), ...findings);
+  attention.push(...findings);
   attention.sort(bySeverity);
   const reasons = attention.filter(({ severity }) => severity !== "info").map(({ message }) => message);
   const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";

@@ -94,7 +94,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
         <Troubles broker={broker} />
         <DrainProgress broker={broker} list={list} />
         {state === "left" ? (
-          <p class="muted">{describeAbsence(broker)}</p>
+          <Absence broker={broker} />
         ) : (
           <Facts
             items={[
@@ -147,10 +147,14 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
   );
 }
 
-function describeAbsence({ hasFailed, failure }: Broker): string {
-  if (!hasFailed || failure === null) return "It has left the cluster.";
-  const replaced = failure.replacedBy === null ? "" : ` Broker ${failure.replacedBy} has replaced it.`;
-  return `It was taken over after it failed at ${formatTime(failure.atMs).replace(" ", "\u00a0")}.${replaced}`;
+function Absence({ broker: { hasFailed, failure } }: { broker: Broker }) {
+  if (!hasFailed || failure === null) return <p class="muted">It has left the cluster.</p>;
+  return (
+    <p class="muted">
+      It failed at <span class="nowrap">{formatTime(failure.atMs)}</span>, and was taken over.
+      {failure.replacedBy !== null && ` Broker ${failure.replacedBy} has replaced it.`}
+    </p>
+  );
 }
 
 function describeSide({ kind, place, holder, holderZone }: WalSide): readonly [string, string] {
