@@ -14,6 +14,8 @@ import { renderAttention } from "./events-command.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
+const NO_NODE = -1;
+
 export async function describeCluster(session: BrokerSession): Promise<number> {
   const { client, output, print } = session;
   const { cluster, versions } = await client.retrying(async () => {
@@ -63,8 +65,9 @@ export async function describeCluster(session: BrokerSession): Promise<number> {
 async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | undefined> {
   try {
     // The bootstrap address does not say which broker it is, so that one is asked again by its node id.
-    const asked = await askBrokers(client, { isSurveyed: true }, () => -1);
-    return (await readAttention(client, asked)).judgement;
+    const asked = await askBrokers(client, { isSurveyed: true }, () => NO_NODE);
+    const reports = new Map([...asked.reports].filter(([id]) => id !== NO_NODE));
+    return (await readAttention(client, { ...asked, reports })).judgement;
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;
     if (error.code !== "no-figures") warn(`the cluster's health cannot be read: ${error.message}`);
