@@ -104,6 +104,6 @@ function describeFinding(finding: GroupFindingFields): Attention {
   const message = `${records(finding.records)} of ${topic} ${finding.records === 1 ? "was" : "were"} deleted before group ${quote(group)} had read them.`;
   const prevent = "Keep the topic's records for longer, or let the group read faster.";
   if (finding.hasGoneOn) return { ...common, severity: "info", topic, message: `${message} The group has gone on since.`, remedy: prevent };
-  const remedy = `${prevent} Its consumers go on as their auto.offset.reset says. Reset the group to the beginning, so that it skips no more.`;
+  const remedy = `Reset the group to the beginning, or its consumers may skip to the end. ${prevent}`;
   return { ...common, topic, message, remedy };
 }

@@ -1,7 +1,7 @@
 /** Findings with their remedies, and links to what they are about. */
 import { useState } from "preact/hooks";
 import type { Attention } from "../../api/cluster/cluster-schemas.ts";
-import { Badge, Button, formatAgo, formatTime, groupUrl, topicUrl, toSentence, UserText } from "../kit/kit.ts";
+import { Badge, Button, Command, formatAgo, formatTime, groupUrl, topicUrl, toSentence, UserText } from "../kit/kit.ts";
 import "./overview.css";
 
 const SEVERITIES = { error: ["danger", "Error"], warning: ["warning", "Warning"], info: ["info", "Note"] } as const;
@@ -15,6 +15,19 @@ function listLinks({ broker, group, topic }: Attention): (readonly [string, stri
     ...(group === undefined ? [] : [["Show group", groupUrl(group)] as const]),
     ...(topic === undefined ? [] : [["Show topic", topicUrl(topic)] as const]),
   ];
+}
+
+/** A command at its end can be copied, and gets no full stop. */
+function Remedy({ text }: { text: string }) {
+  const [, advice, command] = /^(.*\b[Rr]un:) (weir [^\n]*[^.\n])$/.exec(text) ?? [];
+  return (
+    <>
+      <p class="muted small">
+        <UserText text={advice ?? toSentence(text)} />
+      </p>
+      {command !== undefined && <Command text={command} />}
+    </>
+  );
 }
 
 interface AttentionListProps {
@@ -40,11 +53,7 @@ export function AttentionList({ label, items, nowMs, hasLinks = false }: Attenti
                   {text}
                 </a>
               ))}
-            {item.remedy && (
-              <p class="muted small">
-                <UserText text={toSentence(item.remedy)} />
-              </p>
-            )}
+            {item.remedy && <Remedy text={item.remedy} />}
           </div>
           {item.atMs !== undefined && (
             <time class="muted small nowrap" title={formatTime(item.atMs)}>
