@@ -13,6 +13,7 @@ import {
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import type { Attention } from "./attention.ts";
+import { comparePartitions } from "./groups/group-view.ts";
 import { adviseOnTransaction } from "./open-transactions.ts";
 
 /** Of each kind. */
@@ -24,9 +25,9 @@ const NAME_CHARACTERS = 200;
 /** The code, and the message and the remedy for those that are left out. */
 const KINDS: Readonly<Record<FindingKind, readonly [string, string, string]>> = {
   transaction: ["transaction-old", "old open transactions", "Run: weir transaction list"],
-  deleted: ["group-records-deleted", "losses of unread records", "Look at the groups with the greatest lag in time. Run: weir group list"],
-  stuck: ["group-stuck", "stuck groups", "Look at the groups with the greatest lag in time. Run: weir group list"],
-  rebalancing: ["group-rebalancing", "groups that keep rebalancing", "Look at the states of the groups. Run: weir group list"],
+  stuck: ["group-stuck", "stuck groups", "Look at the groups with the greatest lag in time."],
+  rebalancing: ["group-rebalancing", "groups that keep rebalancing", "Look at the states of the groups."],
+  deleted: ["group-records-deleted", "losses of unread records", "Look at the groups with the greatest lag in time."],
 };
 
 /** `brokers` are node ids. */
@@ -38,10 +39,14 @@ export async function readLagAttention(kafka: KafkaClient, brokers: readonly num
 
 export function judgeLag(reports: readonly LagFindings[]): Attention[] {
   // Each owner of a transaction's partitions reports it.
-  const open = reports.flatMap(({ transactions }) => transactions).sort((left, right) => weighTransaction(right) - weighTransaction(left));
+  const open = reports
+    .flatMap(({ transactions }) => transactions)
+    .sort((left, right) => weighTransaction(right) - weighTransaction(left) || comparePartitions(left, right));
   const transactions = Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each));
   const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);
-  const groups = reports.flatMap((report) => report.groups).sort((left, right) => weightOf(right) - weightOf(left));
+  const groups = reports
+    .flatMap((report) => report.groups)
+    .sort((left, right) => weightOf(right) - weightOf(left) || (left.group < right.group ? -1 : 1));
   return (Object.keys(KINDS) as FindingKind[]).flatMap((kind) => {
     const all =
       kind === "transaction"

@@ -9,7 +9,6 @@ import {
   ConfirmDialog,
   formatAgo,
   formatCompact,
-  formatDuration,
   formatInteger,
   groupUrl,
   PageHeader,
@@ -35,7 +34,7 @@ function describeChange({ trend, lag, isComplete }: GroupDetail): string {
   const [first, last] = [trend[0], trend.at(-1)];
   if (lag === null) return isComplete ? "No offsets to show" : "Not known";
   if (first === undefined || last === undefined || first === last) return "Records that wait";
-  const [change, time] = [BigInt(lag) - BigInt(first.lag), formatDuration(Math.round((last.atMs - first.atMs) / 1000) * 1000)];
+  const [change, time] = [BigInt(lag) - BigInt(first.lag), formatLagTime(last.atMs - first.atMs)];
   const size = change < 0n ? -change : change;
   return size <= BigInt(lag) / ROUNDED_SHARE
     ? `The same as ${time} ago`
