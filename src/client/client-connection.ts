@@ -5,7 +5,7 @@
  * comes near its end. Neighbours: `kafka-client.ts` decides whom to ask; `base/transport.ts` is the network.
  */
 
-import { allocateUnfilled } from "../base/buffer-pool.ts";
+import { allocateUnfilled, freeNow } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { Random } from "../base/random.ts";
@@ -72,6 +72,14 @@ const API_VERSIONS_TRIES = [4, 3, 0];
 const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
+
+/** The memory of answers that came in several chunks. No other answer shares it. */
+const assembledFrames = new WeakSet<ArrayBufferLike>();
+
+/** Nothing refers to the answer that `part` is a view of any more. Much memory that is left to the garbage collector makes it pause often. */
+export function freeAnswer(part: Uint8Array): void {
+  if (assembledFrames.delete(part.buffer)) freeNow(new Uint8Array(part.buffer));
+}
 
 export class ClientConnection {
   readonly place: Place;
@@ -317,7 +325,10 @@ export class ClientConnection {
 
   #take(chunk: Uint8Array): void {
     let bytes = this.#head.length === 0 ? chunk : Buffer.concat([this.#head, chunk]);
-    if (this.#frame !== undefined) bytes = this.#fillFrame(this.#frame, bytes);
+    if (this.#frame !== undefined) {
+      bytes = this.#fillFrame(this.#frame, bytes);
+      if (bytes.length === 0) this.#socket?.recycle?.(chunk);
+    }
     while (bytes.length >= 4) {
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {
@@ -327,6 +338,7 @@ export class ClientConnection {
       }
       if (bytes.length < end) {
         this.#frame = allocateUnfilled(end - 4);
+        assembledFrames.add(this.#frame.buffer);
         this.#filledBytes = 0;
         bytes = this.#fillFrame(this.#frame, bytes.subarray(4));
       } else {

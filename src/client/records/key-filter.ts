@@ -26,6 +26,18 @@ export function listKeyForms(text: string, choice: DecoderChoice): KeyForm[] | {
   });
 }
 
+export function isOneOf(forms: readonly KeyForm[], bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+  for (let index = 0; index < forms.length; index++) {
+    const wanted = forms[index]!.bytes;
+    if (wanted.length !== end - start) continue;
+    // Keys tend to differ at their ends.
+    let at = wanted.length - 1;
+    while (at >= 0 && wanted[at] === bytes[start + at]) at--;
+    if (at < 0) return true;
+  }
+  return false;
+}
+
 function tryNormalize(json: string): string | undefined {
   try {
     return printExactJson(sortKeys(parseExactJson(json)));

@@ -2,7 +2,7 @@
 import { compilePattern } from "../../base/linear-pattern.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
 import { makeFieldFinder } from "./field-filter.ts";
-import { type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-filter.ts";
+import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-filter.ts";
 import type { DecoderChoice } from "./plain-decoders.ts";
 import { makeTextFinder, toText } from "./text-filter.ts";
 
@@ -108,17 +108,6 @@ function filterByPattern(text: string, place: Place): RecordFilter | InvalidSear
     yield;
     return bytes.length > seenBytes ? "partly" : "none";
   });
-}
-
-function isOneOf(forms: readonly KeyForm[], bytes: Uint8Array): boolean {
-  for (const form of forms) {
-    if (form.bytes.length !== bytes.length) continue;
-    // Keys tend to differ at their ends.
-    let at = bytes.length - 1;
-    while (at >= 0 && form.bytes[at] === bytes[at]) at--;
-    if (at < 0) return true;
-  }
-  return false;
 }
 
 function filterByKey(text: string, decoder: DecoderChoice): RecordFilter | InvalidSearch {

@@ -3,9 +3,13 @@
  *
  * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without an answer.
  */
+import { freeNow } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
+
+/** The receiver copies a chunk into new memory, which is slow. Producers wait meanwhile. */
+const TURN_BYTES = 128 * 1024;
 
 class PipeEnd implements TransportConnection {
   readonly remoteAddress: string;
@@ -24,9 +28,13 @@ class PipeEnd implements TransportConnection {
 
   write(bytes: Uint8Array): number {
     if (this.#state !== "open") return 0;
-    this.other.#arrived.push(copyBytes(bytes));
+    for (let at = 0; at < bytes.length; at += TURN_BYTES) this.other.#arrived.push(copyBytes(bytes.subarray(at, at + TURN_BYTES)));
     this.other.#schedule();
     return bytes.length;
+  }
+
+  recycle(chunk: Uint8Array): void {
+    if (chunk.length === TURN_BYTES) freeNow(chunk);
   }
 
   pause(): void {
@@ -62,7 +70,15 @@ class PipeEnd implements TransportConnection {
 
   #deliver(): void {
     this.#isScheduled = false;
-    while (!this.#isPaused && this.#arrived.length > 0) this.events.data(this.#arrived.shift()!);
+    for (let roomBytes = TURN_BYTES; !this.#isPaused && this.#arrived.length > 0; ) {
+      if (roomBytes <= 0) {
+        this.#schedule();
+        return;
+      }
+      const chunk = this.#arrived.shift()!;
+      roomBytes -= chunk.length;
+      this.events.data(chunk);
+    }
     if (this.#state !== "closing" || this.#arrived.length > 0) return;
     this.#state = "ended";
     this.events.ended();

@@ -38,6 +38,23 @@ export class IndexedBatch {
     return low;
   }
 
+  /** The first index from `from` towards `to` whose key passes `test`, or `to`. It allocates nothing. */
+  findKey(from: number, to: number, test: (bytes: Uint8Array, start: number, end: number) => boolean): number {
+    const { reader } = this.#open;
+    for (let index = from, step = Math.sign(to - from); index !== to; index += step) {
+      this.#readOffsetDelta(index);
+      const length = reader.readVarint();
+      if (length > reader.remaining) throw new DecodeError(`key of ${length} bytes, ${reader.remaining} left`);
+      if (length >= 0 && test(reader.bytes, reader.pos, reader.pos + length)) return index;
+    }
+    return to;
+  }
+
+  contains(text: string): boolean {
+    const { bytes } = this.#open.reader;
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(text);
+  }
+
   getOffset(index: number): bigint {
     return this.#open.baseOffset + BigInt(this.#readOffsetDelta(index));
   }

@@ -8,10 +8,11 @@
 import type { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
+import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import type { Decompress, RecordBody } from "../../../protocol/records.ts";
-import { splitSchemaId } from "../../../schema/wire-format.ts";
+import { readSchemaId, SCHEMA_ID_HEADERS, splitSchemaId } from "../../../schema/wire-format.ts";
 import { type DecodedParts, RECORDS_AT_ONCE } from "./decode-records.ts";
 import { IndexedBatch } from "./indexed-batch.ts";
 import type { RecordPage } from "./record-schemas.ts";
@@ -20,6 +21,7 @@ const WINDOW_GROWTH = 16;
 /** Of the room in a fetch. Records differ in size. */
 const WINDOW_SHARE = 0.9;
 const MAX_PIECES_WHEN_LATE = 1000;
+const KEYS_IN_A_RUN = 1000;
 /** Of decompressed batches whose records wait for the decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 const HEADER_OBJECT_BYTES = 100;
@@ -158,10 +160,17 @@ export class PartitionScan {
 
   /** The hot loop of a search. It awaits only at the end of a turn, and for a record that is long or has a schema. */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
-    const { isBackwards, turns, filter, decode, scanned } = this.#rules;
+    const { isBackwards, isInternal, turns, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
+    const isByKey = filter?.keyForms !== undefined && (decode === undefined || !(isInternal || batch.contains(SCHEMA_ID_HEADERS.key)));
     for (let index = first; index !== end; index += step) {
+      if (isByKey && this.#waiting.length === 0) {
+        // The last record of a run takes the usual way, which ends turns and moves the position.
+        const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), this.#mayBeKey);
+        scanned.records += Math.abs(found - index);
+        index = found;
+      }
       const body = batch.getBody(index);
       if (this.#waiting.length > 0 || (decode !== undefined && this.#needsDecoder(body))) {
         if (this.#waiting.push({ batch, index, body }) === RECORDS_AT_ONCE && !(await this.#scanWaiting())) return false;
@@ -178,6 +187,10 @@ export class PartitionScan {
     }
     return true;
   }
+
+  readonly #mayBeKey = (bytes: Uint8Array, start: number, end: number): boolean =>
+    isOneOf(this.#rules.filter!.keyForms!, bytes, start, end) ||
+    (this.#rules.decode !== undefined && Boolean(readSchemaId(bytes, start, end)));
 
   /** No schema has the id 0, and a small 64-bit number begins like that. */
   #needsDecoder(body: RecordBody): boolean {

@@ -6,6 +6,7 @@
 import { Trouble } from "../../../base/trouble.ts";
 import { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
+import { freeAnswer } from "../../../client/client-connection.ts";
 import { expectNone } from "../../../client/client-troubles.ts";
 import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } from "../../../client/consumer.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
@@ -253,11 +254,15 @@ class RecordRead {
     // A search that goes on after its first fetch will probably read much.
     this.#partitionBytes = this.#rules.filter === undefined ? Math.min(2 * this.#partitionBytes, FETCH_BYTES) : FETCH_BYTES;
     answers.forEach(this.#check);
-    for (const { partitions } of answers)
+    for (const { partitions } of answers) {
       for (const data of partitions) {
         const batches = listBatches(data);
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }
+      // Found records are views of the answer. So are those that a late decoder still has.
+      if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
+      for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
+    }
   }
 }

@@ -87,6 +87,9 @@ check("among records with and without a schema, small pages in both directions l
   );
   const page = await http.read("keyed", `filterType=key&decode=true&filter=${encodeURIComponent('{"n": 7}')}`);
   expect([valuesOf(page), page.keySearch]).toEqual([["7"], { whyAll: "schema" }]);
+  const named = { key: avro(60).subarray(5), value: "by header", headers: { __key_schema_id: avro(0).subarray(0, 5) }, partition: 0 };
+  await producer.send({ topic: "keyed", messages: [named, { key: "plain", value: "other", partition: 0 }] });
+  expect(await findAll("keyed", `filterType=key&decode=true&filter=${encodeURIComponent('{"n": 60}')}`)).toEqual(["by header"]);
 });
 
 check("a page names the offsets behind an open transaction", async () => {
