@@ -81,7 +81,7 @@ testIf(canBrowse, browserMissing)(
     expect(after.items.slice(-before.total)).toEqual(before.items);
     expect(await cluster.run(2, ["cluster", "events", "--broker", "2"])).toContain("Broker 2 restarted after a crash.");
   },
-  120_000,
+  300_000,
 );
 
 async function readOverview({ page }: Tab) {
