@@ -22,7 +22,8 @@ const FLAGS = [
 ];
 
 /** Runs in the page. It compares the box of each such text with those of the elements that clip it. */
-const FIND_CUT_OFF = String.raw`(() => {
+const FIND_CUT_OFF = String.raw`(async () => {
+  await new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(resolve))));
   const found = [];
   const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (texts.nextNode()) {

@@ -1,5 +1,6 @@
 /** Tables. The broker searches, sorts and pages a list, and the URL remembers how. */
 import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import { Button } from "./buttons.tsx";
 import { formatInteger } from "./format.ts";
 import { useQuery } from "./hooks.ts";
@@ -85,11 +86,32 @@ interface TableProps<Row> {
   empty?: ComponentChildren;
 }
 
+/** A table that is too wide shows each row as a block, with a title above each cell. It stays so until the window's width changes. */
+function useStacking() {
+  const frame = useRef<HTMLDivElement>(null);
+  const stackIfTooWide = () => {
+    if (frame.current !== null && frame.current.scrollWidth > frame.current.clientWidth) frame.current.classList.add("stacked");
+  };
+  useEffect(stackIfTooWide);
+  useEffect(() => {
+    let width = innerWidth;
+    const measureAgain = () => {
+      if (innerWidth !== width) frame.current?.classList.remove("stacked");
+      width = innerWidth;
+      stackIfTooWide();
+    };
+    addEventListener("resize", measureAgain);
+    return () => removeEventListener("resize", measureAgain);
+  }, []);
+  return frame;
+}
+
 export function Table<Row>({ label, columns, rows, rowKey, sorting, empty }: TableProps<Row>) {
+  const frame = useStacking();
   if (rows.length === 0 && empty !== undefined) return <>{empty}</>;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a wide table
-    <div class="table-scroll" tabIndex={0}>
+    <div ref={frame} class="table-scroll" tabIndex={0}>
       <table aria-label={label}>
         <thead>
           <tr>
@@ -102,7 +124,7 @@ export function Table<Row>({ label, columns, rows, rowKey, sorting, empty }: Tab
           {rows.map((row) => (
             <tr key={rowKey(row)}>
               {columns.map((column) => (
-                <td key={column.title} class={classOf(column)}>
+                <td key={column.title} class={classOf(column)} data-title={column.title || undefined}>
                   {column.cell(row)}
                 </td>
               ))}
