@@ -21,6 +21,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([browser?.close(), broker?.[Symbol.asyncDispose]()]));
 
 async function inspect(tab: Tab, name: string): Promise<void> {
+  expect(await tab.findCutOff()).toEqual([]);
   await tab.screenshot(`access-${name}`);
   expect(await tab.findAxeViolations()).toEqual([]);
   expect(await tab.overflows()).toBe(false);

@@ -37,6 +37,7 @@ testIf(canBrowse, browserMissing)(
     expect(await cluster.run(1, ["cluster", "brokers"])).toMatch(/zone-3 +0 +serving.*kept empty/);
     expect(await page.locator("main").textContent()).not.toMatch(/broker-\d/);
     expect(await tab.findAxeViolations()).toEqual([]);
+    expect(await tab.findCutOff()).toEqual([]);
     await tab.screenshot("brokers");
 
     await page.setViewportSize({ width: 390, height: 844 });

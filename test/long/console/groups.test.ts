@@ -42,6 +42,7 @@ const origin = () => `http://${weir.host}:${weir.httpPort}`;
 const button = ({ page }: Tab, name: string) => page.getByRole("button", { name, exact: true });
 
 async function inspect(tab: Tab, name: string): Promise<void> {
+  expect(await tab.findCutOff()).toEqual([]);
   expect([await tab.findAxeViolations(), await tab.overflows()]).toEqual([[], false]);
   await tab.screenshot(name);
 }

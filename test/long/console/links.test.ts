@@ -10,6 +10,7 @@ import { testIf } from "../../support/tools.ts";
 const ODD_GROUP = '<img src=x onerror="alert(1)">\u202e';
 
 async function inspect(tab: Tab, name: string): Promise<void> {
+  expect(await tab.findCutOff()).toEqual([]);
   expect(await tab.findAxeViolations()).toEqual([]);
   await tab.screenshot(`links-${name}`);
 }
@@ -65,6 +66,7 @@ testIf(canBrowse, browserMissing)(
     await page.getByRole("navigation", { name: "Views" }).getByRole("link", { name: "Groups" }).click();
     await page.getByRole("row", { name: "<img src=x" }).getByText("‹U+202E›").waitFor();
     expect(await page.locator("main img").count()).toBe(0);
+    expect(await tab.findCutOff()).toEqual([]);
     await tab.screenshot("links-groups");
 
     await page.goto("/links/absent");
@@ -77,6 +79,7 @@ testIf(canBrowse, browserMissing)(
     await logIn(ROOT);
     await page.goto("/links");
     await page.getByRole("row", { name: "Problem" }).waitFor();
+    expect(await tab.findCutOff()).toEqual([]);
     await tab.screenshot("links-list");
     await page.getByRole("link", { name: "old", exact: true }).click();
     await button("Promote").waitFor();
@@ -87,6 +90,7 @@ testIf(canBrowse, browserMissing)(
     await inDialog("Dry run").click();
     await dialog.getByText("a producer has written to it at the source").waitFor();
     expect(await inDialog("Promote").isDisabled()).toBe(true);
+    expect(await tab.findCutOff()).toEqual([]);
     await tab.screenshot("links-promote");
     await dialog.getByLabel("Also topics that clients still use").check();
     await inDialog("Dry run").click();
@@ -126,6 +130,7 @@ testIf(canBrowse, browserMissing)(
     await page.getByRole("navigation", { name: "Views" }).getByRole("link", { name: "Problems" }).click();
     await page.getByRole("row", { name: "weir link resync old --topic taken" }).waitFor();
     expect(await tab.overflows()).toBe(false);
+    expect(await tab.findCutOff()).toEqual([]);
     await tab.screenshot("links-narrow-problems");
     await button("Delete").click();
     await fill("Type old to confirm", "old");

@@ -112,7 +112,7 @@ check("numbers and UUIDs are shown as such, and the user's decoder is remembered
   await using tab = await Tab.open(browser, origin);
   const { page } = tab;
   await page.goto("/topics/numbers/messages");
-  await page.getByRole("button", { name: "int32 1633837924 int64 1700000000000" }).click();
+  await page.getByRole("button", { name: "1633837924 1700000000000" }).click();
   await page.getByText("int32 is a guess").waitFor();
   await page.getByText("UUID 123e4567-e89b-12d3-a456-426614174000").waitFor();
   expect(await page.getByLabel("Keys as").locator(":checked").textContent()).toBe("auto: int32");
@@ -120,7 +120,7 @@ check("numbers and UUIDs are shown as such, and the user's decoder is remembered
   await tab.screenshot("messages-decoders");
   await page.getByLabel("Keys as").selectOption("hex");
   await page.reload();
-  await page.getByRole("button", { name: "hex 61 62 63 64 int64" }).waitFor();
+  await page.getByRole("button", { name: "hex 61 62 63 64 1700000000000" }).waitFor();
   await page.goto("/topics/orders/messages");
   expect(await page.getByLabel("Keys as").inputValue()).toBe("auto");
 });

@@ -37,6 +37,7 @@ check("a new cluster welcomes its visitor, and shows the first records without a
   await page.getByText("Welcome to Weir").waitFor();
   await page.getByRole("heading", { name: "The cluster is healthy" }).waitFor();
   expect(await tab.findAxeViolations()).toEqual([]);
+  expect(await tab.findCutOff()).toEqual([]);
   await tab.screenshot("overview-new");
   await mustRunTool([weirExecutable, "produce", "greetings", "--bootstrap-server", weir.bootstrap], { stdin: "hello\n".repeat(1000) });
   await page.getByRole("table", { name: "Busiest topics" }).getByRole("link", { name: "greetings" }).waitFor();

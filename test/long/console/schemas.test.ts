@@ -24,6 +24,7 @@ beforeAll(async () => {
 afterAll(() => cleanup.disposeAsync());
 
 async function inspect(tab: Tab, name: string): Promise<void> {
+  expect(await tab.findCutOff()).toEqual([]);
   expect([await tab.findAxeViolations(), await tab.overflows()], name).toEqual([[], false]);
   await tab.screenshot(name);
 }

@@ -47,6 +47,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
 }
 
 async function inspect(tab: Tab, picture: string): Promise<void> {
+  expect(await tab.findCutOff()).toEqual([]);
   expect(await tab.findAxeViolations()).toEqual([]);
   expect(await tab.overflows()).toBe(false);
   await tab.screenshot(picture);

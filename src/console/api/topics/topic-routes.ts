@@ -78,7 +78,7 @@ function addReads(api: ApiRouter): void {
       const onCluster = (operation: Operation): boolean => may(operation, AclResource.CLUSTER, CLUSTER_NAME);
       const allowed = {
         read: onTopic(Operation.READ),
-        write: onTopic(Operation.WRITE),
+        write: !isInternal && onTopic(Operation.WRITE),
         delete: onTopic(Operation.DELETE) || onCluster(Operation.DELETE),
         deleteRecords: onTopic(Operation.DELETE),
         addPartitions: onTopic(Operation.ALTER),

@@ -1,6 +1,6 @@
 /** Tables. The broker searches, sorts and pages a list, and the URL remembers how. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { Button } from "./buttons.tsx";
 import { formatInteger } from "./format.ts";
 import { useQuery } from "./hooks.ts";
@@ -92,8 +92,10 @@ function useStacking() {
   const stackIfTooWide = () => {
     if (frame.current !== null && frame.current.scrollWidth > frame.current.clientWidth) frame.current.classList.add("stacked");
   };
-  useEffect(stackIfTooWide);
+  useLayoutEffect(stackIfTooWide);
   useEffect(() => {
+    // A dialog has no width before it opens.
+    stackIfTooWide();
     let width = innerWidth;
     const measureAgain = () => {
       if (innerWidth !== width) frame.current?.classList.remove("stacked");

@@ -10,7 +10,7 @@ import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordFileUrl, recordUrl } from "./record-urls.ts";
 import { ResendDialog } from "./resend-dialog.tsx";
 
-/** Such as a UUID, or the key of a committed offset. */
+/** Such as a UUID. */
 const LONG_KEY_BYTES = 16;
 
 export function RecordList({ topic, records, isOpen = false }: { topic: string; records: readonly TopicRecord[]; isOpen?: boolean }) {
@@ -18,11 +18,12 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
   // The dialog outlives its row, which a live list soon drops.
   const [resent, setResent] = useState<TopicRecord>();
   const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
+  const isInternal = records.some(({ decodedKey }) => decodedKey?.type === "INTERNAL");
   const hasLongKeys = records.some(({ key, decodedKey }) => (decodedKey?.json?.length ?? key?.bytes ?? 0) >= LONG_KEY_BYTES);
   return (
     <>
       <DecoderBar records={records} columns={columns} onChoose={choose} />
-      <div style={{ "--offset-digits": `${offsetDigits}`, "--key-share": hasLongKeys ? "2.6fr" : "1fr" }}>
+      <div style={{ "--offset-digits": `${offsetDigits}`, "--key-share": isInternal ? "7fr" : hasLongKeys ? "2.6fr" : "1fr" }}>
         <div class="messages-row messages-titles" aria-hidden="true">
           <span />
           <span>Time</span>
@@ -49,6 +50,9 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
 }
 
 function toPreviewText({ bytes, decoded }: Part, decoder: Decoder): string {
+  // Without the names of its fields, the key of a coordinator's record fits its column.
+  if (decoder === "schema" && decoded?.type === "INTERNAL" && decoded.json?.startsWith('{"type":') && !decoded.isCut)
+    return Object.values(JSON.parse(decoded.json)).join(" ");
   if (decoder === "schema") return toPreview(decoded?.json === undefined ? bytes : { ...bytes, encoding: "text", data: decoded.json });
   const start = { ...bytes, data: bytes.data.slice(0, 200) };
   if (decoder === "text") return toPreview({ ...start, encoding: "text", data: toText(start) });
@@ -60,7 +64,8 @@ function Preview({ part, column }: { part: Part | undefined; column: Column }) {
   if (part === undefined) return <span class="muted">null</span>;
   const decoder = pickDecoder(part, column);
   const schemaTone = part.decoded?.type === undefined ? "warning" : "info";
-  const hasBadge = decoder !== "text" && !(decoder === "schema" && part.decoded?.type === "INTERNAL");
+  const isNamedAbove = decoder === "schema" ? part.decoded?.type === "INTERNAL" : hasFixedSize(decoder) && decoder === column.usual;
+  const hasBadge = decoder !== "text" && !isNamedAbove;
   return (
     <>
       {hasBadge && <Badge tone={decoder === "schema" ? schemaTone : "neutral"}>{nameDecoder(decoder, part.decoded)}</Badge>}{" "}

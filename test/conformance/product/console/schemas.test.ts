@@ -129,6 +129,7 @@ check("__consumer_offsets is decoded for those who may read it", async () => {
   expect(groups.records.map(({ decodedValue }) => decodedValue?.json).join()).toContain(
     '"subscription":["orders"],"assignment":{"orders":[0]}',
   );
+  expect(await broker.must<object>("GET", "/topics/__consumer_offsets")).toMatchObject({ allowed: { read: true, write: false } });
   const printed = await broker.run(["consume", "__consumer_offsets", "--from", "beginning", "--until-end", "--decode"]);
   expect(printed).toContain('{"offset":2,');
   expect((await new HttpRecords(broker.weir, basicLogin("reader")).read("__consumer_offsets", "decode=true")).status).toBe(403);
