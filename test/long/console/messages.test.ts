@@ -102,7 +102,10 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
 
 check("numbers and UUIDs are shown as such, and the user's decoder is remembered for the topic", async () => {
   const base64 = (hex: string) => Buffer.from(hex, "hex").toBase64();
-  const headers = [{ key: "trace", valueBase64: base64("123e4567e89b12d3a456426614174000") }];
+  const headers = [
+    { key: "trace", valueBase64: base64("123e4567e89b12d3a456426614174000") },
+    { keyBase64: "/w==", value: null },
+  ];
   // One key reads as "abcd", and each value begins as the id of a schema does.
   const keys = ["00000007", "000003e8", "61626364"];
   await http.postLines(
@@ -118,9 +121,14 @@ check("numbers and UUIDs are shown as such, and the user's decoder is remembered
   expect(await page.getByLabel("Keys as").locator(":checked").textContent()).toBe("auto: int32");
   expect(await tab.findAxeViolations()).toEqual([]);
   await tab.screenshot("messages-decoders");
+  await page.getByRole("button", { name: "Edit and resend" }).click();
+  await page.getByRole("button", { name: "Send", exact: true }).click();
+  await page.getByText("at offset 3").waitFor();
+  const [original, copy] = (await http.read("numbers", "offset=2")).records.map(({ key, value, headers }) => ({ key, value, headers }));
+  expect([copy, copy?.headers[1]]).toMatchObject([original, { keyBase64: "/w==", value: null }]);
   await page.getByLabel("Keys as").selectOption("hex");
   await page.reload();
-  await page.getByRole("button", { name: "hex 61 62 63 64 1700000000000" }).waitFor();
+  await page.getByRole("button", { name: "hex 61 62 63 64 1700000000000" }).first().waitFor();
   await page.goto("/topics/orders/messages");
   expect(await page.getByLabel("Keys as").inputValue()).toBe("auto");
 });

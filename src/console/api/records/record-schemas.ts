@@ -54,7 +54,13 @@ export const TopicRecord = z
     value: BytesOrNull,
     decodedKey: DecodedPart.optional(),
     decodedValue: DecodedPart.optional(),
-    headers: z.array(z.object({ key: z.string(), value: BytesOrNull })),
+    headers: z.array(
+      z.object({
+        key: z.string(),
+        keyBase64: z.string().optional().openapi({ description: "Of a name that is not UTF-8. Not with `cut`." }),
+        value: BytesOrNull,
+      }),
+    ),
     headerCount: z.number().int().openapi({ description: "With `cut`, it can exceed the number of listed headers." }),
   })
   .openapi("TopicRecord");

@@ -14,10 +14,10 @@ export function showRecord(record: ConsumedRecord, isCut: boolean, decoded?: Dec
   const maxBytes = isCut ? CUT_BYTES : Number.POSITIVE_INFINITY;
   const headers: TopicRecord["headers"] = [];
   let roomBytes = maxBytes;
-  for (const { key, value } of record.headers) {
+  for (const { key, keyBytes, value } of record.headers) {
     if (isCut && (roomBytes <= 0 || headers.length === CUT_HEADERS)) break;
     const name = isCut && key.length > CUT_HEADER_NAME ? `${key.slice(0, CUT_HEADER_NAME).toWellFormed()}…` : key;
-    headers.push({ key: name, value: showBytes(value, roomBytes) });
+    headers.push({ key: name, ...(keyBytes && !isCut && { keyBase64: keyBytes.toBase64() }), value: showBytes(value, roomBytes) });
     roomBytes -= name.length + (value?.length ?? 0);
   }
   return {

@@ -26,6 +26,8 @@ export interface Draft {
 
 export interface HeaderDraft {
   readonly name: string;
+  /** Of a name that is not UTF-8. */
+  readonly nameBase64?: string | undefined;
   readonly value: Draft;
 }
 
@@ -131,7 +133,8 @@ export function toRequest(givenKey: Draft, value: Draft, headers: readonly Heade
   const key: Draft = givenKey.text === "" && !isUnchanged(givenKey) ? { format: "null", text: "" } : givenKey;
   const list: NewRecord["headers"] = headers.map((header) => {
     const valueBase64 = toBase64(header.value, "headers", `the header "${header.name}"`);
-    return { key: header.name, ...(valueBase64 === undefined ? { value: null } : { valueBase64 }) };
+    const name = header.nameBase64 === undefined ? { key: header.name } : { keyBase64: header.nameBase64 };
+    return { ...name, ...(valueBase64 === undefined ? { value: null } : { valueBase64 }) };
   });
   const line = `{${toMember("key", key)},${toMember("value", value)},"headers":${JSON.stringify(list)}}`;
   return { query: { ...toQuery("key", key), ...toQuery("value", value) }, line };

@@ -85,8 +85,9 @@ function ResendForm({ topic, record, columns, proposal, onClose }: ResendProps &
   const [key, setKey] = useState(openPart("key"));
   const [value, setValue] = useState(openPart("value"));
   const [headers, setHeaders] = useState((): readonly OldHeader[] =>
-    record.headers.map(({ key: name, value: bytes }) => ({
+    record.headers.map(({ key: name, keyBase64: nameBase64, value: bytes }) => ({
       name,
+      nameBase64,
       value: open(bytes === null ? undefined : { bytes }, columns.headers),
       isKept: proposal.reason === undefined || !isErrorHeader(name),
     })),

@@ -7,12 +7,9 @@ import { recordsPath } from "./record-urls.ts";
 
 function toMistake(error: unknown, topic: string): DraftError | undefined {
   if (!(error instanceof ApiError)) return error instanceof DraftError ? error : undefined;
-  if (error.field === "key" || error.field === "value") return new DraftError(error.field, error.message.replace(" of record 1", ""));
+  if (error.field !== undefined) return new DraftError(error.field, error.message.replace(/^record 1: | of record 1\b/, ""));
   if (error.code === "topic-authorization-failed") return new DraftError("topic", `you may not write to ${topic}`);
-  if (error.code !== "unknown-topic-or-partition") return undefined;
-  return error.message.includes("has the partitions")
-    ? new DraftError("partition", error.message)
-    : new DraftError("topic", `there is no topic ${topic}`);
+  return error.code === "unknown-topic-or-partition" ? new DraftError("topic", `there is no topic ${topic}`) : undefined;
 }
 
 /** `send` answers false after a mistake in one of `fields`, and throws other failures. */
@@ -28,7 +25,7 @@ export function useSend(fields: readonly string[]) {
       return true;
     } catch (error) {
       const found = toMistake(error, topic);
-      if (found === undefined || !fields.includes(found.field)) throw found ?? error;
+      if (found === undefined || !fields.includes(found.field)) throw error;
       setMistake(found);
       requestAnimationFrame(() => document.querySelector<HTMLElement>("dialog [aria-invalid]")?.focus());
       return false;
