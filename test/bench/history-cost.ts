@@ -139,8 +139,8 @@ function makeBroker(clock: ManualClock, progress: { readonly end: number }) {
   const stored = (topicId: string) => new Map([[0, { topicId, offset: progress.end - 20, commitTimestampMs: clock.wallMs() }]]);
   const ofGroup = (groupId: string) => new Map(offsets.get(groupId)!.map((name) => [name, stored(name)]));
   const shard = { isServing: true, groups: () => groups.values(), getGroup: (id: string) => groups.get(id), offsets: { ofGroup } };
-  const stream = { estimateTime: () => clock.wallMs() - 5_000 };
-  const find = () => ({ logStartOffset: 0, lastStableOffset: progress.end, highWatermark: progress.end, producerCount: 0, stream });
+  const stream = { estimateTime: () => ({ maxTimestampMs: clock.wallMs() - 5_000 }) };
+  const find = () => ({ logStartOffset: 0, lastStableOffset: progress.end, highWatermark: progress.end, producerCount: 0, listAborted: () => [], stream });
   const image = { getTopic, getTopicById: getTopic, getPartition: () => ({ ownerNodeId: 1 }) };
   const parts = { metadata: { image, onChange() {} }, partitions: { find }, peers: { handle() {} }, listShards: () => [shard] };
   const options = { ...parts, nodeId: 1, clock, onBug, topicRules: { get: () => ({ isDeleted: true }) } };
@@ -149,6 +149,8 @@ function makeBroker(clock: ManualClock, progress: { readonly end: number }) {
 
 async function measureMemory(): Promise<void> {
   const [clock, flows, progress] = [new ManualClock(), new Flows(), { end: 100 }];
+  // A round of the lag sampler takes no time.
+  clock.sleep = async () => {};
   const { getTopic, options } = makeBroker(clock, progress);
   const partitions = topics.map((topicId) => new Flow(topicId, flows));
   const before = readKeptBytes();
@@ -170,11 +172,7 @@ async function measureMemory(): Promise<void> {
   ] as const) {
     for (let round = 0; round < rounds; round++) {
       progress.end += 100;
-      let isSampled = false;
-      void lagSampler.sample().then(() => {
-        isSampled = true;
-      });
-      while (!isSampled) await clock.advance(0);
+      await lagSampler.sample();
       for (let tick = 0; tick < TICKS_IN_STEP; tick++) {
         for (const flow of partitions) flow.countProduced(1000, 10);
         await clock.advance(TICK_MS);
