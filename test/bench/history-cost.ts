@@ -122,7 +122,9 @@ async function measureCpu(): Promise<void> {
   if (!producedRecords.at(-1) || !lag.at(-1) || !lagMs.at(-1)) throw new Error("the broker has recorded no history");
 }
 
-function readKeptBytes(): number {
+async function readKeptBytes(): Promise<number> {
+  // The stack of this turn may still refer to garbage.
+  await Bun.sleep(10);
   Bun.gc(true);
   // It includes the memory of typed arrays.
   return heapStats().heapSize;
@@ -140,7 +142,14 @@ function makeBroker(clock: ManualClock, progress: { readonly end: number }) {
   const ofGroup = (groupId: string) => new Map(offsets.get(groupId)!.map((name) => [name, stored(name)]));
   const shard = { isServing: true, groups: () => groups.values(), getGroup: (id: string) => groups.get(id), offsets: { ofGroup } };
   const stream = { estimateTime: () => ({ maxTimestampMs: clock.wallMs() - 5_000 }) };
-  const find = () => ({ logStartOffset: 0, lastStableOffset: progress.end, highWatermark: progress.end, producerCount: 0, listAborted: () => [], stream });
+  const find = () => ({
+    logStartOffset: 0,
+    lastStableOffset: progress.end,
+    highWatermark: progress.end,
+    producerCount: 0,
+    listAborted: () => [],
+    stream,
+  });
   const image = { getTopic, getTopicById: getTopic, getPartition: () => ({ ownerNodeId: 1 }) };
   const parts = { metadata: { image, onChange() {} }, partitions: { find }, peers: { handle() {} }, listShards: () => [shard] };
   const options = { ...parts, nodeId: 1, clock, onBug, topicRules: { get: () => ({ isDeleted: true }) } };
@@ -153,7 +162,7 @@ async function measureMemory(): Promise<void> {
   clock.sleep = async () => {};
   const { getTopic, options } = makeBroker(clock, progress);
   const partitions = topics.map((topicId) => new Flow(topicId, flows));
-  const before = readKeptBytes();
+  const before = await readKeptBytes();
 
   const sampler = new FigureSampler({ clock, onBug, flows, getTopic, latencyBuckets: 0, countLatencies: () => [] });
   const gained = topics.map((topicId) => ({ topicId, partition: 0 }));
@@ -180,7 +189,7 @@ async function measureMemory(): Promise<void> {
       await clock.advance(roundMs - STEP_MS);
     }
   }
-  const keptBytes = readKeptBytes() - before;
+  const keptBytes = (await readKeptBytes()) - before;
 
   const span = { endStep: clock.wallMs() / STEP_MS, steps: DAY_STEPS };
   const { borders, rows } = sampler.readTopics(topics.slice(-1), span);

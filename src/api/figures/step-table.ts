@@ -49,7 +49,7 @@ class Ring {
   readonly tier: Tier;
   readonly #cells: ({ firstStep: number; readonly values: Uint16Array } | undefined)[];
   /** The newest cell is not packed, because values are still added to it. */
-  open = new Float64Array(0);
+  open = new Float32Array(0);
   #openStep: number | undefined;
 
   constructor(tier: Tier) {
@@ -74,7 +74,7 @@ class Ring {
 
   grow(length: number): void {
     if (length <= this.open.length) return;
-    const open = new Float64Array(Math.ceil(length * 1.25));
+    const open = new Float32Array(Math.ceil(length * 1.25));
     open.set(this.open);
     this.open = open;
   }

@@ -91,7 +91,8 @@ function describeGroup(
   const partitions = [...topics]
     .filter(([topic]) => isVisible(topic))
     .flatMap(([topic, { positions }]) =>
-      Array.from(positions, ([partition, position]): PartitionLagFields => {
+      positions.map((position): PartitionLagFields => {
+        const [, partition] = position.partition.place;
         const { offset, committedAtMs = null, next = null, stuckSinceMs = nowMs, loss } = position;
         const [lagMs, deleted] = [position.getLagMs(wallMs) ?? null, loss === undefined ? 0 : loss.to - loss.from];
         return { topic, partition, offset, committedAtMs, lagMs, next, stuckMs: Math.round(nowMs - stuckSinceMs), deleted };

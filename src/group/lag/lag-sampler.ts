@@ -255,20 +255,25 @@ export class LagSampler {
       if (topic === undefined) continue;
       const { topicId } = topic;
       const { isDeleted } = topicRules.get(topic);
-      const { positions } = watched.topics.getOrInsertComputed(name, () => ({ topicId, positions: new Map() }));
+      const entry = watched.topics.get(name) ?? watched.topics.getOrInsert(name, { topicId, positions: [] });
+      const positions: Position[] = [];
+      let byPartition: ReadonlyMap<WatchedPartition, Position> | undefined;
       for (const [number, each] of stored) {
         const partition = this.#watch(topic, number);
-        if (partition === undefined || each.offset < 0 || (each.topicId !== topicId && each.topicId !== ZERO_UUID)) {
-          positions.delete(number);
+        if (partition === undefined || each.offset < 0 || (each.topicId !== topicId && each.topicId !== ZERO_UUID)) continue;
+        // The offsets usually come in the order of the last round.
+        let position = entry.positions[positions.length];
+        if (position?.partition !== partition) {
+          byPartition ??= new Map(entry.positions.map((known) => [known.partition, known]));
+          position = byPartition.get(partition);
+        }
+        // Kafka Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
+        if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) {
+          if (position !== undefined) positions.push(position);
           continue;
         }
-        let position = positions.get(number);
-        // Kafka Streams deletes what it has read as soon as its transaction is decided, which can be before the marker arrives here.
-        if (each.offset < partition.start && shard.pending.has(watched.groupId, { topic: name, partition: number })) continue;
-        if (position?.partition !== partition) {
-          position = new Position(partition);
-          positions.set(number, position);
-        }
+        position ??= new Position(partition);
+        positions.push(position);
         position.committedAtMs = each.commitTimestampMs;
         position.finishedCount = each.finishedCount ?? 0;
         position.update(Number(each.offset), isDeleted, nowMs);
@@ -276,8 +281,8 @@ export class LagSampler {
         const search = position.planSearch(isWatched, compactedEnd);
         if (search !== undefined) planned.push({ position, search, compactedEnd });
       }
-      for (const number of positions.keys()) if (!stored.has(number)) positions.delete(number);
-      if (positions.size === 0) watched.topics.delete(name);
+      entry.positions = positions;
+      if (positions.length === 0) watched.topics.delete(name);
     }
   }
 }

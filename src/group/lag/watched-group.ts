@@ -6,7 +6,8 @@ import type { Position } from "./position.ts";
 
 export interface WatchedTopic {
   readonly topicId: string;
-  readonly positions: Map<number, Position>;
+  /** In no order. A map for each topic of each group would take more memory than the positions. */
+  positions: readonly Position[];
 }
 
 /** The lag of a group in one topic. */
@@ -59,7 +60,7 @@ export class WatchedGroup {
     for (const [topic, { topicId, positions }] of this.topics) {
       let lag = 0;
       const lagsMs: (number | undefined)[] = [];
-      for (const position of positions.values()) {
+      for (const position of positions) {
         lag += position.lag ?? Number.NaN;
         lagsMs.push(position.getLagMs(wallMs));
       }
@@ -91,7 +92,7 @@ export class WatchedGroup {
 
   #findStuck(topic: string, positions: WatchedTopic["positions"], isRead: IsRead, nowMs: number, findings: GroupFindingFields[]): void {
     let [partitions, partition, offset, forMs] = [0, 0, 0, 0];
-    for (const position of positions.values()) {
+    for (const position of positions) {
       if (position.hasMoved) this.#movedMs = nowMs;
       const { next } = position;
       if (next === undefined || position.hasMoved || position.isBehindTransaction || !isRead(topic)) {
@@ -116,7 +117,7 @@ export class WatchedGroup {
     findings: GroupFindingFields[],
   ): void {
     let [records, hasGoneOn, lastCommitMs] = [0, true, 0];
-    for (const position of positions.values()) {
+    for (const position of positions) {
       lastCommitMs = Math.max(lastCommitMs, position.committedAtMs ?? 0);
       if (nowMs - (position.loss?.passedMs ?? nowMs) > LOSS_KEPT_MS) position.loss = undefined;
       if (position.loss === undefined) continue;
