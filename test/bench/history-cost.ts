@@ -6,7 +6,7 @@
  *   time of the process in these pauses counts, so the result includes some unrelated work.
  * - memory: of the same classes in this process, after a day and an hour on a manual clock. It is what a full collection leaves.
  *
- *   bun test/bench/history-cost.ts [--only cpu] [--topics 10000] [--groups 1000] [--seconds 60] [--warm-up 60]
+ *   bun test/bench/history-cost.ts [--only cpu] [--topics 10000] [--groups 1000] [--seconds 100] [--warm-up 60]
  */
 import { heapStats } from "bun:jsc";
 import { join } from "node:path";
@@ -38,7 +38,7 @@ import { readCpuSeconds, readMachineBusySeconds } from "./process-usage.ts";
 
 const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
 const { values } = parseArgs({
-  options: { only: text(""), topics: text("10000"), groups: text("1000"), seconds: text("60"), "warm-up": text("60") },
+  options: { only: text(""), topics: text("10000"), groups: text("1000"), seconds: text("100"), "warm-up": text("60") },
 });
 const topics = Array.from({ length: Number(values.topics) }, (_, at) => `topic-${at}`);
 const groupCount = Number(values.groups);
@@ -46,8 +46,8 @@ const topicsOfGroups = [...Map.groupBy(topics, (_, at) => `group-${at % groupCou
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** The pause of the load, around a tick. The sampler of the lag begins 100 ms after it. */
-const [BEFORE_MS, AFTER_MS] = [20, 500];
+/** The pause of the load, around a tick. The sampler of the lag can begin 100 ms after a step, so that pause is longer. */
+const [BEFORE_MS, AFTER_TICK_MS, AFTER_STEP_MS] = [10, 90, 1_000];
 const COMMITTERS = 20;
 
 function inParts<Item>(items: readonly Item[], size: number): Item[][] {
@@ -88,30 +88,31 @@ async function measureCpu(): Promise<void> {
 
   const pid = weir.child.pid!;
   const [warmTicks, ticks] = [values["warm-up"], values.seconds].map((seconds) => (Number(seconds) * 1000) / TICK_MS) as [number, number];
-  const pauses: { hasLag: boolean; cpuMs: number }[] = [];
+  const pauses: { isStep: boolean; cpuMs: number }[] = [];
   let [late, start] = [0, { cpu: 0, busy: 0, ms: 0 }];
   for (let tick = 0; tick < warmTicks + ticks; tick++) {
     const tickMs = Math.ceil((Date.now() + BEFORE_MS) / TICK_MS) * TICK_MS;
     await Bun.sleep(tickMs - BEFORE_MS - Date.now());
     const before = readCpuSeconds(pid);
     if (tick === warmTicks) start = { cpu: before, busy: readMachineBusySeconds(), ms: Date.now() };
-    await Bun.sleep(tickMs + AFTER_MS - Date.now());
-    if (tick >= warmTicks) pauses.push({ hasLag: tickMs % STEP_MS === 0, cpuMs: (readCpuSeconds(pid) - before) * 1000 });
+    const isStep = tickMs % STEP_MS === 0;
+    await Bun.sleep(tickMs + (isStep ? AFTER_STEP_MS : AFTER_TICK_MS) - Date.now());
+    if (tick >= warmTicks) pauses.push({ isStep, cpuMs: (readCpuSeconds(pid) - before) * 1000 });
     await produceToAll(kafka);
     const due = topicsOfGroups.filter((_, at) => at % TICKS_IN_STEP === tick % TICKS_IN_STEP);
     await Promise.all(inParts(due, Math.ceil(due.length / COMMITTERS)).map((part, at) => commit(committers[at]!, part, tick)));
     if (tick >= warmTicks && Date.now() > tickMs + TICK_MS - BEFORE_MS) late++;
   }
   const seconds = (Date.now() - start.ms) / 1000;
-  const meanOf = (hasLag: boolean): number => {
-    const some = pauses.filter((pause) => pause.hasLag === hasLag);
+  const meanOf = (isStep: boolean): number => {
+    const some = pauses.filter((pause) => pause.isStep === isStep);
     return some.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / some.length;
   };
   const percent = (share: number): string => `${(share * 100).toFixed(2)} %`;
   console.table({
     "history, of a core": percent((meanOf(true) + (TICKS_IN_STEP - 1) * meanOf(false)) / STEP_MS),
-    "pause with topics only, CPU ms": meanOf(false).toFixed(1),
-    "pause with the lag too, CPU ms": meanOf(true).toFixed(1),
+    "a tick's pause, mean CPU ms": meanOf(false).toFixed(1),
+    "each step's pause, CPU ms": pauses.flatMap(({ isStep, cpuMs }) => (isStep ? [Math.round(cpuMs)] : [])).join(" "),
     "whole broker, of a core": percent((readCpuSeconds(pid) - start.cpu) / seconds),
     "whole machine, of a core": percent((readMachineBusySeconds() - start.busy) / seconds),
     "pauses skipped, because the load was late": late,

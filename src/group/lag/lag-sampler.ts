@@ -20,8 +20,8 @@ import { type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
 
 export const SAMPLE_MS = 10_000;
-/** With more than 10,000 offsets the pause grows, so that the share of the processor stays the same. */
-const PAUSE_MS_PER_OFFSET = 1;
+/** With more than 2,000 offsets the pause grows, so that the share of the processor stays the same. */
+const PAUSE_MS_PER_OFFSET = 5;
 const LONGEST_PAUSE_MS = 50_000;
 const SHARE_STATE_MS = 3_000;
 
