@@ -3,10 +3,10 @@
 /** Produced bytes, produced records, fetched bytes and fetched records. */
 export const FLOW_COUNTS = 4;
 
-/** An entry for each partition that had traffic, so a topic can have several. */
+/** The partitions that had traffic. */
 export interface FlowSample {
-  readonly topicIds: readonly string[];
-  /** `FLOW_COUNTS` for each entry. */
+  readonly flows: readonly Flow[];
+  /** `FLOW_COUNTS` for each of them. */
   readonly counts: Float32Array;
 }
 
@@ -32,19 +32,20 @@ export class Flows {
 
   /** The counts since the last call. */
   take(): FlowSample {
-    const counts = new Float32Array(this.#active.length * FLOW_COUNTS);
-    const topicIds = this.#active.map((flow, at) => {
-      flow.moveTo(counts, at * FLOW_COUNTS);
-      return flow.topicId;
-    });
+    const flows = this.#active;
+    const counts = new Float32Array(flows.length * FLOW_COUNTS);
+    for (let at = 0; at < flows.length; at++) flows[at]!.moveTo(counts, at * FLOW_COUNTS);
     this.#active = [];
-    return { topicIds, counts };
+    return { flows, counts };
   }
 }
 
 /** Of one partition. */
 export class Flow {
   readonly topicId: string;
+  /** Whoever takes the counts notes here where it keeps them, and since when. That saves a look-up for each sample. */
+  row = 0;
+  rowEpoch = -1;
   readonly #flows: Flows | undefined;
   #isListed = false;
   #producedBytes = 0;

@@ -51,6 +51,8 @@ export class FigureSampler {
   /** By topic id, so a topic that is created again starts empty. */
   readonly #rows = new Map<string, number>();
   readonly #internalRows = new Set<number>();
+  /** Rises when a row is freed. */
+  #rowEpoch = 0;
   #sweptStep = 0;
   #recent: Sample[] = [];
   #latencies: readonly number[] = [];
@@ -76,7 +78,7 @@ export class FigureSampler {
     const latencies: number[] = [];
     for (const sample of this.#catchUp()) {
       addTo(latencies, sample.latencies);
-      for (const [at, topicId] of sample.topicIds.entries()) {
+      for (const [at, { topicId }] of sample.flows.entries()) {
         const sum = rates.getOrInsertComputed(topicId, () => [0, 0, 0, 0]);
         for (let column = 0; column < FLOW_COUNTS; column++) sum[column]! += sample.counts[at * FLOW_COUNTS + column]!;
       }
@@ -122,29 +124,34 @@ export class FigureSampler {
   }
 
   #sample(): void {
-    const { flows, countLatencies } = this.#options;
+    const { countLatencies } = this.#options;
     const now = this.#tick;
     const tick = Math.min(now, Math.max(this.#openTick ?? now, now - 1));
     this.#openTick = undefined;
     this.#recent = this.#recent.filter((sample) => sample.tick <= tick && sample.tick >= now - TICKS_IN_STEP);
-    const { topicIds, counts } = flows.take();
+    const { flows, counts } = this.#options.flows.take();
     const counted = Array.from(countLatencies());
     const latencies = counted.map((count, bucket) => count - (this.#latencies[bucket] ?? 0));
     this.#latencies = counted;
-    if (topicIds.length === 0 && latencies.every((count) => count === 0)) return;
-    this.#recent.push({ tick, topicIds, counts, latencies });
+    if (flows.length === 0 && latencies.every((count) => count === 0)) return;
+    this.#recent.push({ tick, flows, counts, latencies });
     const step = stepOf(tick);
     if (Math.abs(step - this.#sweptStep) >= SWEEP_STEPS) this.#sweep(step);
     const totals = new Float64Array(this.#totalsWidth);
     totals.set(latencies, FLOW_COUNTS);
-    this.#addToTopics(step, { topicIds, counts }, totals);
+    this.#addToTopics(step, { flows, counts }, totals);
     this.#totals.add(step, 0, totals);
   }
 
   /** Topics that are not internal are also added to `totals`. */
-  #addToTopics(step: number, { topicIds, counts }: FlowSample, totals: Float64Array): void {
-    for (let at = 0; at < topicIds.length; at++) {
-      const row = this.#rows.get(topicIds[at]!) ?? this.#addRow(topicIds[at]!);
+  #addToTopics(step: number, { flows, counts }: FlowSample, totals: Float64Array): void {
+    for (let at = 0; at < flows.length; at++) {
+      const flow = flows[at]!;
+      if (flow.rowEpoch !== this.#rowEpoch) {
+        flow.row = this.#rows.get(flow.topicId) ?? this.#addRow(flow.topicId);
+        flow.rowEpoch = this.#rowEpoch;
+      }
+      const { row } = flow;
       this.#topics.add(step, row, counts, at * FLOW_COUNTS);
       if (this.#internalRows.has(row)) continue;
       for (let column = 0; column < FLOW_COUNTS; column++) totals[column]! += counts[at * FLOW_COUNTS + column]!;
@@ -165,6 +172,7 @@ export class FigureSampler {
       this.#rows.delete(topicId);
       this.#internalRows.delete(row);
       this.#topics.removeRow(row);
+      this.#rowEpoch++;
     }
   }
 }

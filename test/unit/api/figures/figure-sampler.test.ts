@@ -90,14 +90,16 @@ test("large counts are rounded by at most 0.05 %", async () => {
 
 test("a topic that takes the row of a deleted one starts empty", async () => {
   const { clock, sampler, flowOf, deleted, last } = setUp();
+  const old = flowOf("old");
   for (let step = 0; step < 70; step++) {
-    flowOf("old").countProduced(5, 1);
+    old.countProduced(5, 1);
     await clock.advance(STEP_MS);
   }
   deleted.add("old");
   await clock.advance(60 * STEP_MS);
   flowOf("new").countProduced(1, 1);
+  old.countFetched(9, 9);
   await clock.advance(STEP_MS);
-  expect(sampler.readTopics(["old"], last(DAY_STEPS)).rows).toEqual([]);
+  expect(sampler.readTopics(["old"], last(DAY_STEPS)).rows).toEqual([[last(0).endStep - 1, 0, 0, 9, 9]]);
   expect(sampler.readTopics(["new"], last(DAY_STEPS)).rows).toEqual([[last(0).endStep - 1, 1, 1, 0, 0]]);
 });
