@@ -19,6 +19,8 @@ interface TimeChartProps {
   /** Says why. */
   partialNote?: string;
   format: (value: number) => string;
+  /** The distances that the lines of the axis may have. Without them, they are round decimal numbers. */
+  tickSteps?: number[];
   height?: number;
 }
 
@@ -42,7 +44,7 @@ function readColour(element: HTMLElement, name: string): string {
   return getComputedStyle(element).color;
 }
 
-function makeOptions(element: HTMLElement, { series, format, height = 190 }: TimeChartProps): uPlot.Options {
+function makeOptions(element: HTMLElement, { series, format, tickSteps, height = 190 }: TimeChartProps): uPlot.Options {
   const line = { stroke: readColour(element, "line"), width: 1 };
   const axis = { stroke: readColour(element, "muted"), font: "11px system-ui, sans-serif", ticks: { show: false } };
   const formatTicks = (_: uPlot, ticks: number[], _axis: number, _space: number, stepMs: number) =>
@@ -57,7 +59,14 @@ function makeOptions(element: HTMLElement, { series, format, height = 190 }: Tim
     scales: { y: { range: (_, _min, max) => [0, max > 0 ? max * 1.1 : 4] } },
     axes: [
       { ...axis, grid: { show: false }, size: 26, space: 80, values: formatTicks },
-      { ...axis, grid: line, size: 66, space: 36, values: (_, ticks) => ticks.map((tick) => format(tick)) },
+      {
+        ...axis,
+        grid: line,
+        size: 66,
+        space: 36,
+        ...(tickSteps && { incrs: tickSteps }),
+        values: (_, ticks) => ticks.map((tick) => format(tick)),
+      },
     ],
     series: [
       {},
