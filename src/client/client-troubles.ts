@@ -2,7 +2,7 @@
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { explainRefusal, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
+import { explainRefusal, joinPlainly, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
 
 /** A broker's answer. Its `remedy` may name commands and their options. */
 export class KafkaTrouble extends Trouble {
@@ -32,7 +32,7 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
   if (refusal !== undefined) return new KafkaTrouble({ ...facts, message: refusal.message }, refusal.remedy);
   const { text = standard, remedy, commandRemedy } = (info && PLAIN_ERRORS[info.name]) ?? {};
-  const message = `${typeof subject === "string" ? subject : subject.failure}: ${detail ?? text}`;
+  const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail ?? text!);
   return new KafkaTrouble({ ...facts, message }, remedy, commandRemedy);
 }
 

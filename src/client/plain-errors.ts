@@ -113,6 +113,11 @@ export function rewordSentence(said: string): string | undefined {
   return said;
 }
 
+/** A subject that is only a name takes the place of "it": "topic orders does not exist". */
+export function joinPlainly(subject: string, reason: string): string {
+  return /^(topic|group) \S+$/.test(subject) && reason.startsWith("it ") ? subject + reason.slice("it".length) : `${subject}: ${reason}`;
+}
+
 const RESOURCES = { topic: AclResource.TOPIC, group: AclResource.GROUP, cluster: AclResource.CLUSTER } as const;
 
 /** An operation of an ACL, and what it is on. */

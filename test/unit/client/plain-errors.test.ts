@@ -30,7 +30,7 @@ test("only the command line is told of commands", () => {
   const trouble = kafkaTrouble(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, "topic orders");
   expect(trouble.remedy).toContain("`weir topic list`");
   expect(toProblem(trouble, {} as never)).toMatchObject({
-    message: "topic orders: it does not exist",
+    message: "topic orders does not exist",
     remedy: "check the name in the list of topics",
   });
   for (const { remedy = "" } of Object.values(PLAIN_ERRORS)) expect(remedy).not.toMatch(/`weir|--/);

@@ -188,7 +188,7 @@ function LossDialog(props: DialogProps & { value: string | null; loss: RecordLos
   const { setting, value, save, onBack, onClose } = props;
   const { isCounted, deleted, compacted, total } = props.loss;
   const undeleteMs = useUndeleteMs();
-  const undo = `Under "Deleted topics", they can be restored as a new topic for ${formatDuration(undeleteMs)}.`;
+  const undo = `Under "Deleted topics", they can be restored as a new topic for ${showValue("retention.ms", String(undeleteMs ?? 0))}.`;
   return (
     <FormDialog
       title={`This change ${isCounted && deleted !== "0" ? "deletes" : "can delete"} records`}
