@@ -53,6 +53,7 @@ export function SearchBar({ search, change }: { search: Search; change: (changes
           onChange={(name) => change({ name })}
         />
       )}
+      {hasName(kind) && <span class="muted">is</span>}
       <SearchField
         label="Filter records"
         placeholder={HINTS[kind]}

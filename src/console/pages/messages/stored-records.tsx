@@ -25,7 +25,7 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
   const isAtEnd = last.remaining === "0";
   const isFull = records.length >= MAX_LISTED;
   const share = scannedRecords / (scannedRecords + Number(last.remaining));
-  const percent = `${Math.floor(100 * share)} %`;
+  const percent = `${Math.floor(100 * share)}\u00a0%`;
   const state = isRunning ? `${percent} done` : `${isFull ? "paused" : "stopped"} at ${percent}`;
   const hasExactKey = query.filterType === "text" && matches > 1 && records.some(({ key }) => key?.data === query.filter);
   const showUncommitted = () => onChange({ uncommitted: "1" });

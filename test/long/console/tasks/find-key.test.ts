@@ -31,10 +31,10 @@ testIf(canBrowse && hasTool("kcat"), canBrowse ? "kcat is not on the PATH" : bro
     const gate = Promise.withResolvers<void>();
     await page.route(/cursor=/, (route) => gate.promise.then(() => route.continue()).catch(() => {}));
     await page.getByRole("button", { name: "Search all 6 partitions" }).click();
-    await status.getByText(/records, \d+ % done$/).waitFor();
+    await status.getByText(/records, \d+\s% done$/).waitFor();
     await tab.screenshot("find-key-running");
     await page.getByRole("button", { name: "Stop" }).click();
-    await status.getByText(/stopped at \d+ %$/).waitFor();
+    await status.getByText(/stopped at \d+\s%$/).waitFor();
     await page.setViewportSize({ width: 390, height: 844 });
     expect(await tab.overflows()).toBe(false);
     await tab.screenshot("find-key-stopped-narrow");
