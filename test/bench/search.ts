@@ -29,6 +29,8 @@ import { formatSpread, summarize } from "./statistics.ts";
 
 const PARTITIONS = 6;
 const BATCH_RECORDS = 130;
+/** A shorter search is repeated, so that the p99 has enough samples. */
+const ROUND_MS = 2000;
 const GET_MS = 25;
 const GET_BYTES_PER_MS = 90_000;
 const PAGE_QUERY = "order=newest&cut=true&decode=true&limit=500&scanMs=500&scanBytes=33554432";
@@ -160,13 +162,15 @@ async function measure(row: string) {
     if (row === "bucket") {
       await weir.stop();
       weir = await startBroker(1);
-      // The console's code is loaded for its first visitor.
-      await new HttpRecords(weir).read("timed", "order=newest");
     }
+    // The console's code is loaded for its first visitor.
+    await new HttpRecords(weir).read("timed", "order=newest");
     await using producer = await startProducer(weir);
     await producer.take();
     const [beganMs, readBusy] = [performance.now(), watchMachine()];
-    const scanned = await search(weir, ROWS[row]!);
+    let scanned = 0;
+    do scanned += await search(weir, ROWS[row]!);
+    while (row !== "bucket" && performance.now() - beganMs < ROUND_MS);
     const tookMs = performance.now() - beganMs;
     loaded.push(...(await producer.take()));
     busy.push(readBusy());
@@ -181,7 +185,7 @@ async function measure(row: string) {
   return [row, rate, alone, withSearch, loaded.length, ...shares];
 }
 
-console.log(`${availableParallelism()} cores; ${values.records} records; median, lowest and highest of ${values.rounds} searches\n`);
+console.log(`${availableParallelism()} cores; ${values.records} records; median, lowest and highest of ${values.rounds} rounds\n`);
 console.log(
   "| Row | Records/s | p99 alone, ms | p99 with search, ms | Samples | Machine busy, % | Between searches, % |\n|---|---|---|---|---|---|---|",
 );
