@@ -124,7 +124,9 @@ export class LagSampler {
     if (this.#tasks.isClosed) return;
     this.#forgetPartitions(measurement);
     const atMs = clock.wallMs();
-    this.#lags = subjects.flatMap(({ watched }) => watched.sumTopics(atMs));
+    const lags: TopicLag[] = [];
+    for (const { watched } of subjects) watched.sumTopics(atMs, lags);
+    this.#lags = lags;
     for (const listener of this.#listeners) listener(this.#lags, atMs);
   }
 
@@ -170,9 +172,14 @@ export class LagSampler {
     const forEach = (visit: (subject: Subject) => void) => inStretches(clock, subjects, visit, () => this.#tasks.isClosed);
     const measurement = ++this.#measurements;
     const asked: WatchedPartition[] = [];
-    await forEach((subject) => this.#collectPartitions(subject, measurement, asked));
+    // A lookup in the image is the most expensive step for a partition, so each topic is looked up once.
+    const topics = new Map<string, TopicView>();
+    await forEach((subject) => this.#collectPartitions(subject, measurement, topics, asked));
     const askedMs = clock.wallMs();
-    const bounds = await this.#probes.readBounds(asked.map(({ place }) => place));
+    const bounds = await this.#probes.readBounds(
+      asked.map(({ place }) => place),
+      asked,
+    );
     const answeredMs = clock.wallMs();
     for (const [at, each] of bounds.entries()) if (each !== null) asked[at]!.note(each, measurement, askedMs, answeredMs);
 
@@ -180,9 +187,12 @@ export class LagSampler {
     const planned: Planned[] = [];
     await forEach(({ shard, group, watched }) => {
       const offsets = group.kind === "share" ? shared.get(watched) : shard.offsets.ofGroup(group.groupId);
-      if (offsets !== undefined) this.#update(shard, watched, offsets, isWatched, planned);
+      if (offsets !== undefined) this.#update(shard, watched, offsets, topics, isWatched, planned);
     });
-    const found = await this.#probes.findUnread(planned.map(({ search }) => search));
+    const found = await this.#probes.findUnread(
+      planned.map(({ search }) => search),
+      planned.map(({ position }) => position.partition),
+    );
     for (const [at, { position, search, compactedEnd }] of planned.entries()) {
       const unread = found[at];
       if (unread) position.noteFound(search, unread, compactedEnd);
@@ -196,20 +206,24 @@ export class LagSampler {
     });
   }
 
-  #collectPartitions({ shard, group }: Subject, measurement: number, asked: WatchedPartition[]): void {
+  #collectPartitions({ shard, group }: Subject, measurement: number, topics: Map<string, TopicView>, asked: WatchedPartition[]): void {
     const { image } = this.#options.metadata;
     const collect = (topic: TopicView | undefined, numbers: Iterable<number>): void => {
       if (topic === undefined) return;
+      topics.set(topic.name, topic);
       for (const number of numbers) {
         const partition = this.#watch(topic, number);
-        if (partition === undefined || partition.askedIn === measurement) continue;
+        if (partition === undefined || partition.askedIn >= measurement) continue;
+        partition.owner = image.getPartition(topic.topicId, number)?.ownerNodeId ?? -1;
         partition.askedIn = measurement;
         asked.push(partition);
       }
     };
     if (group.kind === "share")
       for (const [topicId, { partitions }] of group.index.initialized) collect(image.getTopicById(topicId), partitions);
-    else for (const [name, partitions] of shard.offsets.ofGroup(group.groupId)) collect(image.getTopic(name), partitions.keys());
+    else
+      for (const [name, partitions] of shard.offsets.ofGroup(group.groupId))
+        collect(topics.get(name) ?? image.getTopic(name), partitions.keys());
   }
 
   #watch({ topicId, partitionCount }: TopicView, number: number): WatchedPartition | undefined {
@@ -244,17 +258,23 @@ export class LagSampler {
   }
 
   /** Offsets of a topic that is gone or was created again have no position. Neither have negative ones, which clients read as none. */
-  #update(shard: LagShard, watched: WatchedGroup, offsets: Offsets, isWatched: boolean, planned: Planned[]): void {
+  #update(
+    shard: LagShard,
+    watched: WatchedGroup,
+    offsets: Offsets,
+    topics: ReadonlyMap<string, TopicView>,
+    isWatched: boolean,
+    planned: Planned[],
+  ): void {
     const { metadata, topicRules, clock } = this.#options;
     const { image } = metadata;
     const nowMs = clock.monotonicMs();
     for (const [name, { topicId }] of watched.topics)
-      if (!offsets.has(name) || image.getTopic(name)?.topicId !== topicId) watched.topics.delete(name);
+      if (!offsets.has(name) || topics.get(name)?.topicId !== topicId) watched.topics.delete(name);
     for (const [name, stored] of offsets) {
-      const topic = image.getTopic(name);
+      const topic = topics.get(name);
       if (topic === undefined) continue;
       const { topicId } = topic;
-      const { isDeleted } = topicRules.get(topic);
       const entry = watched.topics.get(name) ?? watched.topics.getOrInsert(name, { topicId, positions: [] });
       const positions: Position[] = [];
       let byPartition: ReadonlyMap<WatchedPartition, Position> | undefined;
@@ -276,7 +296,8 @@ export class LagSampler {
         positions.push(position);
         position.committedAtMs = each.commitTimestampMs;
         position.finishedCount = each.finishedCount ?? 0;
-        position.update(Number(each.offset), isDeleted, nowMs);
+        const offset = Number(each.offset);
+        position.update(offset, offset < partition.start && topicRules.get(topic).isDeleted, nowMs);
         const compactedEnd = isWatched ? (image.getPartition(topicId, number)?.compaction?.completeFromOffset ?? 0) : 0;
         const search = position.planSearch(isWatched, compactedEnd);
         if (search !== undefined) planned.push({ position, search, compactedEnd });

@@ -22,6 +22,9 @@ export type Place = readonly [topicId: string, partition: number];
 export type Bounds = readonly [start: number, stableEnd: number, end: number];
 export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
 
+/** One for each question. */
+type Owners = readonly { readonly owner: number }[];
+
 /** Answers are in the order of the questions. Null: not known now. */
 export const LAG_BOUNDS = peerCall<readonly Place[], readonly (Bounds | null)[]>("lag-bounds");
 export const LAG_RECORDS = peerCall<readonly Search[], readonly (Unread | null)[]>("lag-records");
@@ -57,28 +60,29 @@ export class PartitionProbes {
     options.peers.handle(LAG_RECORDS, (_, searches) => this.#search(searches));
   }
 
-  readBounds(places: readonly Place[]): Promise<(Bounds | null)[]> {
+  readBounds(places: readonly Place[], owners: Owners): Promise<(Bounds | null)[]> {
     const { nodeId, peers } = this.#options;
-    return this.#askOwners(places, async (owner, part) =>
+    return this.#askOwners(places, owners, async (owner, part) =>
       owner === nodeId ? part.map((place) => this.#getBounds(place)) : peers.request(owner, LAG_BOUNDS, part, PEER_DEADLINE_MS),
     );
   }
 
-  findUnread(searches: readonly Search[]): Promise<(Unread | null)[]> {
+  findUnread(searches: readonly Search[], owners: Owners): Promise<(Unread | null)[]> {
     const { nodeId, peers } = this.#options;
-    return this.#askOwners(searches, (owner, part) =>
+    return this.#askOwners(searches, owners, (owner, part) =>
       owner === nodeId ? this.#search(part) : peers.request(owner, LAG_RECORDS, part, PEER_DEADLINE_MS),
     );
   }
 
   async #askOwners<Question extends Place | Search, Answer>(
     questions: readonly Question[],
+    owners: Owners,
     ask: (owner: number, part: readonly Question[]) => Promise<readonly (Answer | null)[]>,
   ): Promise<(Answer | null)[]> {
-    const { metadata, clock } = this.#options;
-    const { image } = metadata;
+    const { clock } = this.#options;
     const answers = new Array<Answer | null>(questions.length).fill(null);
-    const byOwner = Map.groupBy(questions.keys(), (at) => image.getPartition(questions[at]![0], questions[at]![1])?.ownerNodeId ?? -1);
+    const byOwner = new Map<number, number[]>();
+    for (let at = 0; at < owners.length; at++) (byOwner.get(owners[at]!.owner) ?? byOwner.getOrInsert(owners[at]!.owner, [])).push(at);
     byOwner.delete(-1);
     const work = Array.from(byOwner, async ([owner, indexes]) => {
       for (let from = 0; from < indexes.length; from += QUESTIONS_MAX) {

@@ -54,9 +54,8 @@ export class WatchedGroup {
     this.groupId = groupId;
   }
 
-  /** A topic is left out while the end of one of its partitions is not known. */
-  sumTopics(wallMs: number): TopicLag[] {
-    const sums: TopicLag[] = [];
+  /** Appends to `sums`. A topic is left out while the end of one of its partitions is not known. */
+  sumTopics(wallMs: number, sums: TopicLag[]): void {
     for (const [topic, { topicId, positions }] of this.topics) {
       let lag = 0;
       const lagsMs: (number | undefined)[] = [];
@@ -66,7 +65,6 @@ export class WatchedGroup {
       }
       if (!Number.isNaN(lag)) sums.push({ groupId: this.groupId, topic, topicId, lag, lagMs: findGreatestLagMs(lagsMs) });
     }
-    return sums;
   }
 
   /** After each measurement. `nowMs` is monotonic. */

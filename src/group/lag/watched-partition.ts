@@ -10,6 +10,8 @@ const MARKS_MAX = 8;
 
 export class WatchedPartition {
   readonly place: Place;
+  /** A node id, or -1. */
+  owner = -1;
   start = 0;
   stableEnd = 0;
   /** -1: the owner has never answered. */
