@@ -2,25 +2,20 @@
 import { useState } from "preact/hooks";
 import { PLAIN_DECODERS } from "../../../client/records/plain-decoders.ts";
 import type { RecordExample, SubjectList } from "../../api/schemas/subject-schemas.ts";
-import {
-  api,
-  Button,
-  ErrorNotice,
-  formatBytes,
-  formatSchemaType,
-  Select,
-  TextArea,
-  TextField,
-  UserText,
-  useAction,
-  useApi,
-} from "../kit/kit.ts";
+import { api, Button, ErrorNotice, formatSchemaType, Select, TextArea, TextField, UserText, useAction, useApi } from "../kit/kit.ts";
 import { nameDecoder } from "./decoder-bar.tsx";
 import type { PartName } from "./pick-decoder.ts";
-import { changeEncoding, changeFormat, type Draft, type Encoding, type Format, indentJson, isUnchanged } from "./record-draft.ts";
+import {
+  changeEncoding,
+  changeFormat,
+  type Draft,
+  type Encoding,
+  type Format,
+  indentJson,
+  isUnchanged,
+  tryDescribeHidden,
+} from "./record-draft.ts";
 
-/** A browser takes seconds for each key press in a longer text. */
-const MAX_EDITED_CHARACTERS = 2 * 1024 * 1024;
 const PLAIN_FORMATS = PLAIN_DECODERS.map((name) => [name, name === "text" ? "text or JSON" : nameDecoder(name)] as const);
 
 interface PartEditorProps {
@@ -33,14 +28,12 @@ interface PartEditorProps {
 }
 
 export function PartEditor({ name, topic, draft, onChange, error }: PartEditorProps) {
-  const { format, text, original } = draft;
+  const { format, text } = draft;
   const isKey = name === "key";
-  const isTooLong = isUnchanged(draft) && text.length > MAX_EDITED_CHARACTERS;
   const choose = (next: Format) => {
     const changed = changeFormat(draft, next);
     onChange(next === "schema" && draft.encoding === undefined ? changeEncoding(changed, { subject: `${topic}-${name}` }) : changed);
   };
-  const placeholder = isTooLong ? `${formatBytes(original?.part?.bytes.bytes)}, too long to edit here. Type to replace it.` : "";
   return (
     <div class="messages-editor">
       <Select<Format>
@@ -52,9 +45,9 @@ export function PartEditor({ name, topic, draft, onChange, error }: PartEditorPr
       />
       <TextArea
         label={isKey ? "Key" : "Value"}
-        value={isTooLong || format === "null" ? "" : text}
+        value={format === "null" ? "" : text}
         onChange={(typed) => onChange({ ...draft, text: typed })}
-        placeholder={placeholder || (format === "null" || (isKey && !isUnchanged(draft)) ? "None" : "")}
+        placeholder={tryDescribeHidden(draft) ?? (format === "null" || (isKey && !isUnchanged(draft)) ? "None" : "")}
         disabled={format === "null"}
         error={error}
         rows={isKey || format === "null" ? Math.min(4, text.slice(0, 1000).split("\n").length) : 8}

@@ -1,8 +1,11 @@
 /** A record while the user writes or edits it. A part whose text was not changed is sent as the bytes that it was. */
 import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../client/records/plain-decoders.ts";
 import type { Bytes, NewRecord } from "../../api/records/record-schemas.ts";
-import type { Decoder, Part, PartName } from "./pick-decoder.ts";
+import { type Decoder, hasFixedSize, type Part, type PartName } from "./pick-decoder.ts";
 import { layOutJson, toBytes } from "./record-text.ts";
+
+/** A longer part is not turned into text. A browser would take seconds for that, and for each key press. */
+const MAX_EDITED_BYTES = 1024 * 1024;
 
 export type Format = Decoder | "null";
 
@@ -48,7 +51,9 @@ export const indentJson = (json: string): string =>
 
 function tryShow(part: Part | undefined, format: Format): string | undefined {
   if (part === undefined || format === "null") return part === undefined && format === "null" ? "" : undefined;
-  if (format === "schema") return part.decoded?.json === undefined ? undefined : indentJson(part.decoded.json);
+  if (format === "schema" && part.decoded?.json === undefined) return undefined;
+  if (part.bytes.bytes > MAX_EDITED_BYTES) return hasFixedSize(format) ? undefined : "";
+  if (format === "schema") return indentJson(part.decoded!.json!);
   // A text field of a browser has only line feeds.
   return tryDecodePlain(toBytes(part.bytes), format)?.replace(/\r\n?/g, "\n");
 }
@@ -64,6 +69,12 @@ export function openDraft(part: Part | undefined, decoder: Decoder, subject = ""
 }
 
 export const isUnchanged = ({ text, original }: Draft): boolean => text === original?.text;
+
+/** For the empty field of a part that is kept without being shown. */
+export const tryDescribeHidden = (draft: Draft): string | undefined =>
+  isUnchanged(draft) && (draft.original?.part?.bytes.bytes ?? 0) > MAX_EDITED_BYTES
+    ? "Too long to edit here. It is kept, unless you type a replacement."
+    : undefined;
 
 /** Unchanged bytes are shown in the new format if they fit it. Otherwise the text stays, and is read in the new format. */
 export function changeFormat(draft: Draft, format: Format): Draft {
@@ -90,7 +101,7 @@ export const isEncodedBySchema = (draft: Draft): boolean => draft.format === "sc
 /** Not for a draft that a schema encodes. Undefined is null. */
 function toBase64(draft: Draft, field: string, subject: string): string | undefined {
   const original = draft.original?.part?.bytes;
-  if (isUnchanged(draft)) return original && tryDecodePlain(toBytes(original), "base64");
+  if (isUnchanged(draft)) return original?.encoding === "text" ? tryDecodePlain(toBytes(original), "base64") : original?.data;
   if (draft.format === "null") return undefined;
   const bytes = encodePlain(draft.format === "text" ? restoreLineEnds(draft.text, original) : draft.text, draft.format as PlainDecoder);
   if ("problem" in bytes) throw new DraftError(field, `${subject} ${bytes.problem}`);

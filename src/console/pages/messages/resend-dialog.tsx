@@ -22,7 +22,16 @@ import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryRead
 import { type Columns, nameDecoder } from "./decoder-bar.tsx";
 import { PartEditor } from "./part-editor.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
-import { DraftError, type HeaderDraft, isEncodedBySchema, isUnchanged, openDraft, parseHeaders, toRequest } from "./record-draft.ts";
+import {
+  DraftError,
+  type HeaderDraft,
+  isEncodedBySchema,
+  isUnchanged,
+  openDraft,
+  parseHeaders,
+  toRequest,
+  tryDescribeHidden,
+} from "./record-draft.ts";
 import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "./record-urls.ts";
 import { useSend } from "./send-draft.ts";
 
@@ -197,6 +206,7 @@ function OldHeaders({ headers, outdated, isDeadLetter, onChange }: OldHeadersPro
               label={`Value of the header ${toVisibleText(name)}`}
               hideLabel
               value={value.text}
+              placeholder={tryDescribeHidden(value)}
               onChange={(text) => change({ value: { ...value, text } })}
               disabled={!isKept || value.format === "null"}
               rows={1}

@@ -19,6 +19,12 @@ test.each(["", "efbbbf7b7d", "610d620a630d0a", "7ff8000000000001", "ff00", "0000
   for (const each of [draft, ...formats.map((format) => changeFormat(draft, format))]) expect(sendValue(each)).toEqual(hex(digits));
 });
 
+test("a value above 1 MiB is kept without becoming text", () => {
+  const bytes = Buffer.alloc(1024 * 1024 + 1, 0xff);
+  const draft = open(toPart(bytes));
+  expect([draft.text, sendValue(draft).equals(bytes)]).toEqual(["", true]);
+});
+
 test("null and empty stay apart, and repeated headers keep their order", () => {
   const empty = open(toPart(hex("")));
   const headers = [NULL, empty, NULL].map((value) => ({ name: "a", value }));
