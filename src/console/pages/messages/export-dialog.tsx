@@ -8,7 +8,7 @@ const FORMATS = [
 ] as const;
 type Format = (typeof FORMATS)[number][0];
 const HINTS = {
-  ndjson: "Keeps every byte. It can be imported here, or with weir produce --format json.",
+  ndjson: "Keeps every byte. It can be imported here, or with weir produce.",
   csv: "For spreadsheets. Records with a schema are decoded. It cannot be imported.",
 };
 
