@@ -119,6 +119,7 @@ check("a file is checked before any of it is imported, from where the shell has 
   expect(await succeed(`${produce("--no-keep-partitions --no-keep-timestamps")}; weir consume narrow --from -1h --until-end`)).toBe(
     "a\nb\n",
   );
+  expect(await shell("weir produce narrow --format json </dev/null")).toMatchObject(ending(0, "no records"));
   expect(await shell("weir consume narrow --last 1 --format json | weir produce plain")).toMatchObject(ending(0, "add --format json"));
 });
 

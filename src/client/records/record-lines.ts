@@ -170,6 +170,7 @@ function parseObject(json: Buffer): JsonObject {
   } catch (error) {
     if (/^"?partition"?[,;\t]/.test(text)) throw invalid("it begins a CSV file, and only lines of JSON can be imported");
     if (/^\[?\s*\{?$/.test(text)) throw invalid("it is only the start of JSON; each record must be on one line, as from `jq -c`");
+    if (/\}\r\s*\{/.test(text)) throw invalid("its records end with a carriage return alone; save the file with line feeds");
     if (text.startsWith("{") && !text.endsWith("}")) throw invalid("it ends within a record, so the file may be incomplete");
     throw invalid(`it is not JSON: ${messageOf(error).slice(0, 200)}`);
   }

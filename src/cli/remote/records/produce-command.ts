@@ -109,6 +109,8 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
     if (bad !== undefined) throw sender.explainBadLine(bad);
     if (!args.isTyped) showProgress(() => `${sender.total.toLocaleString("en-US")} records written${showShare()}`);
   }
+  // An export that has failed at its start leaves an empty file.
+  if (args.layout === "json" && sender.total === 0) warn("the input has no records");
   if (output === "json")
     await print(renderJson({ topic: args.topic, records: sender.total, partitions: Object.fromEntries(sender.counts) }));
   return 0;

@@ -76,6 +76,7 @@ test.each([
   ['{"value":1,"headers":[{"key":"a","value":1}]}', "must be text"],
   ["partition,offset,timestamp", "CSV"],
   ["[", "jq -c"],
+  ['{"value":1}\r{"value":2}', "carriage return"],
   [writeRecordLine("t", PLAIN).slice(0, -2), "incomplete"],
   [writeFailureLine("gone"), "broke off"],
 ])("%s is refused", (line, words) => {
