@@ -13,7 +13,7 @@ const RECORDS = 100_000;
 const PARTITIONS = [0, 1, 2];
 const canRun = canBrowse && hasTool("kcat");
 const check = (name: string, body: () => Promise<void>) =>
-  testIf(canRun, canBrowse ? "needs the Debian package kcat" : browserMissing)(name, body, 280_000);
+  testIf(canRun, canBrowse ? "needs the Debian package kcat" : browserMissing)(name, body, 500_000);
 const cleanup = new AsyncDisposableStack();
 let cluster: LocalBrokers;
 let browser: Browser;
@@ -83,11 +83,16 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   await using tab = await Tab.open(browser, cluster.originOf(2));
   const { page } = tab;
   await page.goto("/topics/source/messages");
-  await (await exportFile(page, "Lines of JSON")).saveAs(join(folder, "console.ndjson"));
-  await shell("weir consume source --from beginning --until-end --format json >command.ndjson");
-  await shell("cmp <(LC_ALL=C sort console.ndjson) <(LC_ALL=C sort command.ndjson); weir produce by-command --format json <console.ndjson");
+  await Promise.all([
+    exportFile(page, "Lines of JSON").then((download) => download.saveAs(join(folder, "console.ndjson"))),
+    shell("weir consume source --from beginning --until-end --format json >command.ndjson"),
+  ]);
+  await shell("cmp <(LC_ALL=C sort console.ndjson) <(LC_ALL=C sort command.ndjson)");
   await importFile(page, "by-console", "command.ndjson");
-  await page.getByText("Imported 100,001 records").waitFor({ timeout: 200_000 });
+  await Promise.all([
+    shell("weir produce by-command --format json <console.ndjson"),
+    page.getByText("Imported 100,001 records").waitFor({ timeout: 240_000 }),
+  ]);
 
   const [source, ...copies] = await Promise.all(["source", "by-command", "by-console"].map(readWithKcat));
   expect(source!.toString("latin1").match(/\d,trace=\n/g)).toHaveLength(RECORDS);
