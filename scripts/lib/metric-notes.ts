@@ -1,4 +1,5 @@
 /** What docs/metrics.md says beside what the code declares: Apache Kafka's MBean for the same thing or the nearest, and what bounds each label. */
+import { PEER_CALL_KINDS } from "../../src/peer/peer-call.ts";
 import { CLOSE_REASONS } from "../../src/server/server-shared.ts";
 
 /** Ours -> Kafka's `domain:properties` and, after a space, the attribute where it is not the usual Count or Value. */
@@ -50,7 +51,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   from: "The values of broker.rack in the cluster, and unknown for clients that name none of them.",
   to: "As `from`.",
   kafka: "One: the Kafka release whose protocol is followed.",
-  kind: "ping, nudge, controller, markers, verify, review, reassign, status, takeover, turn, relay, survey, work, averages, give, share, balance, share-state, dead-letters, share-owner, registry, link-status, check. The series of moved are always 0. Of a WAL's side: peer, cluster-bucket, other-bucket. Of bytes between zones: clients, brokers.",
+  kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. Of a WAL's side: peer, cluster-bucket, other-bucket. Of bytes between zones: clients, brokers.`,
   listener: "The TLS listeners, http and registry.",
   mark: "leaving, operator, slow, notice, unwritable, unreadable, unproven, unreachable.",
   step: "write, read.",

@@ -39,6 +39,8 @@ check("an admin creates a user, grants a role, sets a quota, adds an ACL, and is
 
   await page.goto("/access");
   await button("Create user").click();
+  await fill("Name", "shop ");
+  await page.getByText('"shop " ends with a space').waitFor();
   await fill("Name", ODD_NAME);
   await fill("Password", "a long password");
   await fill("Repeat the password", "a long password");

@@ -2,7 +2,20 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { AclChange, AclRow } from "../../api/rights/rights-schemas.ts";
-import { api, Checkbox, ErrorNotice, FormDialog, formatCount, Notice, TextField, toast, UserText, useApi, useLoad } from "../kit/kit.ts";
+import {
+  api,
+  Checkbox,
+  ErrorNotice,
+  FormDialog,
+  formatCount,
+  Notice,
+  TextField,
+  toast,
+  UserText,
+  useApi,
+  useLoad,
+  warnOfNames,
+} from "../kit/kit.ts";
 
 const TYPING_PAUSE_MS = 200;
 
@@ -21,7 +34,7 @@ export function UserField({ value, onChange }: { value: string; onChange: (value
   const users = useApi<{ items: { name: string }[] }>("/access/users", { query: { limit: 1000 } });
   const suggestions = users.data?.items.map(({ name }) => name) ?? [];
   const hint = "Also the name in a certificate or a token. * stands for all users.";
-  return <TextField label="User" required {...{ value, onChange, suggestions, hint }} />;
+  return <TextField label="User" required warning={warnOfNames(value)} {...{ value, onChange, suggestions, hint }} />;
 }
 
 export function Resource({ acl: { resource, name, pattern } }: { acl: AclRow }) {

@@ -1,7 +1,19 @@
 /** Single ACLs. */
 import { useState } from "preact/hooks";
 import type { AclRow } from "../../api/rights/rights-schemas.ts";
-import { Badge, Button, type Column, Facts, SearchField, Select, TextField, toVisibleText, UserText, useQuery } from "../kit/kit.ts";
+import {
+  Badge,
+  Button,
+  type Column,
+  Facts,
+  SearchField,
+  Select,
+  TextField,
+  toVisibleText,
+  UserText,
+  useQuery,
+  warnOfNames,
+} from "../kit/kit.ts";
 import { AclChangeDialog, RESOURCES, Resource, toPrincipal, UserField } from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
@@ -133,7 +145,7 @@ function AddDialog(ends: { onDone: () => void; onClose: () => void }) {
       </div>
       {!isCluster && (
         <div class="field-row">
-          <TextField label="Name" required mono hint="* stands for all." {...bind("name")} />
+          <TextField label="Name" required mono hint="* stands for all." warning={warnOfNames(bind("name").value)} {...bind("name")} />
           <Select label="Match" options={PATTERNS} {...bind("pattern")} />
         </div>
       )}

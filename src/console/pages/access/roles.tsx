@@ -1,7 +1,7 @@
 /** Who has which role. */
 import { useState } from "preact/hooks";
 import type { AccessRules, RoleEdit, RoleRow } from "../../api/rights/rights-schemas.ts";
-import { Badge, Button, type Column, Select, TextArea, toSentence, toVisibleText, UserText, withQuery } from "../kit/kit.ts";
+import { Badge, Button, type Column, Select, TextArea, toSentence, toVisibleText, UserText, warnOfNames, withQuery } from "../kit/kit.ts";
 import { AclChangeDialog, RESOURCES, toPrincipal, UserField } from "./acl-change-dialog.tsx";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
 
@@ -121,6 +121,7 @@ export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
                 mono
                 required={needs.includes(resource)}
                 placeholder={needs.includes(resource) ? "required" : "optional"}
+                warning={warnOfNames(...parseNames(texts[resource] ?? "").map(({ name }) => name))}
                 value={texts[resource] ?? ""}
                 onChange={(text) => setTexts((old) => ({ ...old, [resource]: text }))}
               />

@@ -13,6 +13,7 @@ import {
   toast,
   toVisibleText,
   UserText,
+  warnOfNames,
   withQuery,
 } from "../kit/kit.ts";
 import { ListCard, type SectionProps, useRows } from "./list-card.tsx";
@@ -158,7 +159,7 @@ function PasswordDialog({ user, isOwn, onSubmit, onClose }: PasswordDialogProps)
       onSubmit={() => onSubmit({ name, password })}
       onClose={onClose}
     >
-      {user === undefined && <TextField label="Name" required value={name} onChange={setName} />}
+      {user === undefined && <TextField label="Name" required warning={warnOfNames(name)} value={name} onChange={setName} />}
       <TextField {...secret} label="Password" hint="Choose a long one. It cannot be shown later." value={password} onChange={setPassword} />
       <TextField
         {...secret}

@@ -1,6 +1,7 @@
 /** Form fields with their labels. Each takes a `value` and reports the new one to `onChange`. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { Icon } from "./icons.tsx";
 
 interface FieldProps<Value> {
@@ -9,6 +10,8 @@ interface FieldProps<Value> {
   onChange: (value: Value) => void;
   hint?: ComponentChildren;
   error?: string | undefined;
+  /** The value is accepted, and probably not meant. */
+  warning?: string | undefined;
   /** In a toolbar: the label is only for screen readers. */
   hideLabel?: boolean;
   disabled?: boolean | undefined;
@@ -30,8 +33,8 @@ interface Wiring {
 
 function Field({ field, children }: { field: Omit<FieldProps<unknown>, "onChange">; children: (wiring: Wiring) => ComponentChildren }) {
   const id = useId();
-  const { label, hint, error, hideLabel, disabled } = field;
-  const note = error || hint;
+  const { label, hint, error, warning, hideLabel, disabled } = field;
+  const note = error || warning || hint;
   return (
     <div class="field">
       <label for={id} class={hideLabel ? "visually-hidden" : undefined}>
@@ -39,7 +42,7 @@ function Field({ field, children }: { field: Omit<FieldProps<unknown>, "onChange
       </label>
       {children({ id, disabled, "aria-describedby": note ? `${id}-note` : undefined, "aria-invalid": error ? true : undefined })}
       {note && (
-        <p id={`${id}-note`} class={error ? "small field-error" : "small muted"}>
+        <p id={`${id}-note`} class={`small ${error ? "field-error" : warning ? "field-warning" : "muted"}`}>
           {note}
         </p>
       )}
@@ -61,6 +64,15 @@ interface InputProps extends TextProps {
   autoComplete?: string;
   /** Offered while the user types. */
   suggestions?: readonly string[];
+}
+
+/** The `warning` of a field with names of users, groups or topics. */
+export function warnOfNames(...names: readonly string[]): string | undefined {
+  for (const name of names) {
+    const doubt = findNameDoubt(name);
+    if (doubt !== undefined) return `${spellName(name)} ${doubt.text}.`;
+  }
+  return undefined;
 }
 
 export function TextField(props: InputProps) {
