@@ -18,7 +18,6 @@ import { adviseOnTransaction } from "./open-transactions.ts";
 
 /** Of each kind. */
 const SHOWN = 3;
-/** A broker that does not answer has a finding of its own. */
 const ANSWER_MS = 1_500;
 const NAME_CHARACTERS = 200;
 
@@ -34,7 +33,12 @@ const KINDS: Readonly<Record<FindingKind, readonly [string, string, string]>> = 
 export async function readLagAttention(kafka: KafkaClient, brokers: readonly number[]): Promise<Attention[]> {
   const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAG_FINDINGS_CALL, null);
   const reports = await Promise.all(brokers.map((id) => withDeadline(kafka.options.clock, ANSWER_MS, ask(id).catch(ignoreTrouble))));
-  return judgeLag(reports.filter((report) => report !== undefined));
+  const findings = judgeLag(reports.filter((report) => report !== undefined));
+  const unchecked = brokers.filter((_, at) => reports[at] === undefined).sort((left, right) => left - right);
+  if (unchecked.length === 0) return findings;
+  const message = `The groups and transactions of ${unchecked.length === 1 ? "broker" : "brokers"} ${unchecked.join(", ")} were not checked.`;
+  const remedy = "A broker that is busy or runs an earlier release does not report them.";
+  return [...findings, { severity: "info", code: "findings-partial", message, remedy, broker: null }];
 }
 
 export function judgeLag(reports: readonly LagFindings[]): Attention[] {

@@ -181,7 +181,7 @@ export class LagSampler {
       asked,
     );
     const answeredMs = clock.wallMs();
-    for (const [at, each] of bounds.entries()) if (each !== null) asked[at]!.note(each, measurement, askedMs, answeredMs);
+    for (const [at, each] of bounds.entries()) asked[at]!.note(each, measurement, askedMs, answeredMs);
 
     const shared = await this.#readShareOffsets(subjects);
     const planned: Planned[] = [];

@@ -58,8 +58,8 @@ export class Position {
   /** `nowMs` is the wall time. Undefined: it is not known. */
   getLagMs(nowMs: number): number | undefined {
     if (this.#kind !== "none") return Math.max(0, nowMs - this.#arrivedMs);
-    const { end } = this.partition;
-    return end >= 0 && this.#cursor >= end ? 0 : undefined;
+    const { end, isSilent } = this.partition;
+    return end >= 0 && !isSilent && this.#cursor >= end ? 0 : undefined;
   }
 
   /** Called after the partition's bounds were noted, with an offset that is not older than those. `nowMs` is monotonic. */
@@ -85,8 +85,8 @@ export class Position {
    * `compactedEnd`: log compaction has been below this offset.
    */
   planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
-    const { place, start, stableEnd, end } = this.partition;
-    if (this.#cursor >= end) return undefined;
+    const { place, start, stableEnd, end, isSilent } = this.partition;
+    if (this.#cursor >= end || isSilent) return undefined;
     const isExact = isWatched || (!this.hasMoved && this.offset >= start);
     if (this.#kind === "estimate" && !isExact) return undefined;
     if (this.#kind === "exact") {

@@ -54,7 +54,7 @@ export class WatchedGroup {
     this.groupId = groupId;
   }
 
-  /** Appends to `sums`. A topic is left out while the end of one of its partitions is not known. */
+  /** Appends to `sums`. A topic is left out while the end of one of its partitions is not known, or a lag of 0 could be outdated. */
   sumTopics(wallMs: number, sums: TopicLag[]): void {
     for (const [topic, { topicId, positions }] of this.topics) {
       let lag = 0;
@@ -63,6 +63,7 @@ export class WatchedGroup {
         lag += position.lag ?? Number.NaN;
         lagsMs.push(position.getLagMs(wallMs));
       }
+      if (lag === 0 && positions.some(({ partition }) => partition.isSilent)) continue;
       if (!Number.isNaN(lag)) sums.push({ groupId: this.groupId, topic, topicId, lag, lagMs: findGreatestLagMs(lagsMs) });
     }
   }
@@ -93,7 +94,8 @@ export class WatchedGroup {
     for (const position of positions) {
       if (position.hasMoved) this.#movedMs = nowMs;
       const { next } = position;
-      if (next === undefined || position.hasMoved || position.isBehindTransaction || !isRead(topic)) {
+      const isHeld = position.isBehindTransaction || position.partition.isSilent;
+      if (next === undefined || position.hasMoved || isHeld || !isRead(topic)) {
         position.stuckSinceMs = undefined;
         continue;
       }
@@ -135,7 +137,7 @@ export class WatchedGroup {
       if (nowMs - this.#lastRebalanceMs > CALM_MS) this.#firstRebalanceMs = nowMs;
       this.#lastRebalanceMs = nowMs;
     }
-    return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : nowMs - this.#firstRebalanceMs;
+    return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : this.#lastRebalanceMs - this.#firstRebalanceMs;
   }
 }
 

@@ -18,6 +18,8 @@ export class WatchedPartition {
   end = -1;
   /** The last measurement that has asked for it. */
   askedIn = 0;
+  /** The owner has not answered the last question, so the partition may have grown, or be offline. */
+  isSilent = false;
   #answeredIn = 0;
   readonly #marks = new Array<number>((MARKS_MAX + 1) * MARK_LENGTH).fill(Number.NEGATIVE_INFINITY);
   /** Of the part of `#marks` that is in use. */
@@ -28,8 +30,11 @@ export class WatchedPartition {
   }
 
   /** The bounds were true at some moment between `askedMs` and `nowMs`, which are wall times. Measurements can overlap. */
-  note([start, stableEnd, end]: Bounds, measurement: number, askedMs: number, nowMs: number): void {
+  note(bounds: Bounds | null, measurement: number, askedMs: number, nowMs: number): void {
     if (measurement < this.#answeredIn) return;
+    this.isSilent = bounds === null;
+    if (bounds === null) return;
+    const [start, stableEnd, end] = bounds;
     this.#answeredIn = measurement;
     const marks = this.#marks;
     if (end < this.end) this.#length = 0;

@@ -1,9 +1,12 @@
 import { expect, test } from "bun:test";
-import { judgeLag } from "../../../../src/client/admin/lag-attention.ts";
+import { judgeLag, readLagAttention } from "../../../../src/client/admin/lag-attention.ts";
+import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
+import { newDescribeClusterResponse } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { leaveGroupApi } from "../../../../src/protocol/messages/leave-group.ts";
 import { commit, joinAndSync, leaveRequest } from "../../api/groups-harness.ts";
+import { NO_PEERS } from "../../support/api-harness.ts";
 import { end, init, rounds } from "../../support/transaction-world.ts";
 import { LagWorld, MINUTE_MS } from "./lag-world.ts";
 
@@ -47,6 +50,26 @@ test("a group is not stuck at a marker, or in a topic that it no longer reads", 
     await world.run(6 * MINUTE_MS);
     expect([topic, await findAll(world)]).toEqual([topic, []]);
   }
+});
+
+test("a group is not stuck at a record whose partition is offline", async () => {
+  const world = await LagWorld.start(LONG_SESSIONS);
+  await world.produce(0);
+  await world.commit(0);
+  await join(world);
+  await world.sample();
+  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, term: 1 });
+  await world.run(6 * MINUTE_MS);
+  expect(await findAll(world)).toEqual([]);
+});
+
+test("a broker that reports no findings is named, so the list is not taken for complete", async () => {
+  const { h } = await LagWorld.start();
+  const earlierRelease = { request: async () => newDescribeClusterResponse() };
+  const broker = (nodeId: number) => (nodeId === 2 ? Promise.resolve(earlierRelease) : NO_PEERS.request());
+  const kafka = { options: { clock: h.clock }, broker } as unknown as KafkaClient;
+  const message = "The groups and transactions of brokers 2, 3 were not checked.";
+  expect(await readLagAttention(kafka, [3, 2])).toMatchObject([{ severity: "info", code: "findings-partial", message }]);
 });
 
 test("an old transaction is reported with its command, and the group behind it is not", async () => {
@@ -96,6 +119,16 @@ test("a group whose member keeps leaving is reported after five minutes, until i
   expect(await findCodes(world)).toEqual(["group-rebalancing"]);
   await world.run(70_000);
   expect(await findCodes(world)).toEqual([]);
+});
+
+test("rebalances that end after less than five minutes are not reported afterwards", async () => {
+  const world = await LagWorld.start();
+  await world.run(4.5 * MINUTE_MS, async () => {
+    const { memberId } = await joinAndSync(world.h);
+    await world.sample();
+    await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
+  });
+  await world.run(MINUTE_MS, async () => expect(await findCodes(world)).toEqual([]));
 });
 
 test("deleted unread records are reported, and for an hour after the group has gone on", async () => {

@@ -81,6 +81,18 @@ test("an owner that does not answer gives no lag of 0", async () => {
   expect(await world.sample()).toEqual([undefined, undefined]);
 });
 
+test("an owner that no longer answers gives no lag of 0, and a lag that it has told goes on", async () => {
+  const world = await LagWorld.start();
+  await world.produce(HOUR_MS);
+  await world.commit(0);
+  expect(await world.sample()).toEqual([1, HOUR_MS]);
+  world.h.metadata.setPartition(world.topicId, 1, { ownerNodeId: 2, term: 1 });
+  expect(await world.sample()).toEqual([1, HOUR_MS]);
+  await world.commit(1);
+  expect(await world.sample()).toEqual([undefined, undefined]);
+  expect((await world.ask(GROUP_LAG_CALL, { groups: ["g"], hasPartitions: false })).groups).toMatchObject([{ lagMs: null }]);
+});
+
 test("hidden groups and topics are left out, and a deleted group is forgotten", async () => {
   const world = await LagWorld.start();
   await world.produce(HOUR_MS);
