@@ -4,6 +4,7 @@ import {
   type FindingKind,
   GROUP_LAG_CALL,
   type GroupLagFields,
+  groupTransactions,
   LAG_FINDINGS_CALL,
   type LagFindings,
   type LagQuestion,
@@ -64,11 +65,7 @@ export const LAG_FINDINGS_SERVICE: OwnService<null, LagFindings> = {
       .filter((each) => isAllowed(services, context, RIGHTS[60].group, each.group, true) && (!("topic" in each) || isVisible(each.topic)));
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind));
     const old = (await services.lag.transactions.list(isVisible, OLD_TRANSACTION_MS)).sort((left, right) => right.ageMs - left.ageMs);
-    // A transaction with many partitions is one finding. A hanging one must be ended in each partition.
-    const byTransaction = Map.groupBy(old, (each) => each.transactionalId ?? each);
-    const worst = Array.from(byTransaction.values(), (parts) =>
-      parts.reduce((a, b) => (weighTransaction(b) > weighTransaction(a) ? b : a)),
-    );
+    const worst = groupTransactions(old).map((parts) => parts.reduce((a, b) => (weighTransaction(b) > weighTransaction(a) ? b : a)));
     return { groups, transactions: cut("transaction", worst).map((each) => hideProducer(services, context, each)), omitted };
   },
 };

@@ -5,6 +5,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import {
   type FindingKind,
   type GroupFindingFields,
+  groupTransactions,
   LAG_FINDINGS_CALL,
   type LagFindings,
   type OpenTransactionFields,
@@ -46,7 +47,6 @@ export function judgeLag(reports: readonly LagFindings[]): Attention[] {
   const open = reports
     .flatMap(({ transactions }) => transactions)
     .sort((left, right) => weighTransaction(right) - weighTransaction(left) || comparePartitions(left, right));
-  const transactions = Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each));
   const weightOf = (finding: GroupFindingFields): number => (finding.kind === "deleted" ? finding.records : finding.forMs);
   const groups = reports
     .flatMap((report) => report.groups)
@@ -54,7 +54,7 @@ export function judgeLag(reports: readonly LagFindings[]): Attention[] {
   return (Object.keys(KINDS) as FindingKind[]).flatMap((kind) => {
     const all =
       kind === "transaction"
-        ? Array.from(transactions.values(), ([first]) => describeTransaction(first!))
+        ? groupTransactions(open).map(([first]) => describeTransaction(first!))
         : groups.filter((finding) => finding.kind === kind).map(describeFinding);
     const shown = all.toSorted((left, right) => Number(left.severity === "info") - Number(right.severity === "info")).slice(0, SHOWN);
     const more = reports.reduce((sum, { omitted }) => sum + (omitted[kind] ?? 0), all.length - shown.length);

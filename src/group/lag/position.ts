@@ -49,10 +49,11 @@ export class Position {
     return this.#kind === "none" ? undefined : this.#cursor;
   }
 
-  /** A consumer with read_committed cannot go on. */
-  get isBehindTransaction(): boolean {
-    const { stableEnd, end } = this.partition;
-    return stableEnd < end && this.offset <= stableEnd && this.#cursor >= stableEnd;
+  /** A record waits that every consumer could read now, also one with read_committed. */
+  get isReadable(): boolean {
+    const { stableEnd, end, isSilent } = this.partition;
+    const isBehindTransaction = stableEnd < end && this.offset <= stableEnd && this.#cursor >= stableEnd;
+    return this.#kind !== "none" && !isSilent && !isBehindTransaction;
   }
 
   /** `nowMs` is the wall time. Undefined: it is not known. */

@@ -27,6 +27,9 @@ const ABANDONED_MS = 86_400_000;
 const LOSS_KEPT_MS = 3_600_000;
 /** A group that has not rebalanced for so long has settled. One that has moved within this time works in spite of its rebalances. */
 const CALM_MS = 60_000;
+/** Kubernetes waits up to five minutes before it restarts a consumer that keeps crashing. */
+const RESTART_MS = 360_000;
+const CRASH_LOOP_DEPARTURES = 3;
 const REBALANCING: ReadonlySet<string> = new Set(["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"]);
 
 /** The greatest. Undefined if there is none, or if a lag that is not known could be the only one. */
@@ -49,6 +52,8 @@ export class WatchedGroup {
   #movedMs = Number.NEGATIVE_INFINITY;
   #firstRebalanceMs = 0;
   #lastRebalanceMs = Number.NEGATIVE_INFINITY;
+  /** How often all members have left while a record waited and no offset moved. The times are monotonic. */
+  #departures: { count: number; readonly firstMs: number; lastMs: number } | undefined;
 
   constructor(groupId: string) {
     this.groupId = groupId;
@@ -82,7 +87,15 @@ export class WatchedGroup {
       if (group.kind !== "share") this.#findStuck(topic, positions, isRead, nowMs, findings);
       this.#findLoss(topic, positions, isRead, nowMs, wallMs, findings);
     }
-    const forMs = this.#measureRebalances(group, nowMs);
+    const epoch = group.kind === "classic" ? group.generation : group.epoch;
+    const hasNewEpoch = epoch !== (this.#epoch ?? epoch);
+    this.#epoch = epoch;
+    const isEmpty = group.state === "Empty";
+    const isRebalancing = REBALANCING.has(group.state) || (hasNewEpoch && !isEmpty);
+    const forMs =
+      group.kind === "share"
+        ? 0
+        : Math.max(this.#measureRebalances(isRebalancing, nowMs), this.#measureCrashLoop(hasNewEpoch && isEmpty, nowMs));
     const isEndless = forMs >= STUCK_MS && nowMs - this.#movedMs >= CALM_MS;
     this.findings = isEndless
       ? [{ kind: "rebalancing", group: this.groupId, forMs }, ...findings.filter(({ kind }) => kind !== "stuck")]
@@ -94,8 +107,7 @@ export class WatchedGroup {
     for (const position of positions) {
       if (position.hasMoved) this.#movedMs = nowMs;
       const { next } = position;
-      const isHeld = position.isBehindTransaction || position.partition.isSilent;
-      if (next === undefined || position.hasMoved || isHeld || !isRead(topic)) {
+      if (next === undefined || position.hasMoved || !position.isReadable || !isRead(topic)) {
         position.stuckSinceMs = undefined;
         continue;
       }
@@ -129,15 +141,25 @@ export class WatchedGroup {
   }
 
   /** For how long the group has not settled. */
-  #measureRebalances(group: AnyGroup, nowMs: number): number {
-    const epoch = group.kind === "classic" ? group.generation : group.epoch;
-    const isRebalancing = REBALANCING.has(group.state) || (epoch !== (this.#epoch ?? epoch) && group.state !== "Empty");
-    this.#epoch = epoch;
-    if (isRebalancing && group.kind !== "share") {
+  #measureRebalances(isRebalancing: boolean, nowMs: number): number {
+    if (isRebalancing) {
       if (nowMs - this.#lastRebalanceMs > CALM_MS) this.#firstRebalanceMs = nowMs;
       this.#lastRebalanceMs = nowMs;
     }
     return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : this.#lastRebalanceMs - this.#firstRebalanceMs;
+  }
+
+  /** For how long members have come and gone in vain. A consumer that crashes at its first record is rarely a member during a sample. */
+  #measureCrashLoop(hasBeenLeft: boolean, nowMs: number): number {
+    const known = this.#departures;
+    if (known !== undefined && (this.#movedMs >= known.firstMs || nowMs - known.lastMs > RESTART_MS)) this.#departures = undefined;
+    if (hasBeenLeft && [...this.topics.values()].some(({ positions }) => positions.some(({ isReadable }) => isReadable))) {
+      this.#departures ??= { count: 0, firstMs: nowMs, lastMs: nowMs };
+      this.#departures.count++;
+      this.#departures.lastMs = nowMs;
+    }
+    const { count = 0, firstMs = 0, lastMs = 0 } = this.#departures ?? {};
+    return count < CRASH_LOOP_DEPARTURES ? 0 : lastMs - firstMs;
   }
 }
 

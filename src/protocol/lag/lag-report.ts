@@ -70,6 +70,11 @@ export function weighTransaction({ topic, firstOffset, endOffset }: OpenTransact
   return topic === "__consumer_offsets" ? 0 : endOffset - firstOffset;
 }
 
+/** The parts of each transaction, in the given order. A hanging one stays apart, because it must be ended in each partition. */
+export function groupTransactions<Open extends OpenTransactionFields>(open: readonly Open[]): Open[][] {
+  return [...Map.groupBy(open, (each) => (each.state !== "hanging" && each.producer !== null ? each.producer.id : each)).values()];
+}
+
 export type GroupFindingFields = { readonly group: string } & (
   | { readonly kind: "rebalancing"; readonly forMs: number }
   /** `partition` is the worst of `partitions`. */

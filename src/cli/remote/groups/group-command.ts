@@ -11,6 +11,7 @@ import { readShareRows, type ShareRow } from "../../../client/admin/groups/share
 import { describeOpenTransaction } from "../../../client/admin/lag-attention.ts";
 import { adviseOnTransaction } from "../../../client/admin/open-transactions.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
+import { groupTransactions } from "../../../protocol/lag/lag-report.ts";
 import { renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { readKnown } from "../known-answers.ts";
@@ -99,7 +100,7 @@ function showRows(rows: readonly (GroupRow & LagCause)[], nowMs: number): string
 /** A paragraph for each transaction that holds the group, and one for deleted records. */
 function showCauses(rows: readonly LagCause[]): string {
   const holders = rows.flatMap(({ transaction }) => transaction ?? []);
-  const byProducer = [...Map.groupBy(holders, (open) => open.transactionalId ?? open).values()];
+  const byProducer = groupTransactions(holders);
   const paragraphs = byProducer.slice(0, TRANSACTIONS_SHOWN).map(([open]) => {
     const { remedy, command } = adviseOnTransaction(open!);
     return [describeOpenTransaction(open!), remedy, ...(command === null ? [] : [`To abort it, run: ${command}`])];

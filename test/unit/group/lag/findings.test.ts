@@ -1,7 +1,12 @@
 import { expect, test } from "bun:test";
 import { judgeLag, readLagAttention } from "../../../../src/client/admin/lag-attention.ts";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
-import { LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
+import {
+  groupTransactions,
+  LAG_FINDINGS_CALL,
+  OPEN_TRANSACTIONS_CALL,
+  type OpenTransactionFields,
+} from "../../../../src/protocol/lag/lag-report.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { newDescribeClusterResponse } from "../../../../src/protocol/messages/describe-cluster.ts";
 import { leaveGroupApi } from "../../../../src/protocol/messages/leave-group.ts";
@@ -119,6 +124,34 @@ test("a group whose member keeps leaving is reported after five minutes, until i
   expect(await findCodes(world)).toEqual(["group-rebalancing"]);
   await world.run(70_000);
   expect(await findCodes(world)).toEqual([]);
+});
+
+test("a consumer that crashes at a record between the samples is reported, and one that finds nothing to read is not", async () => {
+  const world = await LagWorld.start();
+  await world.commit(0);
+  const visitThrice = async () => {
+    for (const _ of [0, 1, 2]) {
+      await world.run(5 * MINUTE_MS);
+      expect(await findCodes(world)).toEqual([]);
+      const { memberId } = await joinAndSync(world.h);
+      await world.h.callOverWire(leaveGroupApi, 5, leaveRequest(memberId));
+    }
+    await world.run(5 * MINUTE_MS);
+  };
+  await visitThrice();
+  await world.produce(0);
+  await visitThrice();
+  expect(await findCodes(world)).toEqual(["group-rebalancing"]);
+  await world.run(2 * MINUTE_MS);
+  expect(await findCodes(world)).toEqual([]);
+});
+
+test("a transaction without a known id is one finding, whatever its partitions", async () => {
+  const world = await LagWorld.start();
+  await world.beginTransaction();
+  const [open] = (await world.ask(OPEN_TRANSACTIONS_CALL, { topics: null }, ["x"])).transactions;
+  const inTwoPartitions = (state: OpenTransactionFields["state"]) => [0, 1].map((partition) => ({ ...open!, partition, state }));
+  expect((["ongoing", "copied", "hanging"] as const).map((state) => groupTransactions(inTwoPartitions(state)).length)).toEqual([1, 1, 2]);
 });
 
 test("rebalances that end after less than five minutes are not reported afterwards", async () => {
