@@ -130,7 +130,7 @@ function judgeBroker({ id, state, takeover, waiting = [], degraded, survives, ma
     note("error", "wal-awaited", `${partitionsHave(partitions)} the newest records in WAL ${walId} of broker ${id}.`, remedy);
   }
   if (degraded) note("warning", "wal-degraded", `The WAL of broker ${id} is degraded: ${degraded}.`);
-  if (survives === "nothing") {
+  if (survives === "nothing" && state !== "stopped" && state !== "left") {
     note("info", "wal-volatile", `The WAL of broker ${id} is in memory.`, "A crash loses the records that are not uploaded yet.");
   }
   if (marks.includes("slow")) note("warning", "broker-slow", `Broker ${id} commits much more slowly than the others.`, "Check its volume.");

@@ -34,6 +34,11 @@ test("a broker with the mark of a fault needs attention, and one that only misse
   expect(judge({ marks: ["unproven"] })).toBe("healthy broker-unproven");
 });
 
+test("a broker that weir restore has stopped is not said to have a WAL in memory", () => {
+  expect(judge({ survives: "nothing" })).toBe("healthy wal-volatile");
+  expect(judge({ survives: "nothing", state: "stopped" })).toBe("healthy");
+});
+
 test("a degraded mirror of which its broker warns is listed once", () => {
   const warnings = ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone"];
   expect(judge({ degraded: "it uses the bucket" }, { warnings })).toBe("degraded broker-warning");
