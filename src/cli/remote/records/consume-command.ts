@@ -10,7 +10,7 @@ import { loadAddon } from "../../../native/load-addon.ts";
 import { noSuchPartition } from "../../output.ts";
 import { makeProgress, type ShowProgress } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";
-import { findLast, type Ranges } from "./last-records.ts";
+import { findLast, putInOrder, type Ranges } from "./last-records.ts";
 import { explainZone, type Place, parsePlace, refuseTimeAsOffset } from "./places.ts";
 import { RecordPrinter, type Rendering } from "./print-records.ts";
 
@@ -34,8 +34,6 @@ export interface ConsumeArguments extends Rendering, ConsumeLimits {
 
 /** The longest that a round waits for records. */
 export const POLL_MS = 500;
-/** With `--last`, so many records are held in memory and printed in the order of time. */
-const MAX_SORTED = 10_000;
 /** Most transactions end sooner, and are not worth a warning. */
 const HELD_WARNING_MS = 3000;
 const ENDLESS = 2n ** 63n - 1n;
@@ -167,13 +165,7 @@ class RangeReader {
     const places = await findLast(ranges, count, (windows) => this.read(windows));
     const chosen = new Map<number, { start: bigint; end: bigint }>();
     for (const { partition, offset } of places) chosen.set(partition, { start: chosen.get(partition)?.start ?? offset, end: offset + 1n });
-    if (places.length > MAX_SORTED) yield* this.read(chosen);
-    else {
-      const found = new Map<string, ConsumedRecord>();
-      for await (const records of this.read(chosen))
-        for (const record of records) found.set(`${record.partition} ${record.offset}`, record);
-      yield places.flatMap(({ partition, offset }) => found.get(`${partition} ${offset}`) ?? []);
-    }
+    yield* putInOrder(places, this.read(chosen));
     if (!this.#args.untilEnd) yield* this.read(toEndless(ranges, "end"), this.#args.timeoutMs);
   }
 

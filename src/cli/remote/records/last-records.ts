@@ -4,12 +4,15 @@
  */
 import { laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
+import { estimateBytes } from "../../../client/producer.ts";
 
 /** By partition. The end is not included. */
 export type Ranges = ReadonlyMap<number, { readonly start: bigint; readonly end: bigint }>;
 export type RecordPlace = Pick<ConsumedRecord, "partition" | "offset" | "timestamp">;
 
 const WINDOW_GROWTH = 4n;
+/** So much is held in memory to be put in order. */
+const MAX_SORTED = { records: 10_000, bytes: 128 * 1024 * 1024 };
 
 interface Tail {
   readonly partition: number;
@@ -58,4 +61,34 @@ export async function findLast(
       tail.windowOffsets *= WINDOW_GROWTH;
     }
   }
+}
+
+/** A record is a view of its whole fetch. A few matches would keep all of a topic in memory. */
+function copyRecord(record: ConsumedRecord): ConsumedRecord {
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const headers = record.headers.map(({ key, keyBytes, value }) => ({
+    key,
+    value: copy(value),
+    ...(keyBytes && { keyBytes: new Uint8Array(keyBytes) }),
+  }));
+  return { ...record, key: copy(record.key), value: copy(record.value), headers };
+}
+
+/** In the order of `places`. If they are too many or too large, only each partition is in order. */
+export async function* putInOrder(
+  places: readonly RecordPlace[],
+  rounds: AsyncIterable<readonly ConsumedRecord[]>,
+  most = MAX_SORTED,
+): AsyncGenerator<readonly ConsumedRecord[]> {
+  const held = new Map<string, ConsumedRecord>();
+  let roomBytes = places.length > most.records ? -1 : most.bytes;
+  for await (const records of rounds) {
+    for (const record of records) roomBytes -= estimateBytes(record);
+    if (roomBytes >= 0) for (const record of records) held.set(`${record.partition} ${record.offset}`, copyRecord(record));
+    else {
+      yield [...held.values(), ...records];
+      held.clear();
+    }
+  }
+  if (held.size > 0) yield places.flatMap(({ partition, offset }) => held.get(`${partition} ${offset}`) ?? []);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { findLast, type Ranges, type RecordPlace } from "../../../../../src/cli/remote/records/last-records.ts";
+import { findLast, putInOrder, type Ranges, type RecordPlace } from "../../../../../src/cli/remote/records/last-records.ts";
 
 /** `logs`: the timestamp at each offset. Null is a gap. */
 async function find(logs: readonly (readonly (number | null)[])[], count: number) {
@@ -29,4 +29,26 @@ test("a partition keeps its order, also with equal times and with times that go 
 test("it reads little of long partitions", async () => {
   const logs = Array.from({ length: 50 }, (_, partition) => Array.from({ length: 1000 }, (_, offset) => 50 * offset + partition));
   expect((await find(logs, 100)).readOffsets).toBeLessThan(300);
+});
+
+test("records that wait for their order keep no fetch in memory, and too many bytes do not wait", async () => {
+  const fetched = Buffer.alloc(100_000);
+  const records = [0, 1, 2].map((partition) => ({
+    partition,
+    offset: 0n,
+    timestamp: 0n,
+    key: null,
+    value: fetched.subarray(0, 100),
+    headers: [],
+  }));
+  async function* read() {
+    for (const record of records) yield [record];
+  }
+  const order = async (bytes: number) => (await Array.fromAsync(putInOrder(records.toReversed(), read(), { records: 3, bytes }))).flat();
+  expect((await order(1000)).map(({ partition, value }) => `${partition} ${value?.buffer.byteLength}`)).toEqual([
+    "2 100",
+    "1 100",
+    "0 100",
+  ]);
+  expect((await order(200)).map(({ partition }) => partition)).toEqual([0, 1, 2]);
 });
