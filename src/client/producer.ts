@@ -5,6 +5,7 @@
 
 import { groupBySize } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import { Trouble } from "../base/trouble.ts";
 import { type BlockCodecs, compress } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { initProducerIdApi, newInitProducerIdRequest } from "../protocol/messages/init-producer-id.ts";
@@ -53,6 +54,8 @@ const MAX_BATCH_BYTES = 512 * 1024;
 const RECORD_OVERHEAD_BYTES = 32;
 const SEQUENCE_MASK = 0x7fffffff;
 
+export const isTooLarge = (error: unknown): boolean => error instanceof Trouble && error.code === "message-too-large";
+
 export class Producer {
   readonly #options: ProducerOptions;
   readonly #sequences = new Map<number, number>();
@@ -71,8 +74,15 @@ export class Producer {
       this.#identity = await this.#initialising;
     }
     for (const group of splitBySize(records)) {
+      const sequence = this.#sequences.get(partition) ?? 0;
       const batch = this.#makeBatch(partition, group);
-      await this.#options.client.retrying(() => this.#sendBatch(batch));
+      try {
+        await this.#options.client.retrying(() => this.#sendBatch(batch));
+      } catch (error) {
+        // The caller may go on with smaller batches.
+        if (isTooLarge(error)) this.#sequences.set(partition, sequence);
+        throw error;
+      }
     }
   }
 

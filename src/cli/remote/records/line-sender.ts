@@ -1,6 +1,6 @@
 /** Sends the records of `weir produce` and counts them, so that a failure can name its line and say what is stored. */
 import { Trouble } from "../../../base/trouble.ts";
-import { type Producer, splitBySize } from "../../../client/producer.ts";
+import { isTooLarge, type Producer, splitBySize } from "../../../client/producer.ts";
 import type { RecordHeader, RecordInput } from "../../../protocol/records.ts";
 
 export interface LineRecord {
@@ -46,11 +46,17 @@ export class LineSender {
     const stored: Batch[] = [];
     const failures: { readonly batch: Batch; readonly trouble: Trouble }[] = [];
     const sendAll = async ([partition, records]: readonly [number, Batch]): Promise<void> => {
-      for (const batch of splitBySize(records)) {
+      const ahead = [...splitBySize(records)].reverse();
+      for (let batch = ahead.pop(); batch !== undefined; batch = ahead.pop()) {
         try {
           await this.#producer.send(partition, batch);
         } catch (trouble) {
           if (!(trouble instanceof Trouble)) throw trouble;
+          // The topic's limit is for a batch, and each of its records may fit.
+          if (isTooLarge(trouble) && batch.length > 1) {
+            ahead.push(batch.slice(batch.length >> 1), batch.slice(0, batch.length >> 1));
+            continue;
+          }
           failures.push({ batch, trouble });
           return;
         }
