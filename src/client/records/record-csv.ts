@@ -3,6 +3,7 @@
  * It is for reading and cannot be imported. `record-lines.ts` keeps every byte.
  */
 import { isUtf8 } from "node:buffer";
+import { decodePlain, tryGuessCommonDecoder } from "./plain-decoders.ts";
 import { asBuffer, escapeFragile, type ShownPart, type ShownRecord, writeHeaders } from "./record-lines.ts";
 
 /** Without the byte order mark, Excel does not read the file as UTF-8. */
@@ -15,7 +16,7 @@ const CONTROL = /[^\P{Cc}\t\r\n]/u;
 /** A first apostrophe gets one too, so that a program can always remove one. */
 const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
 /** A spreadsheet that splits at semicolons does not see the quotes of a cell, and begins new cells within it. */
-const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^\s;]{0,100}[(|]))/g;
+const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^;\t\r\n]*[(|]))/g;
 /** A spreadsheet would round it, drop its zeros, or take it for a date. */
 const LIKE_NUMBER = /^\s*[($€£]?[\d.,][\d\s.,:/-]*(?:e[+-]?\d+|[%)]|[ap]m)?\s*$/i;
 const SAFE_NUMBER = /^(?=.{1,11}$)(?:0|[1-9]\d*)(?:\.\d*[1-9])?$/;
@@ -43,7 +44,9 @@ export function writeCsvRow(record: ShownRecord): string {
     const decoded = shown?.isJson ? escapeFragile(shown.text) : shown?.text;
     const text = decoded ?? (isUtf8(bytes) ? asBuffer(bytes).toString() : undefined);
     if (text !== undefined && !CONTROL.test(text)) return fit(name, text);
-    notes.push(`${name} is base64`);
+    const guess = tryGuessCommonDecoder([bytes]);
+    notes.push(`${name} is ${guess ?? "base64"}`);
+    if (guess !== undefined) return decodePlain(bytes, guess).text;
     return fit(name, asBuffer(bytes).toString("base64"));
   };
   const { partition, offset, timestamp } = record;

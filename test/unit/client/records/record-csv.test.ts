@@ -15,7 +15,15 @@ test("formulas, and numbers that a spreadsheet would change, stay text", () => {
 });
 
 test("the notes name nulls, bytes and cuts", () => {
-  expect(writeCsvRow({ ...RECORD, key: Buffer.from([0xf8, 0]) })).toBe(`${START}'+AA=,,,"key is base64, value is null"\r\n`);
-  expect(writeCsvRow({ ...RECORD, value: Buffer.from("\x1b[2J") })).toBe(`${START}k,G1sySg==,,value is base64\r\n`);
+  expect(writeCsvRow({ ...RECORD, key: Buffer.from([0xf8, 0, 0]) })).toBe(`${START}'+AAA,,,"key is base64, value is null"\r\n`);
+  expect(writeCsvRow({ ...RECORD, value: Buffer.from("\x1b[2J!") })).toBe(`${START}k,G1sySiE=,,value is base64\r\n`);
   expect(writeCsvRow({ ...RECORD, value: Buffer.alloc(40_000, "x") })).toBe(`${START}k,${"x".repeat(32_000)},,value is cut\r\n`);
+});
+
+test("a formula after a semicolon stays text, also with spaces or a long start", () => {
+  for (const formula of ["+1 +SUM(A1)", `-${"1+".repeat(100)}SUM(A1)`]) expect(toCell(`a;${formula}`)).toBe(`"a;'${formula}"`);
+});
+
+test("a binary number is a number, and the notes say so", () => {
+  expect(writeCsvRow({ ...RECORD, key: Buffer.of(0, 0, 4, 0xd2) })).toBe(`${START}1234,,,"key is int32, value is null"\r\n`);
 });
