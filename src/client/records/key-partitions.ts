@@ -44,7 +44,7 @@ export function placeKey(forms: readonly KeyForm[], sampled: readonly SampledKey
     sample.every(({ key, partition }) => PARTITIONERS[name](key, partitionCount) === partition),
   );
   const [partitioner] = fitting;
-  if (partitioner === undefined) return { whyAll: "other-placement" };
+  if (partitioner === undefined || forms.some(({ bytes }) => bytes.length === 0)) return { whyAll: "other-placement" };
   const keys = [...new Map(sample.map(({ key }) => [key.toBase64(), key])).values()];
   if (fitting.length > 1 || partitionCount ** keys.length < MIN_ODDS) return { whyAll: "few-keys" };
   const partitions = keepLikely(forms, keys).map(({ bytes }) => PARTITIONERS[partitioner](bytes, partitionCount));

@@ -3,7 +3,7 @@ import { compilePattern } from "../../base/linear-pattern.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
 import { makeFieldFinder } from "./field-filter.ts";
 import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-filter.ts";
-import type { DecoderChoice } from "./plain-decoders.ts";
+import { type DecoderChoice, guessDecoder } from "./plain-decoders.ts";
 import { makeTextFinder, toText } from "./text-filter.ts";
 
 /** Instructions times bytes. A match cannot be interrupted, so this bounds how long it holds the event loop. */
@@ -52,7 +52,7 @@ export interface InvalidSearch {
 
 export function compileFilter(search: RecordSearch): RecordFilter | InvalidSearch {
   const { type, text, name = "", place = "all", decoder = "auto" } = search;
-  if (type === "text") return filterEachPart(place, makeTextFinder(text));
+  if (type === "text") return filterByText(text, place);
   if (type === "regex") return filterByPattern(text, place);
   if (type === "key") return filterByKey(text, decoder);
   if (name === "") return { problem: `a search by ${type} needs the name of the ${type}` };
@@ -94,6 +94,18 @@ function filterEachPart(place: Place, find: (bytes: Uint8Array) => Generator<voi
       return isPartly ? "partly" : "none";
     },
   };
+}
+
+/** A binary number or UUID is shown as text, so that text finds it. */
+function filterByText(text: string, place: Place): RecordFilter {
+  const find = makeTextFinder(text);
+  const forms = (listKeyForms(text, "auto") as KeyForm[]).filter(
+    ({ decoder, bytes }) => decoder !== "text" && decoder !== "hex" && guessDecoder(bytes) === decoder,
+  );
+  if (forms.length === 0) return filterEachPart(place, find);
+  return filterEachPart(place, function* (bytes) {
+    return isOneOf(forms, bytes) ? "match" : yield* find(bytes);
+  });
 }
 
 function filterByPattern(text: string, place: Place): RecordFilter | InvalidSearch {

@@ -5,7 +5,15 @@ import { tryParseJson } from "../../base/text/json.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { SchemaSource, SchemaType } from "../../schema/schema.ts";
 import type { Converted, SchemaDecoder } from "../../schema/schema-decoder.ts";
-import { type Header, prefixSchemaId, type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, splitSchemaId } from "../../schema/wire-format.ts";
+import {
+  type Header,
+  prefixSchemaId,
+  type RecordPart,
+  readSchemaId,
+  SCHEMA_ID_HEADERS,
+  type SchemaId,
+  splitSchemaId,
+} from "../../schema/wire-format.ts";
 import { decodeInternal, hasInternalFormat } from "../records/internal-decoders.ts";
 import { RegistryRefusal } from "./answers.ts";
 import type { RegistryClient, VersionName } from "./registry-client.ts";
@@ -45,6 +53,7 @@ const PLAIN: Decoded = { kind: "plain" };
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
 /** Binary data can look like ids, and then each record has another one. */
 const MAX_MISSES_OF_A_CALL = 32;
+const MAX_LIKELY_ID = 2 ** 24;
 /** So long a schema that could not be read is not asked for again. */
 const FAILURE_KEPT_MS = 10_000;
 /** These keep a call far below the decoder's limits for time and output. */
@@ -64,6 +73,15 @@ function isOutage(trouble: Trouble): boolean {
 
 function toProblem(id: SchemaId, trouble: Trouble): Decoded {
   return { kind: "problem", id, problem: `schema ${id}: ${trouble.message}`, ...(isOutage(trouble) ? { outage: trouble } : {}) };
+}
+
+/** Whether a search has probably missed the JSON of this part. Numbers and other binary data can begin as the id of a schema does. */
+export function isUndecoded(result: Decoded, bytes: Uint8Array | null): boolean {
+  if (result.kind !== "problem" || bytes === null) return false;
+  const named = readSchemaId(bytes);
+  if (named !== result.id || named === undefined) return true;
+  if (typeof named !== "number") return result.outage !== undefined;
+  return named > 0 && (result.outage !== undefined || (named < MAX_LIKELY_ID && bytes.length !== 8));
 }
 
 function fromInternal(result: Converted<string> | undefined): Decoded {

@@ -10,6 +10,7 @@ import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bound
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
 import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
+import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import type { Decompress, RecordBody } from "../../../protocol/records.ts";
 import { readSchemaId, SCHEMA_ID_HEADERS, splitSchemaId } from "../../../schema/wire-format.ts";
@@ -215,6 +216,8 @@ export class PartitionScan {
       const { key, value } = decoded[at]!;
       scanned.records++;
       if (hasFailed(key) || hasFailed(value)) scanned.undecoded = (scanned.undecoded ?? 0) + 1;
+      else if (filter.parts.some((part) => isUndecoded(decoded[at]![part], body[part])))
+        scanned.undecodable = (scanned.undecodable ?? 0) + 1;
       const look = filter.look(body, { key: tryGetJson(key), value: tryGetJson(value) });
       const verdict = this.#lookWithinTurn(look) ?? (await this.#lookOn(look));
       if (verdict === "none" && !turns.isOver && at + 1 < waiting.length) continue;

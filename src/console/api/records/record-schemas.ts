@@ -92,6 +92,11 @@ export const RecordPage = z
         .int()
         .optional()
         .openapi({ description: "Records whose bytes were searched, because the registry or the decoder has failed." }),
+      undecodable: z
+        .number()
+        .int()
+        .optional()
+        .openapi({ description: "The same, because their schema is unknown, is closed to this user, or does not fit them." }),
     }),
     skipped: z
       .array(PartitionRange.extend({ reason: z.enum(["behind", "unreadable"]) }))

@@ -13,7 +13,10 @@ export function makeFilter(query: ReadQuery): RecordFilter | undefined {
   const refuse = (message: string) => new ApiProblem(400, "invalid-filter", message);
   if (name !== undefined && !hasName) throw refuse("filterName needs filterType=field or filterType=header");
   if (decoder !== "auto" && type !== "key" && type !== "header") throw refuse("filterDecoder needs filterType=key or filterType=header");
-  if (text === "" && !hasName) return undefined;
+  if ((type === "key" && place !== "all" && place !== "key") || (type === "header" && place !== "all" && place !== "headers"))
+    throw refuse(`filterIn=${place} does not go with filterType=${type}`);
+  if (type === "key" && query.filter === undefined) throw refuse("filterType=key needs the key as filter");
+  if (text === "" && !hasName && type !== "key") return undefined;
   const filter = compileFilter({ type, text, name, place, decoder });
   if ("problem" in filter) throw refuse(filter.problem);
   return filter;

@@ -42,7 +42,8 @@ export function GapNotices({ partly, undecoded, unreadable }: Progress) {
       )}
       {undecoded > 0 && (
         <Notice tone="warning">
-          The search saw only the bytes of {formatCount(undecoded, "record")}, because the schema registry or the decoder has failed.
+          The search saw only the bytes of {formatCount(undecoded, "record")} that it could not decode by a schema. Clear the search, and
+          open such a record to see why.
         </Notice>
       )}
       {unreadable > 0 && (

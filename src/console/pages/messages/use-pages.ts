@@ -28,7 +28,7 @@ function addPage(progress: Progress, page: RecordPage): Progress {
     scannedRecords: progress.scannedRecords + page.scanned.records,
     scannedBytes: progress.scannedBytes + page.scanned.bytes,
     partly: progress.partly + page.scanned.partly,
-    undecoded: progress.undecoded + (page.scanned.undecoded ?? 0),
+    undecoded: progress.undecoded + (page.scanned.undecoded ?? 0) + (page.scanned.undecodable ?? 0),
     unreadable: progress.unreadable + page.skipped.length,
   };
 }

@@ -63,7 +63,12 @@ check("integer keys are found in their partition, and headers by name", async ()
   expect([valuesOf(page), page.keySearch?.partitions]).toEqual([["42"], [page.records[0]!.partition]]);
   expect(await findAll("numbers", "filterType=key&filter=42&filterDecoder=text")).toEqual([]);
   expect((await findAll("numbers", "filterType=header&filterName=try&filter=42")).sort()).toEqual(["142", "42"]);
-  for (const query of ["filterType=field&filter=1", "filterName=a&filter=1", "filterType=key&filter=x&filterDecoder=uuid"])
+  for (const query of [
+    "filterType=field&filter=1",
+    "filterName=a&filter=1",
+    "filterType=key&filter=1&filterIn=value",
+    "filterType=key&filter=x&filterDecoder=uuid",
+  ])
     expect(await http.read("numbers", query)).toMatchObject({ status: 400, code: "invalid-filter" });
 });
 
@@ -102,4 +107,17 @@ check("a page names the offsets behind an open transaction", async () => {
   expect(await http.read("held")).toMatchObject({ records: [{ offset: "0" }], uncommitted: [{ partition: 1, start: "1", end: "4" }] });
   const all = await http.read("held", "isolation=read_uncommitted");
   expect([all.records.length, all.uncommitted]).toEqual([4, []]);
+});
+
+check("a search counts the records whose schema is unknown, and no numbers that begin like an id", async () => {
+  const time = Buffer.from("0000019a00000001", "hex");
+  await fill("orphans", 1, [{ value: Buffer.from("\0\0\0\x7f\x7f\x0aBasel") }, { key: time, value: time }, { value: "{}" }]);
+  const { scanned } = await http.read("orphans", "filterType=field&filterName=city&filter=Basel&decode=true");
+  expect(scanned).toMatchObject({ records: 3, undecodable: 1 });
+});
+
+check("an empty key is searched, and does not stand for all records", async () => {
+  await fill("blank", 1, [{ key: "", value: "empty" }, { key: "k", value: "other" }, { value: "none" }]);
+  expect(await findAll("blank", "filterType=key&filter=")).toEqual(["empty"]);
+  expect(await http.read("blank", "filterType=key")).toMatchObject({ status: 400, code: "invalid-filter" });
 });

@@ -125,3 +125,10 @@ test("a search that makes no sense is refused", () => {
   expect(compileFilter({ type: "field", text: "1" })).toEqual({ problem: expect.stringContaining("name of the field") });
   expect(compileFilter({ type: "key", text: "x", decoder: "int32" })).toEqual({ problem: expect.stringContaining("whole number") });
 });
+
+test("a text finds a binary number or UUID as it is shown, and no text that has the bytes of a number", () => {
+  const isFound = (text: string, key: Buffer) => finds({ type: "text", text }, { key });
+  const uuid = "123e4567-e89b-12d3-a456-426614174000";
+  expect([isFound("1234", hex("00000000000004d2")), isFound(uuid, hex(uuid.replaceAll("-", "")))]).toEqual([true, true]);
+  expect([isFound("1235", hex("000004d2")), isFound("25185", Buffer.from("ba"))]).toEqual([false, false]);
+});
