@@ -33,6 +33,7 @@ On a terminal, work that lasts more than a second shows its progress, and so doe
 
 \`weir produce\` drops a byte order mark and the carriage return at the end of a line, and turns UTF-16 into UTF-8. Other bytes stay as they are, and \`--raw\` keeps all.
 With \`--key-separator\`, it skips empty lines. A line that cannot be stored ends the command. The error names that line and the number of stored records.
+A key chooses the partition as in Java's client. \`--tombstone\` warns if the topic's oldest keys lie elsewhere, because a tombstone deletes its key only in its own partition.
 
 If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce\` uses its latest schema by this rule. So the bytes of a script that works stay the same.
 
@@ -44,7 +45,7 @@ If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce
 | \`--no-schema\`, \`--raw\` or \`--format json\` | stay as they are |
 
 \`weir consume\` prints keys and values byte for byte. On a terminal, it shows control characters and bytes that are not UTF-8 as \`\\xNN\`. Its JSON is [the format of exports](export-import.md).
-\`--last\` merges the partitions by time, and counts only the records that it would print. Filters see the JSON of records with a schema.
+\`--last\` merges the partitions by time, up to 10,000 records or 128 MiB, and counts only the records that it would print. Filters see the JSON of records with a schema.
 With \`--share-group\`, a record is acknowledged when stdout has taken it. A pipe takes records that its reader may never read, so use \`--max-messages\` instead of \`head\`.
 `;
 

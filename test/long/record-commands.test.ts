@@ -160,3 +160,22 @@ check("an option that would be ignored is refused", async () => {
   ])
     expect(await shell(`weir ${words}`), words).toMatchObject(ending(2, "(usage)"));
 });
+
+check("a filter is not misled by --until-end, a decoder or binary keys, and one that is probably mistyped gets a warning", async () => {
+  await succeed(`echo '{"keyBase64":"AAAAAAAAACo=","value":{"a":1}}' | weir produce sought --format json`);
+  expect(await succeed("weir consume sought --until-end --key 42 --field a=1 --filter 7b22 --value-decoder hex")).toBe("7b2261223a317d\n");
+  expect(await shell("weir consume sought --to end --header a:1")).toMatchObject(ending(0, "write NAME=VALUE"));
+  expect(await shell("weir produce sought --header a=1,b=2 </dev/null")).toMatchObject(ending(0, "repeat --header"));
+});
+
+check("records that each fit a small max.message.bytes are written, and the line that does not is named", async () => {
+  await succeed("weir topic create tight --config max.message.bytes=1KiB; { seq 1000; printf '%2000s\\nlater\\n' x; } >tight");
+  expect(await shell("weir produce tight <tight")).toMatchObject(ending(1, "line 1001: "));
+  await succeed("weir consume tight --to end | cmp - <(seq 1000)");
+});
+
+check("a tombstone that may miss the partition of its key gets a warning", async () => {
+  await succeed("weir topic create keyed --partitions 2; seq 20 | sed 's/$/:v/' | weir produce keyed --key-separator :");
+  await succeed("echo 1 | weir produce keyed --tombstone; weir topic add-partitions keyed --total 3");
+  expect(await shell("echo 2 | weir produce keyed --tombstone")).toMatchObject(ending(0, "a tombstone may miss its key"));
+});

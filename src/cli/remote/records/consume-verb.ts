@@ -1,6 +1,7 @@
 /** `weir consume`: its options and help, and which of them go together. What it does is loaded when it is run. */
 
 import type { Command } from "commander";
+import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { DECODER_CHOICES, type DecoderChoice, isDecoderChoice } from "../../../client/records/plain-decoders.ts";
 import type { RecordSearch } from "../../../client/records/record-filter.ts";
@@ -16,7 +17,7 @@ Examples:
   weir consume greetings --from beginning --until-end
   weir consume orders --last 10
   weir consume orders --from -1h --to -10min --format json | jq .value
-  weir consume orders --from beginning --until-end --key order-1234
+  weir consume orders --until-end --key order-1234
   weir consume orders --last 5 --field customer.city=Basel --isolation read_committed
   weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value --key-decoder int64
   weir consume orders                                     new records, until Ctrl-C
@@ -84,6 +85,10 @@ function readSearches(flags: ConsumeFlags): readonly RecordSearch[] {
   const byName = (type: "field" | "header") => (given: string) => {
     const [, name = given, text] = /^(.*?)=(.*)$/s.exec(given) ?? [];
     if (text === "") throw invalidValue(`--${type}`, given, `write a value after the =, or only ${name} for any value`);
+    const doubt = findNameDoubt(name);
+    if (text === undefined && name.includes(":")) warn(`--${type} takes ${spellName(name)} as a name; for a value, write NAME=VALUE`);
+    else if (text?.startsWith("=")) warn(`--${type} takes the second = as part of the value`);
+    else if (doubt !== undefined) warn(`--${type} ${spellName(name)} ${doubt.text}`);
     const decoder = type === "header" ? (headerDecoders.get(name) ?? headerDecoders.get(undefined)) : undefined;
     return { type, name, text: text ?? "", decoder };
   };
@@ -176,7 +181,7 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
     .option("--last <count>", "print the newest records of all partitions together, and exit", parseCount("--last"))
     .option("--follow", "after --last, go on with new records", false)
     .option("--max-messages <count>", "exit after this number of records", parseCount("--max-messages"))
-    .option("--until-end", "exit at the offsets where the topic ends now", false)
+    .option("--until-end", "exit at the offsets where the topic ends now; a filter then starts at the beginning", false)
     .option("--timeout-ms <ms>", "exit when no record arrives for this time, such as 30s", parseDuration("--timeout-ms", 1))
     .option("--isolation <level>", "read_committed hides aborted and open transactions (default: read_uncommitted)", parseIsolation)
     .option("--key <key>", "only records with exactly this key")
@@ -204,10 +209,12 @@ export function addConsumeVerb(program: Command, finish: Finish): void {
       checkFlags(flags, rendering.format, rendering.searches);
       const { partition: partitions, to, last, maxMessages, timeoutMs, shareGroup: group, acknowledge = "accept" } = flags;
       const isBounded = (to ?? last) !== undefined;
+      // From the latest record to the present end, a search could find nothing.
+      const isFromStart = isBounded || (flags.untilEnd && rendering.searches.length > 0);
       const common = { ...rendering, maxMessages, timeoutMs };
       const range = {
         partitions,
-        from: flags.from ?? (isBounded ? "beginning" : "latest"),
+        from: flags.from ?? (isFromStart ? "beginning" : "latest"),
         to,
         last,
         untilEnd: flags.untilEnd || (isBounded && !flags.follow),

@@ -3,7 +3,14 @@ import { isUtf8 } from "node:buffer";
 import { escapeControls, usage } from "../../../base/trouble.ts";
 import { type DecoderChoice, decodePlain } from "../../../client/records/plain-decoders.ts";
 import { CSV_HEAD, writeCsvRow } from "../../../client/records/record-csv.ts";
-import { compileFilter, judgeRecord, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
+import {
+  compileFilter,
+  type DecodedJson,
+  judgeRecord,
+  type RecordFilter,
+  type RecordSearch,
+  type Verdict,
+} from "../../../client/records/record-filter.ts";
 import { asBuffer, type ShownPart, type ShownRecord, toShownPart, writeRecordLine } from "../../../client/records/record-lines.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
@@ -79,15 +86,25 @@ export class RecordPrinter {
     const matches: Each[] = [];
     for (let start = 0; start < records.length; start += RECORDS_AT_ONCE) {
       const some = records.slice(start, start + RECORDS_AT_ONCE);
-      const [keys, values] = [await this.#show("key", some, isSeen("key")), await this.#show("value", some, isSeen("value"))];
+      const see = (part: RecordPart) => (isSeen(part) ? this.#decode(part, some, "searched") : []);
+      const [keys, values] = [await see("key"), await see("value")];
       for (const [at, record] of some.entries()) {
         const decoded = { key: keys[at]?.text, value: values[at]?.text };
-        const verdicts = this.#filters.map((filter) => judgeRecord(filter, record, decoded));
+        const verdicts = this.#filters.map((filter) => this.#judge(filter, record, decoded));
         if (verdicts.every((verdict) => verdict === "match")) matches.push(record);
         else if (!verdicts.includes("none")) this.#warnOnce("long", record, "the search sees only the start of long records");
       }
     }
     return matches;
+  }
+
+  /** What a chosen decoder prints is found too. */
+  #judge(filter: RecordFilter, record: ShownRecord, decoded: DecodedJson): Verdict {
+    const verdict = judgeRecord(filter, record, decoded);
+    const { decoders } = this.#args;
+    if (verdict === "match" || filter.keyForms !== undefined || filter.parts.every((part) => decoders[part] === undefined)) return verdict;
+    const show = (part: RecordPart) => (decoders[part] && record[part] ? decodePlain(record[part], decoders[part]).text : decoded[part]);
+    return judgeRecord(filter, record, { key: show("key"), value: show("value") }) === "match" ? "match" : verdict;
   }
 
   /** Its answer is that of `session.print`. Rejects with a Trouble. */
@@ -107,10 +124,13 @@ export class RecordPrinter {
   }
 
   async #show(part: RecordPart, records: readonly ShownRecord[], asJson: boolean): Promise<Shown> {
-    const { topic, decoders, decoding } = this.#args;
-    const decoder = decoders[part];
+    const decoder = this.#args.decoders[part];
     if (decoder !== undefined) return records.map((record) => this.#showPlain(record, part, record[part], decoder));
-    if (!asJson) return [];
+    return asJson ? this.#decode(part, records, "shown") : [];
+  }
+
+  async #decode(...[part, records, use]: Parameters<DecodeRecords>): Promise<Shown> {
+    const { topic, decoding } = this.#args;
     if (this.#decodeBySchema === undefined) {
       const [{ decodeWith }, { openCodec }] = await Promise.all([
         import("../schemas/decode-records.ts"),
@@ -118,7 +138,7 @@ export class RecordPrinter {
       ]);
       this.#decodeBySchema = decodeWith(openCodec(this.#session), topic, decoding === "needed", this.#session.warn);
     }
-    const decoded = await this.#decodeBySchema(part, records);
+    const decoded = await this.#decodeBySchema(part, records, use);
     return decoded.map(toShownPart);
   }
 

@@ -71,6 +71,8 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
   if (zoneNote !== undefined) warn(zoneNote);
   const addon = loadAddon();
   const partitionCount = await openTopic(session, args);
+  if (args.layout !== "json" && args.layout.isTombstone && args.partition === undefined && partitionCount > 1)
+    await (await import("./key-placement.ts")).warnOfOtherPlacement(session, args.topic);
   const producer = new Producer({
     client,
     topic: args.topic,

@@ -2,8 +2,10 @@
 
 import { isatty } from "node:tty";
 import type { Command } from "commander";
+import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
+import { warn } from "../../terminal.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { type RecordSchemaFlags, readRecordSchemas, withRecordSchemaOptions } from "../schemas/schema-options.ts";
 import { collect, type Finish, makeRunner, parseDuration, parseNumber, withBrokerOptions } from "../verb-options.ts";
@@ -82,8 +84,11 @@ function readHeaders({ header, nullMarker }: ProduceFlags): readonly RecordHeade
   return header.map((text) => {
     const at = text.indexOf("=");
     if (at < 1) throw invalidValue("--header", text, "write NAME=VALUE");
-    const value = text.slice(at + 1);
-    return { key: text.slice(0, at), value: value === nullMarker ? null : Buffer.from(value) };
+    const [key, value] = [text.slice(0, at), text.slice(at + 1)];
+    const doubt = findNameDoubt(key);
+    if (doubt !== undefined) warn(`--header ${spellName(key)} ${doubt.text}`);
+    if (/^[^,=]*, ?[\w.-]+=/.test(value)) warn(`--header ${spellName(text)} is taken as one header; repeat --header for each`);
+    return { key, value: value === nullMarker ? null : Buffer.from(value) };
   });
 }
 

@@ -1,29 +1,33 @@
 /** `weir consume --decode`: keys and values that name a schema are shown as JSON. */
 import { escapeControls } from "../../../base/trouble.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
-import type { Decoded, RecordCodec } from "../../../client/registry/record-codec.ts";
+import { type Decoded, isUndecoded, type RecordCodec } from "../../../client/registry/record-codec.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import { escapeHighControls } from "../../output.ts";
 
 export type DecodedPart = Extract<Decoded, { kind: "decoded" }>;
 
-/** Undefined for a record that is shown raw. */
-export type DecodeRecords = (part: RecordPart, records: readonly ConsumedRecord[]) => Promise<readonly (DecodedPart | undefined)[]>;
+/** Undefined for a record that is shown raw. `use` words the warning. */
+export type DecodeRecords = (
+  part: RecordPart,
+  records: readonly ConsumedRecord[],
+  use: "shown" | "searched",
+) => Promise<readonly (DecodedPart | undefined)[]>;
 
 /** `isDemanded`: a program expects JSON, so the failure of the registry or the decoder ends the command. */
 export function decodeWith(codec: RecordCodec, topic: string, isDemanded: boolean, warn: (text: string) => void): DecodeRecords {
-  const warned = new Set<RecordPart>();
-  return async (part, records) =>
+  const warned = new Set<string>();
+  return async (part, records, use) =>
     (await codec.decode(topic, part, records)).map((result, index) => {
       if (result.kind === "decoded") return { ...result, json: escapeHighControls(result.json) };
       if (result.kind === "plain") return undefined;
       if (isDemanded && result.outage !== undefined) throw result.outage;
-      if (warned.has(part)) return undefined;
-      warned.add(part);
+      if (warned.has(part + use) || (use === "searched" && !isUndecoded(result, records[index]![part]))) return undefined;
+      warned.add(part + use);
       const { partition, offset } = records[index]!;
       const problem = escapeControls(result.problem.replace(/\.$/, ""));
       const remedy = result.outage?.remedy === undefined ? "" : `; ${result.outage.remedy}`;
-      warn(`${part}s that cannot be decoded are shown raw. The first is at partition ${partition}, offset ${offset}: ${problem}${remedy}`);
+      warn(`${part}s that cannot be decoded are ${use} raw. The first is at partition ${partition}, offset ${offset}: ${problem}${remedy}`);
       return undefined;
     });
 }
