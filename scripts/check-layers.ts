@@ -93,7 +93,12 @@ export function roomOf(path: string): string | undefined {
 export const isPage = (path: string): boolean => path.startsWith("src/console/pages/");
 
 /** They import nothing, and must read a value in the browser as the broker does. */
-const SHARED_WITH_PAGES = ["src/base/units.ts", "src/base/text/name-doubt.ts", "src/client/records/plain-decoders.ts"];
+const SHARED_WITH_PAGES = [
+  "src/base/units.ts",
+  "src/base/text/elapsed.ts",
+  "src/base/text/name-doubt.ts",
+  "src/client/records/plain-decoders.ts",
+];
 
 export function checkLayers(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];

@@ -1,14 +1,10 @@
 /** Events in words. The broker words them, so that a client of an earlier release can show kinds that it does not know. */
+import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { Mark } from "../../../metadata/balance/marks.ts";
 import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/events/event-tables.ts";
 import type { EventReport } from "../../../protocol/broker-report.ts";
 
 type Wording = readonly [severity: EventReport["severity"], message: string];
-
-const SPANS = [
-  ["h", 3_600_000],
-  ["min", 60_000],
-] as const;
 
 /** What follows "Broker N", when the mark is set and when it is removed. */
 const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
@@ -22,10 +18,8 @@ const MARK_TEXTS: Readonly<Partial<Record<Mark, readonly [string, string]>>> = {
 
 const countPartitions = (count: number): string => `${count.toLocaleString("en-US")} partition${count === 1 ? "" : "s"}`;
 
-function showSpan(ms: number): string {
-  const [name, size] = SPANS.find(([, size]) => ms >= 2 * size) ?? [];
-  return size === undefined ? `${(ms / 1_000).toFixed(1)} s` : `${Math.round(ms / size)} ${name}`;
-}
+/** A takeover is usually over within a second or two. */
+const showSpan = (ms: number): string => (ms < 120_000 ? `${(ms / 1_000).toFixed(1)} s` : showElapsed(ms));
 
 export function wordEvent(nodeId: number | undefined, event: EventFacts): Wording {
   const broker = `Broker ${nodeId}`;

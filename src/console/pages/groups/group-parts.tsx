@@ -1,5 +1,6 @@
 /** What the list of groups and the page of one group share. */
-import { Badge, formatInteger, Notice, type Tone, topicUrl, UNKNOWN, UserText } from "../kit/kit.ts";
+import { showElapsed } from "../../../base/text/elapsed.ts";
+import { Badge, Notice, type Tone, topicUrl, UNKNOWN, UserText } from "../kit/kit.ts";
 
 export const REFRESH_MS = 5000;
 
@@ -15,17 +16,10 @@ export const STATE_TONES: Readonly<Record<string, Tone>> = {
   NotReady: "warning",
 };
 
-const UNITS = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-] as const;
-
 /** "45 s", "12 min". In whole units, as the commands show it. */
 export function formatLagTime(ms: number | null): string {
   if (ms === null) return UNKNOWN;
-  const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ["s", 1000];
-  return ms > 0 && ms < 1000 ? "< 1 s" : `${formatInteger(Math.floor(ms / size))} ${unit}`;
+  return ms > 0 && ms < 1000 ? "< 1 s" : showElapsed(ms);
 }
 
 export function LagTime({ lagMs }: { lagMs: number | null }) {
