@@ -164,6 +164,7 @@ check("an option that would be ignored is refused", async () => {
 check("a filter is not misled by --until-end, a decoder or binary keys, and one that is probably mistyped gets a warning", async () => {
   await succeed(`echo '{"keyBase64":"AAAAAAAAACo=","value":{"a":1}}' | weir produce sought --format json`);
   expect(await succeed("weir consume sought --until-end --key 42 --field a=1 --filter 7b22 --value-decoder hex")).toBe("7b2261223a317d\n");
+  expect(await succeed("weir consume sought --last 1 --format csv")).toContain(",42,");
   expect(await shell("weir consume sought --to end --header a:1")).toMatchObject(ending(0, "write NAME=VALUE"));
   expect(await shell("weir produce sought --header a=1,b=2 </dev/null")).toMatchObject(ending(0, "repeat --header"));
 });

@@ -20,7 +20,8 @@ export function decodeWith(codec: RecordCodec, topic: string, isDemanded: boolea
   return async (part, records, use) =>
     (await codec.decode(topic, part, records)).map((result, index) => {
       if (result.kind === "decoded") return { ...result, json: escapeHighControls(result.json) };
-      if (result.kind === "plain") return undefined;
+      // No schema has the id 0, and a small 64-bit number begins like that.
+      if (result.kind === "plain" || result.id === 0) return undefined;
       if (isDemanded && result.outage !== undefined) throw result.outage;
       if (warned.has(part + use) || (use === "searched" && !isUndecoded(result, records[index]![part]))) return undefined;
       warned.add(part + use);
