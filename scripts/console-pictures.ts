@@ -92,7 +92,7 @@ await runMain(async () => {
   await using cluster = new DemoCluster();
   await cluster.start();
   console.error(`the cluster runs at ${cluster.origin}; the pictures are taken in ${seconds} s`);
-  await cluster.watch(seconds);
+  await Bun.sleep(1000 * seconds);
   await using browser = await launchBrowser();
   await using tab = await Tab.open(browser, cluster.origin);
   const { page } = tab;

@@ -110,14 +110,6 @@ export class DemoCluster {
     await this.#rejectEmails();
   }
 
-  /** The trends of a group and of a topic are sampled only while somebody looks. */
-  async watch(seconds: number): Promise<void> {
-    for (let passed = 0; passed < seconds; passed += 5) {
-      for (const path of ["/groups/billing", "/groups/mailer", "/cluster/history?topic=orders"]) await this.#call("GET", path);
-      await Bun.sleep(5000);
-    }
-  }
-
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cleanup.disposeAsync();
   }
