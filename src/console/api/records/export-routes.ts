@@ -54,6 +54,7 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
     const selection = context.req.valid("query");
     if (selection.offset !== undefined && selection.time !== undefined)
       throw new ApiProblem(400, "invalid-start", "offset and time exclude each other");
+    if (endsBeforeStart(selection)) throw new ApiProblem(400, "invalid-start", "the export would end before its start");
     const { topic } = context.req.valid("param");
     const { visitor } = context.var;
     const query: ReadQuery = { ...ReadQuery.parse({ limit: PAGE_RECORDS }), ...selection };
@@ -82,6 +83,10 @@ export function addExportRoutes(api: ApiRouter, beginReading: BeginReading): voi
       throw error;
     }
   });
+}
+
+function endsBeforeStart({ offset = "0", endOffset, time = 0, endTime }: Selection): boolean {
+  return BigInt(endOffset ?? offset) < BigInt(offset) || (endTime ?? time) < time;
 }
 
 /** They are fixed at the start, or the export of a busy topic would never end. */

@@ -84,3 +84,8 @@ check("a setting takes units, and a dry run counts the records that a change del
   const own = items.filter(({ source }: { source: string }) => source === "topic");
   expect(own).toMatchObject([{ value: "1000000000" }, { value: "1209600000" }]);
 });
+
+check("an export that would end before its start is refused, and not answered with an empty file", async () => {
+  for (const range of ["offset=4&endOffset=2", "time=2000&endTime=1000"])
+    expect(await call(`GET /topics/orders/export?${range}`)).toMatchObject(refusal("before its start"));
+});
