@@ -60,7 +60,8 @@ export async function describeGroup(session: BrokerSession, groupId: string, opt
     const group = await readGroup(client, groupId);
     if (options.members && output === "table") return { group, rows: [], table: showMembers(group) };
     const explain = async <Row extends GroupRow | ShareRow>(rows: readonly Row[]): Promise<(Row & LagCause)[]> => {
-      const { partitions } = await explainLag(client, groupId, rows, () => {});
+      const places = rows.map((row: GroupRow | ShareRow) => ({ ...row, offset: "committed" in row ? row.committed : row.start }));
+      const { partitions } = await explainLag(client, groupId, places, () => {});
       return rows.map((row, index) => ({ ...row, ...partitions[index]! }));
     };
     if (group.type === "share") {

@@ -1,5 +1,5 @@
 /** The lag of groups in time, and what holds each partition. With a coordinator that does not know the call, these are not known. */
-import { GROUP_LAG_CALL, type GroupLagFields } from "../../../protocol/lag/lag-report.ts";
+import { GROUP_LAG_CALL, type GroupLagFields, type PartitionLagFields } from "../../../protocol/lag/lag-report.ts";
 import { describeClusterApi } from "../../../protocol/messages/describe-cluster.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
@@ -40,13 +40,22 @@ export async function readGroupLags(
   return new Map(answer?.groups.map((each) => [each.group, each]));
 }
 
-/** A row without a lag is a partition that is assigned and has no offset yet. */
-export async function explainLag(
-  client: KafkaClient,
-  groupId: string,
-  rows: readonly (AssignedPartition & { readonly lag: bigint | null })[],
-  onMissing: OnMissing,
-): Promise<LagCauses> {
+/** Both numbers are null for a partition that is assigned and has no offset yet. */
+export interface LagRow extends AssignedPartition {
+  /** The committed offset, or the start offset of a share group. */
+  readonly offset: bigint | string | null;
+  readonly lag: bigint | null;
+}
+
+/** The coordinator has measured after `row` was read. Meanwhile the group may have committed, or records may have arrived. */
+export function fitToRow(measured: PartitionLagFields, row: LagRow): PartitionLagFields {
+  if (row.lag === 0n) return { ...measured, lagMs: 0, next: null, stuckMs: 0 };
+  if (row.offset === null || measured.offset <= Number(row.offset)) return measured;
+  // The row's record has waited at least as long as a later one.
+  return { ...measured, lagMs: measured.lagMs === null ? null : Math.max(1, measured.lagMs), next: Number(row.offset), stuckMs: 0 };
+}
+
+export async function explainLag(client: KafkaClient, groupId: string, rows: readonly LagRow[], onMissing: OnMissing): Promise<LagCauses> {
   const lagging = [...new Set(rows.filter(({ lag }) => lag !== 0n).map(({ topic }) => topic))];
   const [lags, open] = await Promise.all([
     client
@@ -59,7 +68,15 @@ export async function explainLag(
   const measured = new Map(group?.partitions.map((each) => [keyOf(each), each]));
   const openIn = Map.groupBy(open, keyOf);
   const partitions = rows.map((row): LagCause => {
-    const { offset = null, lagMs = null, committedAtMs = null, next = null, stuckMs = 0, deleted = 0 } = measured.get(keyOf(row)) ?? {};
+    const found = measured.get(keyOf(row));
+    const {
+      offset = null,
+      lagMs = null,
+      committedAtMs = null,
+      next = null,
+      stuckMs = 0,
+      deleted = 0,
+    } = (found && fitToRow(found, row)) ?? {};
     const [first] = openIn.get(keyOf(row)) ?? [];
     // A group that has committed beyond the first offset reads uncommitted records.
     const isReached = (firstOffset: number): boolean =>
