@@ -69,6 +69,7 @@ interface Waiting {
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 /** 4 is the first that names features whose lowest level is 0; 3 is the first with features at all; every broker answers 0. */
 const API_VERSIONS_TRIES = [4, 3, 0];
+const [TLS_ALERT, TLS_MAJOR_VERSION] = [21, 3];
 const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
@@ -330,9 +331,11 @@ export class ClientConnection {
       if (bytes.length === 0) this.#socket?.recycle?.(chunk);
     }
     while (bytes.length >= 4) {
+      // A listener with TLS answers plain text with an alert, and closes the connection.
+      const isTlsAlert = bytes[0] === TLS_ALERT && bytes[1] === TLS_MAJOR_VERSION;
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {
-        this.#end("the answer is not from a Kafka broker");
+        this.#end(isTlsAlert ? this.#describeEnd() : "the answer is not from a Kafka broker");
         this.#socket?.terminate();
         return;
       }
