@@ -45,7 +45,7 @@ testIf(hasWeir, weirMissing)(
     const described = await runTool([weirExecutable, "topic", "describe", "orders", "--bootstrap-server", first.bootstrap]);
     expect(described.exitCode).toBe(1);
     expect(described.stdout).toMatch(/^ +0 +1 +0 +1 +1 +0 +\d+\n +1 +none +0 +2 +- +- +-$/m);
-    expect(described.stderr).toMatch(/^(weir: warning: not everything can be shown: partition orders-[13]: There is no leader .*\n){2}$/);
+    expect(described.stderr).toMatch(/^(weir: warning: not everything can be shown: partition orders-[13]: no broker serves it now\n){2}$/);
 
     renameSync(join(folder.path, "kept"), walOf(2));
     await first.waitForLog("takeover.done");
