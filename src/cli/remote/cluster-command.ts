@@ -9,6 +9,7 @@ import { askBrokers } from "../../console/api/figures/ask-brokers.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
+import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { renderAttention } from "./events-command.ts";
 import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
@@ -128,7 +129,8 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
     });
     await print(renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS], cells));
     const recent = judgeFailures(failures, reports);
-    if (recent.length > 0) await print(`\nFailures of the last day:\n${renderAttention(recent)}`);
+    // Scripts read every line of stdout as a broker.
+    if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
   return 0;
 }

@@ -24,16 +24,21 @@ export async function readClusterEvents(client: KafkaClient, question: EventQues
   return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
 }
 
-/** By node id. A broker with a remote side is no longer reported after its takeover, so one that is still missed gets a row here. */
 export function addFailures(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const byId = new Map(failures.map((failure) => [failure.broker, failure]));
+  return brokers.map((broker) => ({ ...broker, failure: byId.get(broker.id) ?? null }));
+}
+
+/**
+ * A broker with a remote side is no longer reported after its takeover. These are the ones that are still missed. They stay apart from the
+ * list of brokers, because scripts wait until a lost broker has left that list.
+ */
+export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
-  const unreported = failures
+  const empty = { state: "left", wal: "", walId: "", sinceMs: null, partitions: 0, marks: [] };
+  return failures
     .filter((failure) => isMissed(failure) && !ids.has(failure.broker))
-    .map(({ broker, rack }) => ({ id: broker, rack, state: "left", wal: "", walId: "", sinceMs: null, partitions: 0, marks: [] }));
-  return [...brokers, ...unreported]
-    .map((broker) => ({ ...broker, failure: byId.get(broker.id) ?? null }))
-    .sort((left, right) => left.id - right.id);
+    .map((failure) => ({ ...empty, id: failure.broker, rack: failure.rack, failure }));
 }
 
 /** The cluster is one broker short because of it. */
@@ -51,7 +56,7 @@ export async function forgetBroker(client: KafkaClient, brokerId: number): Promi
   // Only Weir reports its brokers. Kafka would unregister one that runs.
   const reported = await describeBrokers(client);
   const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
-  const broker = addFailures(reported, failures).find(({ id }) => id === brokerId);
+  const broker = [...reported, ...listRemoved(reported, failures)].find(({ id }) => id === brokerId);
   if (broker === undefined) throw new Trouble({ code: "broker-not-found", message: `there is no broker ${brokerId}`, retryable: false });
   if (broker.state !== "left" || broker.partitions) {
     const message = `broker ${brokerId} cannot be forgotten before it has stopped and other brokers have its partitions`;

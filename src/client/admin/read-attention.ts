@@ -4,7 +4,7 @@ import type { FigureReport } from "../../protocol/figure-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { type ClusterFacts, type Judgement, judgeCluster } from "./attention.ts";
 import { describeBrokers } from "./brokers.ts";
-import { addFailures, isMissed, type ListedBroker, readClusterEvents } from "./cluster-events.ts";
+import { addFailures, isMissed, type ListedBroker, listRemoved, readClusterEvents } from "./cluster-events.ts";
 import { readLagAttention } from "./lag-attention.ts";
 
 /** What the brokers have answered. `home` has the survey. */
@@ -34,7 +34,9 @@ export async function readAttention(kafka: KafkaClient, { home, reports, missing
   const failures = history?.failures ?? [];
   const members =
     listed &&
-    addFailures(listed, failures).filter(({ state, waiting, failure }) => state !== "left" || waiting?.length || isMissed(failure));
+    [...addFailures(listed, failures), ...listRemoved(listed, failures)].filter(
+      ({ state, waiting, failure }) => state !== "left" || waiting?.length || isMissed(failure),
+    );
   const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
   const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
   return {

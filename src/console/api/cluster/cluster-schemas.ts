@@ -151,6 +151,7 @@ export const BrokerList = z
   .object({
     atMs: z.number(),
     brokers: z.array(Broker),
+    removed: z.array(Broker).openapi({ description: "Lost brokers that have left `brokers` after their takeover, and are still missed." }),
     failures: z.array(Attention).openapi({ description: "Of the last day, also of brokers that are no longer listed." }),
     mayAlter: z.boolean().openapi({ description: "The visitor may drain and forget brokers." }),
     balance: z

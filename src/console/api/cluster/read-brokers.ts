@@ -2,7 +2,7 @@
 import { formatHostAndPort, hostOf } from "../../../base/ip-address.ts";
 import { judgeFailures } from "../../../client/admin/attention.ts";
 import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
-import { addFailures, hasFailed, type ListedBroker, readClusterEvents } from "../../../client/admin/cluster-events.ts";
+import { addFailures, hasFailed, type ListedBroker, listRemoved, readClusterEvents } from "../../../client/admin/cluster-events.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import type { BalanceReport, BrokerBalance } from "../../../protocol/balance-report.ts";
@@ -45,6 +45,7 @@ export async function readBrokers(
   return {
     atMs: clock.wallMs(),
     brokers: listed.map((broker) => describeBroker(broker, metadata.image, reports.get(broker.id), loadOf(broker.id))),
+    removed: listRemoved(reported, failures).map((broker) => describeBroker(broker, metadata.image)),
     failures: judgeFailures(failures, listed),
     mayAlter: mayOnCluster(services, visitor, Operation.ALTER),
     balance: {

@@ -36,7 +36,8 @@ export function BrokersPage() {
 function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () => void }) {
   const live = useServerEvent<BrokerList>("brokers");
   const list = live !== undefined && live.atMs > loaded.atMs ? live : loaded;
-  const { brokers, missing, balance } = list;
+  const { missing, balance } = list;
+  const brokers = [...list.brokers, ...list.removed].sort((left, right) => left.id - right.id);
   const serving = brokers.filter(({ state }) => state === "serving");
   const zones = [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort();
   const isAlone = brokers.length === 1;

@@ -4,7 +4,8 @@ import { Kafka, logLevel, Partitioners } from "kafkajs";
 import type { ClusterEventList, ClusterOverview } from "../../../../src/console/api/cluster/cluster-schemas.ts";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../../support/browser.ts";
 import { askUntil, LocalBrokers } from "../../../support/local-brokers.ts";
-import { testIf } from "../../../support/tools.ts";
+import { runTool, testIf } from "../../../support/tools.ts";
+import { weirExecutable } from "../../../support/weir-process.ts";
 
 const SETTINGS = { cloud: "none", "auto.leader.rebalance.enable": "false" };
 const TAKEN_OVER = /Broker 3 failed\. Broker [12] took it over\. After [\d.]+ s, its 2 partitions had new leaders\./;
@@ -54,9 +55,9 @@ testIf(canBrowse, browserMissing)(
       for (const text of ["The cluster is degraded.", seen.finding, "weir cluster forget 3"]) expect(printed).toContain(text);
       const { health, attention } = await cluster.read<ClusterOverview>(1, "/cluster");
       expect(JSON.parse(await cluster.run(2, ["cluster", "--output", "json"]))).toMatchObject({ health, attention });
-      expect(await cluster.run(1, ["cluster", "brokers"])).toMatch(
-        /zone-3 +0 +failed .*\n\nFailures of the last day:\nwarning .* Broker 3 failed/,
-      );
+      const listed = await runTool([weirExecutable, "cluster", "brokers", "--bootstrap-server", cluster.get(1).bootstrap]);
+      expect(listed.stdout).toMatch(/zone-3 +0 +failed .*\n$/);
+      expect(listed.stderr).toMatch(/^\nFailures of the last day:\nwarning .* Broker 3 failed/);
 
       const { page } = second;
       await page.getByRole("link", { name: "Show brokers" }).click();

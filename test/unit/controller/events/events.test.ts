@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { reportEvents } from "../../../../src/api/own/events/report-events.ts";
 import { judgeFailures } from "../../../../src/client/admin/attention.ts";
-import { addFailures, hasFailed } from "../../../../src/client/admin/cluster-events.ts";
+import { hasFailed, listRemoved } from "../../../../src/client/admin/cluster-events.ts";
 import type { BrokerMetadata } from "../../../../src/controller/broker-metadata.ts";
 import { Evaluation } from "../../../../src/controller/evaluate.ts";
 import { BROKER_EVENTS_MAX, EventWriter, ORPHANED_FAILURES_MAX, SHELF_EVENTS_MAX } from "../../../../src/controller/events/event-writer.ts";
@@ -124,7 +124,7 @@ test("a lost broker with a remote side is listed and can be forgotten after its 
   const failure = FAILURES.get((await cluster.open()).image, 2)!;
   await cluster.run(first.removeBroker(2, DEADLINE_MS));
   await cluster.run(first.alterConfigs(FAILURES.planChanges(first.image, [[2, failure]]), DEADLINE_MS));
-  expect(addFailures([], (await cluster.report()).failures)).toMatchObject([{ id: 2, state: "left", failure: { status: "lost" } }]);
+  expect(listRemoved([], (await cluster.report()).failures)).toMatchObject([{ id: 2, state: "left", failure: { status: "lost" } }]);
   expect(await cluster.run(first.removeBroker(2, DEADLINE_MS))).toBeUndefined();
   expect((await cluster.report()).failures).toEqual([]);
   expect(await cluster.run(first.removeBroker(2, DEADLINE_MS))).toContain("not registered");
