@@ -4,8 +4,8 @@
  * Record: length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key and value as varint length (-1 for null) and
  * bytes, then a varint count of headers: key as varint length and UTF-8, value as varint length (-1 for null) and bytes.
  */
-import { isUtf8 } from "node:buffer";
 import type { Crc32c } from "../base/crc32c.ts";
+import { tryDecodeUtf8 } from "../base/text/text-file.ts";
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
 import {
@@ -116,7 +116,7 @@ export function readBody(reader: Reader, end: number, maxHeaders: number): Recor
     const name = readVarBytes(reader);
     if (name === null) throw new DecodeError("record header without a key");
     const header = { key: UTF8.decode(name), value: readVarBytes(reader) };
-    headers.push(header.key.includes("\uFFFD") && !isUtf8(name) ? { ...header, keyBytes: name } : header);
+    headers.push(header.key.includes("\uFFFD") && tryDecodeUtf8(name) === undefined ? { ...header, keyBytes: name } : header);
   }
   if (reader.pos !== end) throw new DecodeError(`record ends at ${reader.pos}, its length says ${end}`);
   return { key, value, headers };

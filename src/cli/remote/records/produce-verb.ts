@@ -1,6 +1,5 @@
 /** `weir produce`: its options and help, and which of them go together. What it does is loaded when it is run. */
 
-import { isatty } from "node:tty";
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
@@ -130,7 +129,7 @@ export function addProduceVerb(program: Command, finish: Finish): void {
     .option("--no-schema", "write lines as they are, without a warning");
   withRecordSchemaOptions(command)
     .addHelpText("after", EXAMPLES)
-    .action((topic: string, flags: ProduceFlags) => {
+    .action(async (topic: string, flags: ProduceFlags) => {
       const { partition, acks, compression, idempotence: isIdempotent, deliverAt, delayMs } = flags;
       const input: InputArguments = {
         topic,
@@ -140,7 +139,7 @@ export function addProduceVerb(program: Command, finish: Finish): void {
         keepsTimestamps: flags.keepTimestamps,
         isRaw: flags.raw === true,
         schemas: readSchemas(flags),
-        isTyped: isatty(0),
+        isTyped: (await import("node:tty")).isatty(0),
       };
       const args = { ...input, partition, acks, compression, isIdempotent, deliverAt, delayMs };
       return run(
