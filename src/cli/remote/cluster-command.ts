@@ -1,11 +1,11 @@
 /** `weir cluster` and `weir cluster brokers`: what the brokers say about themselves. */
 import { Trouble } from "../../base/trouble.ts";
+import { askBrokers } from "../../client/admin/ask-brokers.ts";
 import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
 import { expectNone } from "../../client/client-troubles.ts";
-import { askBrokers } from "../../console/api/figures/ask-brokers.ts";
 import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-report.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";

@@ -1,19 +1,11 @@
 /** Collects what `attention.ts` judges. The Overview and `weir cluster` both call this, so they show the same list. */
 import type { EventsReport } from "../../protocol/broker-report.ts";
-import type { FigureReport } from "../../protocol/figure-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
-import { type ClusterFacts, type Judgement, judgeCluster } from "./attention.ts";
+import type { BrokerAnswers } from "./ask-brokers.ts";
+import { type Judgement, judgeCluster } from "./attention.ts";
 import { describeBrokers } from "./brokers.ts";
 import { addFailures, isMissed, type ListedBroker, listRemoved, readClusterEvents } from "./cluster-events.ts";
 import { readLagAttention } from "./lag-attention.ts";
-
-/** What the brokers have answered. `home` has the survey. */
-export interface AskedFigures {
-  readonly home: FigureReport;
-  /** By node id. */
-  readonly reports: ReadonlyMap<number, FigureReport>;
-  readonly missing: ClusterFacts["missing"];
-}
 
 /** `members` and `history` are undefined without DESCRIBE on the cluster. */
 export interface ClusterState {
@@ -24,7 +16,7 @@ export interface ClusterState {
 }
 
 /** `eventCount`: how many of the newest events are wanted. */
-export async function readAttention(kafka: KafkaClient, { home, reports, missing }: AskedFigures, eventCount = 0): Promise<ClusterState> {
+export async function readAttention(kafka: KafkaClient, { home, reports, missing }: BrokerAnswers, eventCount = 0): Promise<ClusterState> {
   // Without the right, the requests would be refused, and each refusal is logged.
   const [listed, history, findings] = await Promise.all([
     home.vitals && describeBrokers(kafka),

@@ -1,5 +1,8 @@
 /** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
+
+import { readVisitedNode } from "../../../api/visit-endpoint.ts";
 import { formatHostAndPort, hostOf } from "../../../base/ip-address.ts";
+import { askBrokers, tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { judgeFailures } from "../../../client/admin/attention.ts";
 import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
 import { addFailures, hasFailed, type ListedBroker, listRemoved, readClusterEvents } from "../../../client/admin/cluster-events.ts";
@@ -12,7 +15,6 @@ import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authoriz
 import type { ConsoleServices } from "../../console-services.ts";
 import type { Visitor } from "../../visits/visitor.ts";
 import { estimateLatency, nameRates } from "../figures/add-figures.ts";
-import { askBrokers, tryInTime } from "../figures/ask-brokers.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
 
 const MOVES_MAX = 50;
@@ -38,7 +40,7 @@ export async function readBrokers(
   const isSingle = config.get("cluster.brokers") !== "many";
   const asked = new AbortController();
   const [{ reports, missing }, balance] = await Promise.all([
-    askBrokers(kafka, { hasMoves: true }),
+    askBrokers(kafka, { hasMoves: true }, readVisitedNode),
     isSingle ? undefined : tryInTime(clock, describeBalance(openKafka(asked.signal), true)),
   ]).finally(() => asked.abort());
   const loadOf = (wanted: number) => balance?.brokers.find(({ id }) => id === wanted);

@@ -1,11 +1,12 @@
 /** The Overview: health, totals and counts, as far as the visitor may know them. */
 
+import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { readAttention } from "../../../client/admin/read-attention.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { addTo } from "../../../protocol/figure-report.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { addTopics, estimateLatency, nameRates } from "../figures/add-figures.ts";
-import { askBrokers } from "../figures/ask-brokers.ts";
 import type { Rates } from "../figures/figure-schemas.ts";
 import type { ClusterOverview } from "./cluster-schemas.ts";
 
@@ -17,7 +18,7 @@ const sum = (values: readonly number[]): number => values.reduce((left, right) =
 const addAll = (lists: readonly (readonly number[])[]): number[] => lists.reduce<number[]>(addTo, []);
 
 export async function readOverview(kafka: KafkaClient, { clock, version }: ConsoleServices): Promise<ClusterOverview> {
-  const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true });
+  const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true }, readVisitedNode);
   const { home, reports, missing } = asked;
   const survey = home.survey!;
   const { judgement, members: brokers, history } = await readAttention(kafka, asked, NEWEST_EVENTS);

@@ -1,10 +1,12 @@
 /** The figures of topics, for any route. They contain only what the visitor may describe. */
+
+import { readVisitedNode } from "../../../api/visit-endpoint.ts";
+import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { DAY_STEPS, FIGURES_CALL, HISTORY_STEPS, type HistorySpan, STEP_MS } from "../../../protocol/figure-report.ts";
 import { addTopics, nameRates } from "./add-figures.ts";
 import { addHistories } from "./add-histories.ts";
-import { askBrokers } from "./ask-brokers.ts";
 import type { History, HistoryRange, LagHistory, MissingBroker, TopicFigures } from "./figure-schemas.ts";
 import { joinLagHistories } from "./join-lag-histories.ts";
 
@@ -18,7 +20,7 @@ export interface FiguresOfTopics {
 
 /** At most 1,000 names. Without names: of all topics. */
 export async function readTopicFigures(kafka: KafkaClient, names?: readonly string[]): Promise<FiguresOfTopics> {
-  const { reports, missing } = await askBrokers(kafka, { topics: names ?? "all", isSurveyed: names === undefined });
+  const { reports, missing } = await askBrokers(kafka, { topics: names ?? "all", isSurveyed: names === undefined }, readVisitedNode);
   const topics = addTopics(reports.values());
   return { get: (name) => topics.get(name) ?? IDLE, missing };
 }
@@ -37,14 +39,14 @@ function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
 /** Without a topic: of the totals. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
   const span = getSpan(kafka, range);
-  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span });
+  const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span }, readVisitedNode);
   return { ...addHistories([...reports.values()], span, topic !== undefined), missing };
 }
 
 /** Every broker is asked, because any may have been the group's coordinator. */
 export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, group: string): Promise<LagHistory> {
   const span = getLagSpan(kafka, range);
-  const { reports, missing } = await askBrokers(kafka, { group, span });
+  const { reports, missing } = await askBrokers(kafka, { group, span }, readVisitedNode);
   const histories = [...reports.values()].flatMap(({ lagHistory }) => lagHistory ?? []);
   return { ...joinLagHistories(histories, span), missing };
 }

@@ -1,21 +1,24 @@
 /** Asks all brokers for their figures at once. One that does not answer in time is named, and holds up nothing. */
-import { readVisitedNode } from "../../../api/visit-endpoint.ts";
-import type { Clock } from "../../../base/clock.ts";
-import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
-import { withDeadline } from "../../../base/waits/deadline.ts";
-import type { ClientConnection } from "../../../client/client-connection.ts";
-import { expectNone } from "../../../client/client-troubles.ts";
-import type { KafkaClient } from "../../../client/kafka-client.ts";
-import { FIGURES_CALL, type FigureQuestion, type FigureReport } from "../../../protocol/figure-report.ts";
-import { describeClusterApi, newDescribeClusterRequest } from "../../../protocol/messages/describe-cluster.ts";
-import type { MissingBroker } from "./figure-schemas.ts";
+import type { Clock } from "../../base/clock.ts";
+import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
+import { FIGURES_CALL, type FigureQuestion, type FigureReport } from "../../protocol/figure-report.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
+import type { ClientConnection } from "../client-connection.ts";
+import { expectNone } from "../client-troubles.ts";
+import type { KafkaClient } from "../kafka-client.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
 const NO_ANSWER = "it does not answer, or runs an earlier release";
 const NO_FIGURES = "it runs an earlier release";
 
+export interface MissingBroker {
+  readonly id: number;
+  readonly reason: string;
+}
+
 export interface BrokerAnswers {
-  /** Of the broker that has the HTTP request. Only it has a survey. */
+  /** Of the broker that was asked first. Only it has a survey. */
   readonly home: FigureReport;
   /** By node id, with `home`. */
   readonly reports: ReadonlyMap<number, FigureReport>;
@@ -28,7 +31,7 @@ export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<
 }
 
 /** `findHome`: the node id at the host that answers first. */
-export async function askBrokers(kafka: KafkaClient, question: FigureQuestion, findHome = readVisitedNode): Promise<BrokerAnswers> {
+export async function askBrokers(kafka: KafkaClient, question: FigureQuestion, findHome: (host: string) => number): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
   const ask = async (connection: ClientConnection, asked: FigureQuestion) => {
     const answer = await connection.request(
