@@ -141,10 +141,10 @@ transactions @ forceTerminateTransaction --transactionalId missing
 topics @ --create --topic perf
 producer-perf-test @ --topic perf --num-records 1000 --record-size 100 --throughput -1
 producer-perf-test @ --topic perf --num-records 1000 --record-size 100 --throughput -1 --transactional-id perf --transaction-duration-ms 100
-transactions @ list
-transactions @ describe --transactional-id perf
 consumer-perf-test @ --topic perf --num-records 1000
 e2e-latency @ --topic perf --num-records 10 --producer-acks all --record-size 100
+transactions @ list
+transactions @ describe --transactional-id perf
 verifiable-producer @ --topic verified --max-messages 3 --acks -1
 verifiable-consumer @ --topic verified --group-id verifier --max-messages 3 --reset-policy earliest
 streams-groups @ --list
