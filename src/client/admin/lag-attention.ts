@@ -1,7 +1,5 @@
 /** What needs an operator in groups and transactions. The brokers find it in the background, and filter it by the client's rights. */
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { ignoreTrouble } from "../../base/trouble.ts";
-import { withDeadline } from "../../base/waits/deadline.ts";
 import {
   type FindingKind,
   type GroupFindingFields,
@@ -13,13 +11,13 @@ import {
 } from "../../protocol/lag/lag-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
+import { tryInTime } from "./ask-brokers.ts";
 import type { Attention } from "./attention.ts";
 import { comparePartitions } from "./groups/group-view.ts";
 import { adviseOnTransaction } from "./open-transactions.ts";
 
 /** Of each kind. */
 const SHOWN = 3;
-const ANSWER_MS = 1_500;
 const NAME_CHARACTERS = 200;
 
 /** The code, and the message and the remedy for those that are left out. */
@@ -33,7 +31,7 @@ const KINDS: Readonly<Record<FindingKind, readonly [string, string, string]>> = 
 /** `brokers` are node ids. */
 export async function readLagAttention(kafka: KafkaClient, brokers: readonly number[]): Promise<Attention[]> {
   const ask = async (nodeId: number) => askBroker(await kafka.broker(nodeId), LAG_FINDINGS_CALL, null);
-  const reports = await Promise.all(brokers.map((id) => withDeadline(kafka.options.clock, ANSWER_MS, ask(id).catch(ignoreTrouble))));
+  const reports = await Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id))));
   const findings = judgeLag(reports.filter((report) => report !== undefined));
   const unchecked = brokers.filter((_, at) => reports[at] === undefined).sort((left, right) => left - right);
   if (unchecked.length === 0) return findings;

@@ -1,4 +1,5 @@
 /** The sessions whose users have logged out. The running brokers tell each other. Nothing is stored, so a restart forgets them. */
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 
@@ -8,8 +9,7 @@ const TELL_WITHIN_MS = 1000;
 export const LOGOUT = peerCall<{ readonly id: string }, null>("logout");
 
 export class EndedSessions {
-  /** The oldest first. */
-  readonly #ids = new Set<string>();
+  readonly #ids = new BoundedMap<string, true>(MAX_ENDED);
   readonly #peers: Pick<PeerNetwork, "handle" | "request">;
   readonly #listOthers: () => readonly number[];
 
@@ -17,7 +17,7 @@ export class EndedSessions {
     this.#peers = peers;
     this.#listOthers = listOthers;
     peers.handle(LOGOUT, async (_, { id }) => {
-      this.#add(id);
+      this.#ids.set(id, true);
       return null;
     });
   }
@@ -28,12 +28,7 @@ export class EndedSessions {
 
   /** Never rejects. A broker that does not answer, or has an older release, accepts the cookie until it expires. */
   async end(id: string): Promise<void> {
-    this.#add(id);
+    this.#ids.set(id, true);
     await Promise.allSettled(this.#listOthers().map((nodeId) => this.#peers.request(nodeId, LOGOUT, { id }, TELL_WITHIN_MS)));
-  }
-
-  #add(id: string): void {
-    if (this.#ids.size >= MAX_ENDED) this.#ids.delete(this.#ids.values().next().value!);
-    this.#ids.add(id);
   }
 }

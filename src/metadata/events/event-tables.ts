@@ -8,6 +8,7 @@
  * | `incident/`, `routine/`         | `SLOT.INDEX` | one of the whole cluster       |
  * | `failure/NODE`                  | `last`       | a `Failure`                    |
  */
+import { tryParseJson } from "../../base/text/json.ts";
 import type { Mark } from "../balance/marks.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerView } from "../cluster-metadata.ts";
@@ -75,12 +76,8 @@ function stampedJson<Value extends { readonly atMs: number }>(): Codec<Value> {
   return {
     format: (value) => JSON.stringify(value),
     parse(text) {
-      try {
-        const value = JSON.parse(text) as Value | null;
-        return Number.isFinite(value?.atMs) ? value! : undefined;
-      } catch {
-        return undefined;
-      }
+      const value = tryParseJson(text) as Value | null | undefined;
+      return Number.isFinite(value?.atMs) ? value! : undefined;
     },
   };
 }
