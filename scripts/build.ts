@@ -28,6 +28,9 @@ const flags = [
   "--no-compile-autoload-bunfig",
 ];
 
+/** The first one is the program. The second one is its job thread. */
+const entryPoints = ["src/main.ts", "src/broker/jobs/thread-main.ts"];
+
 function readTarget(args: readonly string[]): string | undefined {
   if (args.length === 0) return undefined;
   const [flag, target] = args;
@@ -48,7 +51,7 @@ await runMain(async () => {
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });
   const targetFlags = target === undefined ? [] : [`--target=${target}`];
-  mustRun(localBinary("bun"), ["build", ...flags, ...targetFlags, "src/main.ts", "--outfile", "build/executable/weir"], {
+  mustRun(localBinary("bun"), ["build", ...flags, ...targetFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
     purpose: "building dist/weir",
   });
   renameSync("build/executable/weir", "dist/weir");

@@ -105,7 +105,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
   declareProcessMetrics(recorder, clock, { version: VERSION, kafka: KAFKA_VERSION });
   const { crc32c } = loadAddon();
   const broker = await buildBroker(config, {
-    ...makeSystemWorld(config, silent, fail),
+    ...makeSystemWorld(config, silent, fail, undefined, { servesClients: true }),
     metrics: recorder,
     openObjectStore: () =>
       openObjectStore(config.objectStore, { clock, random: new SystemRandom(), logger: silent, metrics: recorder, crc32c }),

@@ -1,4 +1,4 @@
-//! Threads for work that nobody waits for. They give way to the event loop and to the WAL's threads.
+//! Threads for the bytes of segment objects. They give way to the event loop and to the WAL's threads.
 //!
 //! The runtime's pool cannot be used for that: a thread without privileges cannot take a higher priority again.
 
@@ -72,9 +72,13 @@ fn take() -> Option<Work> {
 }
 
 /// Lowers the priority of the calling thread. A refusal costs only latency.
-fn give_way() {
-    // SAFETY: on Linux `nice` changes the calling thread and touches no memory.
-    let niceness = unsafe { libc::nice(NICENESS) };
+pub fn give_way() {
+    // Counted from the first thread, because a new thread inherits the priority of the one that has started it.
+    // SAFETY: these calls touch no memory. On Linux the id 0 is the calling thread, and that of the process is its first thread.
+    let niceness = unsafe {
+        libc::setpriority(libc::PRIO_PROCESS, 0, libc::getpriority(libc::PRIO_PROCESS, libc::getpid() as libc::id_t) + NICENESS);
+        libc::getpriority(libc::PRIO_PROCESS, 0)
+    };
     let attributes = libc::sched_attr {
         size: size_of::<libc::sched_attr>() as u32,
         // Such a thread interrupts nobody when it wakes up.
@@ -112,5 +116,16 @@ mod tests {
         drop(sender);
         assert_eq!(receiver.iter().collect::<Vec<_>>(), [(before + NICENESS).min(19); 100]);
         assert_eq!(niceness(), before);
+    }
+
+    #[test]
+    fn giving_way_twice_lowers_the_priority_once() {
+        let before = niceness();
+        let twice = std::thread::spawn(|| {
+            give_way();
+            give_way();
+            niceness()
+        });
+        assert_eq!(twice.join().expect("no panic"), (before + NICENESS).min(19));
     }
 }

@@ -12,7 +12,7 @@ use napi_derive::napi;
 
 use crate::codecs::{self, CodecError};
 use crate::device::{self, Device, DeviceError, WriteMethod};
-use crate::{checksum, ring};
+use crate::{background, checksum, ring};
 
 /// Not callee-handled, weak (does not hold the event loop by itself), unbounded: at most one ring per non-empty queue.
 type Doorbell = ThreadsafeFunction<(), (), (), Status, false, true, 0>;
@@ -58,6 +58,11 @@ pub fn map_ring(capacity_bytes: f64) -> Result<Uint8Array> {
 #[napi(js_name = "populateRing")]
 pub fn populate_ring(part: Uint8ArraySlice) {
     ring::populate_later(part.as_ptr() as usize, part.len());
+}
+
+#[napi(js_name = "giveWay")]
+pub fn give_way() {
+    background::give_way();
 }
 
 #[napi(js_name = "lz4FrameCompress")]

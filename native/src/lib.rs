@@ -2,6 +2,7 @@
 
 mod background;
 pub mod bindings;
+pub mod block_unpack;
 pub mod certificate;
 mod checksum;
 mod codecs;
@@ -12,8 +13,8 @@ mod lz4_high;
 pub mod record_bindings;
 mod records;
 mod ring;
+pub mod span_copy;
 pub mod zstd_blocks;
-pub mod zstd_task;
 
 /// A bug must not leave a job without its completion, so a panic on any thread ends the process.
 #[cfg(not(test))]

@@ -48,7 +48,7 @@ pub fn zstd_compress_blocks(
     let (deferred, promise) = env.create_deferred()?;
     background::run(move || {
         let began = background::thread_time();
-        // SAFETY: JavaScript's promise (`Jobs.zstdCompressBlocks`): until the job settles nobody else reads, writes, moves or frees the arrays.
+        // SAFETY: JavaScript's promise (`BlockJobs.zstdCompressBlocks`): until the job settles nobody else reads, writes, moves or frees the arrays.
         // The references in this closure keep them from being collected.
         let result = unsafe { compress(bytes.as_mut(), spans.as_mut(), level, max_share) };
         let took = background::thread_time().saturating_sub(began);

@@ -1,7 +1,7 @@
 /** The cluster in a bucket as its readers see it: its metadata log is followed, and nothing is written. */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
-import type { Jobs } from "../base/jobs.ts";
+import type { BlockJobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { findClusterId, remainsTrouble } from "../metadata/log/cluster-id.ts";
@@ -20,7 +20,7 @@ export interface AuditWorld {
   readonly random: Random;
   readonly logger: Logger;
   readonly crc32c: Crc32c;
-  readonly jobs: Jobs;
+  readonly jobs: BlockJobs;
 }
 
 export interface AuditedCluster {

@@ -11,12 +11,11 @@ import { changesSides, getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { CODEC_NONE } from "../partition/batch/batch-layout.ts";
+import { isBatchCompressed } from "../partition/batch/batch-layout.ts";
 import { HandOver } from "../partition/hand-over.ts";
 import { Ownership } from "../partition/ownership.ts";
 import { PartitionRegistry } from "../partition/partition-registry.ts";
 import { TopicRulesCache } from "../partition/topic-rules.ts";
-import { ATTRIBUTES_AT, COMPRESSION_MASK } from "../protocol/record-batch.ts";
 import { LocalStorage } from "../storage/local-storage.ts";
 import { toWalPosition, type WalPosition } from "../storage/types.ts";
 import type { CutRoom } from "../storage/upload/cut-delay.ts";
@@ -128,7 +127,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     commits: metadata,
     ranges,
     makeObjectKey: (request) => metadata.makeObjectKey(request),
-    isBatchCompressed: (bytes, start) => ((bytes[start + ATTRIBUTES_AT + 1] ?? 0) & COMPRESSION_MASK) !== CODEC_NONE,
+    isBatchCompressed,
     blockCacheBytes: config.blockCacheBytes,
     catchUpMemoryBytes: config.catchUpMemoryBytes,
     uploadSizeBytes: config.uploadSizeBytes,

@@ -44,6 +44,7 @@ import { WORKER_VERB } from "../table/worker/worker-verb.ts";
 import { declareProcessMetrics } from "../telemetry/process-metrics.ts";
 import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
+import { makeInlineJobs, makeThreadJobs } from "./jobs/system-jobs.ts";
 import { getSystemGssapi } from "./system-kerberos.ts";
 import { KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
@@ -63,6 +64,7 @@ export function makeSystemWorld(
   logger: Logger,
   onBug: (error: unknown) => void,
   inheritance: WorldInheritance = { restoreCommand: "weir restore", s3Access: {} },
+  { servesClients = false }: { readonly servesClients?: boolean } = {},
 ): World {
   const { restoreCommand, s3Access } = inheritance;
   const clock = new CheckedClock(new SystemClock());
@@ -70,6 +72,7 @@ export function makeSystemWorld(
   const metrics = new PrometheusMetrics();
   declareProcessMetrics(metrics, clock, { version: VERSION, kafka: KAFKA_VERSION });
   const addon = loadAddon();
+  const jobs = servesClients ? makeThreadJobs(config.uploadSizeBytes, metrics, onBug) : makeInlineJobs(config.uploadSizeBytes, clock);
   const transport = new BunTransport(onBug);
   const { prices } = config.objectStore;
   const price = (name: SettingName, ofStore: number): number => (config.isSet(name) ? config.getNumber(name) : ofStore);
@@ -79,7 +82,7 @@ export function makeSystemWorld(
     storage: price("cost.storage", prices.storage),
   });
   const makePeerTransport = (): TlsTransport => new TlsTransport(addon.makeCertificate("weir"), clock, onBug);
-  const storeParts = { clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage, s3Access };
+  const storeParts = { clock, random, logger, metrics, crc32c: addon.crc32c, storeUsage, s3Access, transferJobs: jobs };
   const findUsage = ({ name }: StorePlace): StoreUsage => {
     const zone = config.zoneBuckets.find(({ store }) => findSideStore(store, config.objectStore).name === name)?.zone;
     return zone === undefined ? storeUsage : storeUsage.ofZoneBucket(zone, getZoneBucketPrices(config));
@@ -92,7 +95,7 @@ export function makeSystemWorld(
     metrics,
     storeUsage,
     logger,
-    jobs: addon,
+    jobs,
     transport,
     askWeb,
     sendHttp,
@@ -100,7 +103,6 @@ export function makeSystemWorld(
     secrets: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
     crc32c: addon.crc32c,
     blockCodecs: addon,
-    keyTables: addon,
     allocateRing: (capacityBytes) => addon.mapRing(capacityBytes),
     populateRing: addon.populateRing,
     openObjectStore: () => openObjectStore(config.objectStore, { ...storeParts, onStoreTime: clock.noteStoreTime }),

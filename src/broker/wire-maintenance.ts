@@ -7,12 +7,8 @@ import { Merging } from "../maintenance/merging.ts";
 import { PageOpener } from "../maintenance/paging/page-opener.ts";
 import { Paging } from "../maintenance/paging/paging.ts";
 import { WholeObjects } from "../maintenance/paging/whole-objects.ts";
-import { trimBatch } from "../maintenance/reclaiming/batch-trimming.ts";
 import { Retention } from "../maintenance/retention.ts";
-import type { Compress } from "../partition/batch/record-content.ts";
 import type { RecordHold } from "../partition/record-hold.ts";
-import * as compression from "../protocol/compression.ts";
-import type { TrimBatch } from "../storage/merge/block-joiner.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
 
@@ -20,13 +16,11 @@ import type { Service } from "./services.ts";
 export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service {
   const common = { ...toCommonOptions(parts), hold };
   common.partitions.holdCopies(hold);
-  const { metadata, storage, clock, blockCodecs, decompress, crc32c } = common;
-  const compress: Compress = (codec, content, level) => compression.compress(codec, content, blockCodecs, level);
+  const { metadata, storage, clock, crc32c } = common;
   const limit = new MergeLimit({ ...common, getUploadedBytes: () => storage.uploadedBytes });
   const pacer = new Pacer(clock, () => limit.getBytesPerSecond());
   const retention = new Retention(common);
-  const trim: TrimBatch = (batch, offset) => trimBatch(batch, offset, { compress, decompress, crc32c });
-  const merger = storage.createMerger(metadata, pacer, trim);
+  const merger = storage.createMerger(metadata, pacer);
   const wholeObjects = new WholeObjects(crc32c);
   storage.onObjectWritten((key, bytes) => wholeObjects.noteWritten(key, bytes));
   const opener = new PageOpener(common);
@@ -37,7 +31,6 @@ export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service 
     isMergedSoon: (range) => merging.isMergedSoon(range),
     noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
     upload: (signal) => storage.flushToObjects(signal),
-    compress,
     opener,
   });
   const paging = new Paging({ ...common, merger, opener, wholeObjects, isCompacting: (stream) => compaction.isRunning(stream) });

@@ -18,7 +18,6 @@ import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
 import type { Processor } from "../machine/processor.ts";
 import type { Routes } from "../machine/routes.ts";
-import type { KeyTables } from "../native/addon.ts";
 import type { StorePlace } from "../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { S3Access } from "../objectstore/s3/s3-access.ts";
@@ -50,7 +49,6 @@ export interface World {
   /** CRC32C of bytes[start, end), continuing from `seed`. */
   readonly crc32c: Crc32c;
   readonly blockCodecs: BlockCodecs;
-  readonly keyTables: KeyTables;
   /** A world may have the logs of coordinators rewritten at a smaller size than the default. */
   readonly rewriteAboveBytes?: number | undefined;
   /** A world may give all pages this many members, so that few objects make a deep tree. */

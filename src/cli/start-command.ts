@@ -89,7 +89,7 @@ export async function runStart(options: StartOptions): Promise<number> {
   const isAfterNotice = options.isAfterNotice === true;
   if (isAfterNotice) releaseSignals();
   const { firstUsers } = inheritance;
-  const world = makeSystemWorld(config, logger, endWithBug, inheritance);
+  const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true });
   const life = await beginLife(config, world, { startedMs: PROCESS_STARTED_MS, firstUsers, isAfterNotice, onNodeId, onDeviceJudged });
   resumeCompiling();
   signals.onFirst((signal) => life.stop(signal));

@@ -6,7 +6,9 @@
  * Memory: buffers handed to asynchronous calls must not change, move or be freed until the call settles. Ring memory is mapped once
  * and lives as long as the process.
  */
-export interface Addon {
+import type { BlockJobs } from "../base/jobs.ts";
+
+export interface Addon extends BlockJobs {
   readonly version: string;
 
   /** Anonymous private mapping (MAP_NORESERVE, page-aligned, untouched pages not resident). Throws when it cannot be mapped. */
@@ -41,14 +43,8 @@ export interface Addon {
   /** lz4's high-compression levels, in the same frames; `level` is 1 to 17, above 12 as 12. */
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
 
-  /**
-   * Content of zstd frames, decompressed on a thread of the runtime's pool into the start of `target`; resolves to its length. Rejects when it is damaged
-   * or does not fit. Until it settles `bytes` must not change, and nobody else reads, writes, transfers or frees `target`.
-   */
-  zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number>;
-
-  /** As in `base/jobs.ts`. Until it settles nobody else reads, writes, transfers or frees the arrays. */
-  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number>;
+  /** Gives the calling thread the priority of the addon's background threads. It cannot be raised again. */
+  giveWay(): void;
 
   /**
    * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0, 1, 2, ..., more

@@ -7,9 +7,12 @@ import { FFIType, linkSymbols } from "bun:ffi";
 import { AssertionFailure } from "../base/assert.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import type { Addon } from "./addon.ts";
-import { loadLibrary } from "./load-library.ts";
+import { getLibraryName, joinLibrary, loadLibrary } from "./load-library.ts";
 import { openNativeDevice } from "./native-device.ts";
 import type { RawAddon } from "./raw-addon.ts";
+
+/** Unpacking so much costs the caller no more than handing it to a thread. */
+const SMALL_BLOCK_BYTES = 16 * 1024;
 
 let loaded: Addon | undefined;
 let loadedRaw: RawAddon | undefined;
@@ -18,6 +21,18 @@ let loadedRaw: RawAddon | undefined;
 export function loadAddon(): Addon {
   loaded ??= makeAddon(loadRawAddon());
   return loaded;
+}
+
+/** For `joinAddon`. */
+export function getAddonName(): string {
+  loadRawAddon();
+  return getLibraryName("weir.bin");
+}
+
+/** For a further thread of the process, before its first `loadAddon`. It then shares the library and its background threads. */
+export function joinAddon(name: string): Addon {
+  loadedRaw = joinLibrary(name) as RawAddon;
+  return loadAddon();
 }
 
 /** For this room only. */
@@ -47,7 +62,12 @@ function makeAddon(raw: RawAddon): Addon {
     snappyDecompress: (bytes, maxBytes) => raw.snappyDecompress(bytes, maxBytes),
     lz4HighCompress: (bytes, level) => raw.lz4HighCompress(bytes, level),
     zstdCompressBlocks: raw.zstdCompressBlocks,
-    zstdDecompressInto: (bytes, target) => raw.zstdDecompressInto(bytes, target),
+    unpackBlock: (stored, isZstd, target) =>
+      Math.max(stored.length, target.length) <= SMALL_BLOCK_BYTES
+        ? Promise.resolve(raw.unpackBlockNow(stored, isZstd, target))
+        : raw.unpackBlock(stored, isZstd, target),
+    copySpans: raw.copySpans,
+    giveWay: raw.giveWay,
     scanRecords: (codec, bytes, count, baseTimestampMs, maxContentBytes) =>
       raw.scanRecords(codec, bytes, count, baseTimestampMs, maxContentBytes),
     noteKeys: raw.noteKeys,

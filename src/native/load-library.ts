@@ -4,6 +4,7 @@
  */
 import { dlopen, FFIType } from "bun:ffi";
 import { closeSync, readFileSync, writeSync } from "node:fs";
+import { assert } from "../base/assert.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 
 /** memfd_create(2). Kernels with vm.memfd_noexec=2 want the seal; it takes the file's x bits, not the permission to map it executable. */
@@ -12,6 +13,8 @@ const MFD_NOEXEC_SEAL = 0x8;
 
 /** For a path that it has seen, dlopen returns the earlier library. Descriptors are reused, so each addon spells the folder differently. */
 const DESCRIPTOR_FOLDERS = { "weir.bin": "/proc/self/fd", "parquet.bin": "/proc/self/fd/." } as const;
+
+const loadedNames = new Map<string, string>();
 
 /** The library's exports. `findPath` throws if the build lacks it. Throws Trouble "addon-missing" or "addon-unloadable". */
 export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () => string): unknown {
@@ -27,9 +30,8 @@ export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () 
     const bytes = readFileSync(path);
     descriptor = createMemoryFile("weir-addon");
     for (let written = 0; written < bytes.length; ) written += writeSync(descriptor, bytes, written);
-    const library: { exports: unknown } = { exports: {} };
-    process.dlopen(library, `${DESCRIPTOR_FOLDERS[name]}/${descriptor}`);
-    return library.exports;
+    loadedNames.set(name, `${DESCRIPTOR_FOLDERS[name]}/${descriptor}`);
+    return joinLibrary(getLibraryName(name));
   } catch (cause) {
     const message = `the native addon cannot be loaded: ${messageOf(cause)}`;
     const remedy = "Weir needs Linux with glibc 2.34 or later, and /proc mounted";
@@ -37,6 +39,20 @@ export function loadLibrary(name: keyof typeof DESCRIPTOR_FOLDERS, findPath: () 
   } finally {
     if (descriptor >= 0) closeSync(descriptor);
   }
+}
+
+/** The name under which dlopen knows a library that this thread has loaded. No file has it any more. */
+export function getLibraryName(name: keyof typeof DESCRIPTOR_FOLDERS): string {
+  const loadedName = loadedNames.get(name);
+  assert(loadedName !== undefined, "the library is loaded", name);
+  return loadedName;
+}
+
+/** The library's exports for the calling thread. */
+export function joinLibrary(loadedName: string): unknown {
+  const library: { exports: unknown } = { exports: {} };
+  process.dlopen(library, loadedName);
+  return library.exports;
 }
 
 /** The descriptor of a new file that no folder has. */

@@ -1,8 +1,9 @@
 /** The addon's exports as they are (native/src/bindings.rs). Only this room sees them; everybody else has `addon.ts`. */
 import type { GssContext } from "../base/gssapi.ts";
+import type { BlockJobs, UnpackedBlock } from "../base/jobs.ts";
 import type { Certificate, DeviceInspection, KeyTables, OpenDeviceOptions } from "./addon.ts";
 
-export interface RawAddon extends KeyTables {
+export interface RawAddon extends KeyTables, BlockJobs {
   version(): string;
   /** In order: crc32c_at (native/src/checksum.rs). */
   functionAddresses(): number[];
@@ -17,8 +18,8 @@ export interface RawAddon extends KeyTables {
   snappyCompress(bytes: Uint8Array): Uint8Array;
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
-  zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number>;
-  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number>;
+  unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
+  giveWay(): void;
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
   /** Sets KRB5_CONFIG for the library. */
   setKerberosConfig(path: string): void;

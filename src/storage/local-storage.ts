@@ -19,12 +19,12 @@ import { AppendHold } from "./append-hold.ts";
 import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
 import { Rewriter } from "./compaction/rewriter.ts";
-import type { TrimBatch } from "./merge/block-joiner.ts";
 import { OUTPUT_MEMORY_SHARE } from "./merge/merge-plan.ts";
 import { Merger } from "./merge/merger.ts";
 import type { CommittedRangesPort, ObjectCommitPort, ObjectReplacementPort } from "./ports.ts";
 import { CompressionBudget, type ProcessorTimes } from "./segment/compression-budget.ts";
 import type { IsBatchCompressed } from "./segment/data-block.ts";
+import { REWRITE_MEMORY_IDLE_MS } from "./segment/repack-block.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged, segmentMissing } from "./segment/segment-format.ts";
 import type { MovableStorage, OpenStreamOptions, RangeReader, Storage, StorageState } from "./storage.ts";
 import { CatchUpReader } from "./stream/catch-up-reader.ts";
@@ -89,9 +89,6 @@ export interface LocalStorageOptions {
 const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, walEpoch: 0 };
 const CHECKPOINT_ATTEMPTS = 4;
 
-/** Longer than the wait between two objects at the default limit of merging. */
-const REWRITE_MEMORY_IDLE_MS = 2_000;
-
 export class LocalStorage implements Storage, MovableStorage {
   readonly hold = new AppendHold();
   readonly #lasting: Omit<LocalStorageOptions, "damage" | "recovered" | "listStreams">;
@@ -142,7 +139,8 @@ export class LocalStorage implements Storage, MovableStorage {
     this.#uploadBudget = new MemoryBudget(maxParallelUploads * PartBuilder.memoryBytes(options.uploadSizeBytes));
     this.#rewriteBuffers = new BufferPool({
       clock: options.clock,
-      retainedBytes: OUTPUT_MEMORY_SHARE * options.uploadSizeBytes,
+      // The jobs keep the memory for the blocks of one object.
+      retainedBytes: (OUTPUT_MEMORY_SHARE - 1) * options.uploadSizeBytes,
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
     });
@@ -426,8 +424,8 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /** Those who rewrite objects have the memory that uploads have as well. */
-  createMerger(replacements: ObjectReplacementPort, pacer: Pacer, trimBatch: TrimBatch): Merger {
-    return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, pacer, trimBatch });
+  createMerger(replacements: ObjectReplacementPort, pacer: Pacer): Merger {
+    return new Merger({ ...this.#rewriting, ranges: this.#ranges, cache: this.#cache, replacements, pacer });
   }
 
   createRewriter(replacements: ObjectReplacementPort, pacer: Pacer): Rewriter {

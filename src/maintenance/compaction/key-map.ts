@@ -6,11 +6,11 @@
  */
 
 import { freeNow } from "../../base/buffer-pool.ts";
-import type { Random } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Turns } from "../../base/turns.ts";
 import type { KeyTables, SiftedRecords } from "../../native/addon.ts";
 
+export const SECRET_BYTES = 16;
 const SLOT_BYTES = 24;
 const PAGE_BYTES = 4096;
 const PAGES_AT_ONCE = 16;
@@ -25,12 +25,12 @@ export class KeyMap {
   #size = 0;
   #keylessCount = 0;
 
-  /** Of at most `maxBytes`, and no larger than `keyCount` keys need. */
-  constructor(maxBytes: number, keyCount: number, random: Random, tables: KeyTables) {
+  /** Of at most `maxBytes`, and no larger than `keyCount` keys need. `secret` has `SECRET_BYTES` random bytes. */
+  constructor(maxBytes: number, keyCount: number, secret: Uint8Array, tables: KeyTables) {
     const slotCount = Math.max(16, Math.min(Math.floor(maxBytes / SLOT_BYTES), Math.ceil(keyCount / MAX_LOAD) + 1));
     this.#capacity = Math.floor(slotCount * MAX_LOAD);
     this.#table = new Uint8Array(slotCount * SLOT_BYTES);
-    this.#secret = random.fillBytes(new Uint8Array(16));
+    this.#secret = secret;
     this.#tables = tables;
   }
 

@@ -6,10 +6,9 @@
  *   Its answers to reads show it, so the probe at the start needs no further permission.
  */
 import { messageOf } from "../../base/trouble.ts";
-import { loadAddon } from "../../native/load-addon.ts";
+import { CRC64 } from "../http/checksums.ts";
 import type { Dialect, HttpAnswer, Verdict } from "../http/dialect.ts";
 import { SourceDown } from "../http/failures.ts";
-import type { Checksum } from "../http/pieces.ts";
 import type { Expiring } from "../http/renewed-credentials.ts";
 import { encodeUrlPart, type HttpRequest } from "../http/send-request.ts";
 import { MAX_LIST_PAGE } from "../keys.ts";
@@ -26,20 +25,6 @@ export const FLAT_REMEDY =
   "Use a storage account without a hierarchical namespace. An account with one (Data Lake Storage) can hold only tables.";
 
 const CHECKSUM_HEADER = "x-ms-meta-weircrc64";
-
-/** The eight bytes, little-endian, in base64. */
-const CRC64: Checksum = {
-  name: "CRC-64",
-  begin() {
-    let crc = "0000000000000000";
-    return {
-      add(bytes, start, end) {
-        crc = loadAddon().crc64Nvme(bytes.subarray(start, end), crc);
-      },
-      finish: () => Buffer.from(crc, "hex").reverse().toString("base64"),
-    };
-  },
-};
 
 export interface AzureCredentials extends Expiring {
   /** A token, or the signature of a SAS. It is hidden in messages. "" with a key, which no request contains. */

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
-import { sumWhole } from "../http/pieces.ts";
+import { sumWhole } from "../http/checksums.ts";
 import { type HttpRequest, sendRequest } from "../http/send-request.ts";
 import { endingWith } from "../http/store-calls.ts";
 import type { BodyParts, StoreFinding, StoreUse } from "../kinds/store-kind.ts";

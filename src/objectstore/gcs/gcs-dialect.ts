@@ -1,8 +1,8 @@
 /** Cloud Storage's JSON API for `HttpStore`. A create is an upload with `ifGenerationMatch=0`. `gcs-errors.ts` judges refusals. */
 import { isObject, type JsonObject, tryParseJson } from "../../base/text/json.ts";
+import type { Checksum } from "../http/checksums.ts";
 import type { DeletePace } from "../http/delete-pace.ts";
 import type { Dialect, HttpAnswer, Verdict } from "../http/dialect.ts";
-import type { Checksum } from "../http/pieces.ts";
 import type { Expiring } from "../http/renewed-credentials.ts";
 import { encodeUrlPart, type HttpRequest } from "../http/send-request.ts";
 import { MAX_LIST_PAGE } from "../keys.ts";

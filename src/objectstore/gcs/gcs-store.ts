@@ -1,8 +1,8 @@
 /** A bucket of Google Cloud Storage: `HttpStore` with the dialect, the tokens and the pace of deletions. */
 import type { Environment } from "../../base/system/process-environment.ts";
+import { makeCrc32cChecksum } from "../http/checksums.ts";
 import { DeletePace } from "../http/delete-pace.ts";
 import { HttpStore, type HttpStoreOptions } from "../http/http-store.ts";
-import { makeCrc32cChecksum } from "../http/pieces.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
 import { storeTrouble } from "../troubles.ts";
 import type { GcsBucket } from "./gcs-bucket.ts";

@@ -4,7 +4,7 @@
  */
 import type { FolderPage, ObjectInfo } from "../object-store.ts";
 import type { StoreTroubleCode } from "../troubles.ts";
-import type { Checksum } from "./pieces.ts";
+import type { Checksum } from "./checksums.ts";
 import type { Expiring } from "./renewed-credentials.ts";
 import type { HttpRequest } from "./send-request.ts";
 

@@ -12,7 +12,7 @@ import { describeError, type StoreTroubleCode, storeTrouble } from "../troubles.
 import type { Dialect, HttpAnswer, HttpOperation, Verdict } from "./dialect.ts";
 import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS, SourceDown } from "./failures.ts";
 import type { Expiring, RenewedCredentials } from "./renewed-credentials.ts";
-import { type HttpRequest, sendRequest } from "./send-request.ts";
+import type { HttpRequest } from "./send-request.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 export interface ExchangeParts<Held extends Expiring> {
@@ -29,6 +29,13 @@ export interface Reply extends HttpAnswer {
   readonly body: ReadableStream<Uint8Array> | null;
   /** Undefined: a success. */
   readonly verdict: Verdict | undefined;
+}
+
+/** What a request sends or receives beside its headers. */
+export interface Payload {
+  readonly content?: Uint8Array | undefined;
+  /** Of a "get". `lengthBytes` is as in `StoreCalls.isBulkRead`, and `into` as in `GetOptions`. */
+  readonly read?: { readonly lengthBytes: number | undefined; readonly into?: Uint8Array | undefined };
 }
 
 /** A page of 1,000 keys has less than a quarter of this. */
@@ -54,12 +61,12 @@ export class Exchange<Held extends Expiring> {
   }
 
   /** Resolves with any answer that is whole, also with a refusal. */
-  async send(operation: HttpOperation, request: HttpRequest, signal: AbortSignal, content?: Uint8Array): Promise<Reply> {
+  async send(operation: HttpOperation, request: HttpRequest, signal: AbortSignal, payload: Payload = {}): Promise<Reply> {
     const { credentials } = this.#parts;
     for (let isRenewed = false; ; isRenewed = true) {
       const held = credentials.tryGetFresh() ?? (await this.#awaitCredentials());
       const { generation } = credentials;
-      const reply = await this.#sendOnce(operation, request, held, signal, content);
+      const reply = await this.#sendOnce(operation, request, held, signal, payload);
       const meaning = reply.verdict?.meaning;
       if (reply.verdict === undefined || meaning === "exists" || meaning === "missing") credentials.noteAccepted();
       if (meaning !== "credentials-refused" && meaning !== "store-credentials-expired") return reply;
@@ -113,13 +120,20 @@ export class Exchange<Held extends Expiring> {
     }
   }
 
-  async #sendOnce(operation: HttpOperation, unsigned: HttpRequest, held: Held, signal: AbortSignal, content?: Uint8Array): Promise<Reply> {
+  async #sendOnce(
+    operation: HttpOperation,
+    unsigned: HttpRequest,
+    held: Held,
+    signal: AbortSignal,
+    { content, read }: Payload,
+  ): Promise<Reply> {
     const { dialect, calls, clock, ca } = this.#parts;
     this.#used.push(held);
     const request = dialect.authorize(unsigned, held, clock.wallMs() + (calls.clockSkewMs ?? 0));
     const onAnswer = calls.onSent();
     this.#mayBeApplied = operation === "createOnce";
-    const { status, headers, body } = await sendRequest(request, content, signal, { ca, piecesClock: calls.piecesClock });
+    const isBulk = content === undefined ? read !== undefined && calls.isBulkRead(read.lengthBytes) : calls.isBulkWrite(content);
+    const { status, headers, body } = await calls.getSend(isBulk, read?.into)(request, content, signal, { ca });
     const dateMs = Date.parse(headers.get("date") ?? "");
     onAnswer({ serverUrl: /^\w+:\/\/[^/?]*/.exec(request.url)?.[0] ?? "", dateMs: Number.isNaN(dateMs) ? undefined : dateMs });
     const isObject = operation === "get" && status < 300;

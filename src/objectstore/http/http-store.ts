@@ -23,7 +23,7 @@ import type {
   TailOptions,
 } from "../object-store.ts";
 import type { Dialect, HttpOperation } from "./dialect.ts";
-import { Exchange, type ExchangeParts, type Reply } from "./exchange.ts";
+import { Exchange, type ExchangeParts, type Payload, type Reply } from "./exchange.ts";
 import { KeepWarm } from "./keep-warm.ts";
 import { listByToken, listFromKey } from "./listings.ts";
 import { type Expiring, RenewedCredentials } from "./renewed-credentials.ts";
@@ -42,14 +42,14 @@ interface Call {
   /** With the store's prefix. */
   readonly wholeKey: string;
   readonly signal: AbortSignal;
-  send(operation: HttpOperation, request: HttpRequest, content?: Uint8Array): Promise<Reply>;
+  send(operation: HttpOperation, request: HttpRequest, payload?: Payload): Promise<Reply>;
   toTrouble(reply: Reply): Error;
 }
 
 export class HttpStore<Held extends Expiring> implements ObjectStore {
   readonly description: string;
-  /** On the ground that `send-request.ts` gives. */
-  readonly keepsNoBytes: boolean;
+  /** On the ground that `send-request.ts` and `bulk-requests.ts` give. */
+  readonly keepsNoBytes = true;
   readonly limitsKeyWrites: boolean;
   readonly #parts: ExchangeParts<Held>;
   readonly #dialect: Dialect<Held>;
@@ -68,7 +68,6 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
     this.#calls = calls;
     this.#warmth = new KeepWarm(clock, () => credentials.provide());
     this.description = calls.description;
-    this.keepsNoBytes = calls.piecesClock === undefined;
     this.limitsKeyWrites = dialect.limitsKeyWrites === true;
   }
 
@@ -96,7 +95,8 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
     assertKey(key);
     assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
     return this.#call("get", key, options, async (call) => {
-      const reply = await this.#sendGet(call, range && `bytes=${range.start}-${range.end - 1}`);
+      const read = { lengthBytes: range && range.end - range.start, into: options?.into };
+      const reply = await this.#sendGet(call, range && `bytes=${range.start}-${range.end - 1}`, read);
       if (await this.#isMissing(call, reply)) return undefined;
       const bytes = await this.#readObject(call, reply, options?.into);
       if (range === undefined) await this.#calls.verifyChecksum(key, bytes, this.#dialect.checksum, this.#dialect.findChecksum(reply));
@@ -164,6 +164,7 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
 
   async close(): Promise<void> {
     this.#warmth.close();
+    this.#calls.bulk?.close();
   }
 
   async #write(operation: "createOnce" | "put", key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult> {
@@ -172,7 +173,7 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
     const checksum = await this.#calls.sum(bytes, this.#dialect.checksum, options);
     return this.#call(operation, key, options, async (call) => {
       const request = withHeader(this.#dialect.toWrite(call.wholeKey, checksum, isCreate), "content-length", String(bytes.length));
-      const reply = await call.send(operation, request, bytes);
+      const reply = await call.send(operation, request, { content: bytes });
       if (isCreate && reply.verdict?.meaning === "exists") return { outcome: "exists" };
       // Some stores allow one write a second to a key, and say so before they look at the condition.
       const isThrottled = isCreate && reply.status === 429 && options?.waitsForKey !== true;
@@ -194,7 +195,9 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
       const bulk = this.#dialect.toDeleteMany!(keys.slice(start, start + MAX_LIST_PAGE).map((key) => keyPrefix + key));
       const left = await this.#awaitDeletion({ ...options, deadlineMs: this.#calls.getDeadlineMs(options) });
       await this.#call("delete", keys[start]!, left, async (call) => {
-        const reply = await call.send("delete", withHeader(bulk.request, "content-length", String(bulk.content.length)), bulk.content);
+        const reply = await call.send("delete", withHeader(bulk.request, "content-length", String(bulk.content.length)), {
+          content: bulk.content,
+        });
         const trouble = this.#isSuccess(reply) ? undefined : call.toTrouble(reply);
         this.#deletesSingly = trouble instanceof Trouble && trouble.code === "store-refused";
         if (trouble === undefined) for (const key of bulk.listDeleted(reply)) deleted.add(key);
@@ -213,9 +216,9 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
     return { ...options, deadlineMs: Math.max(1, deadlineMs - waitMs) };
   }
 
-  #sendGet(call: Call, range: string | undefined): Promise<Reply> {
+  #sendGet(call: Call, range: string | undefined, read: NonNullable<Payload["read"]>): Promise<Reply> {
     const request = this.#dialect.toGet(call.wholeKey);
-    return call.send("get", range === undefined ? request : withHeader(request, "range", range));
+    return call.send("get", range === undefined ? request : withHeader(request, "range", range), { read });
   }
 
   #readObject(call: Call, reply: Reply, into?: Uint8Array): Promise<Uint8Array> {
@@ -226,7 +229,7 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
 
   /** "other-bytes": `range` is not the object's tail, or the object is empty. */
   async #tryTail(call: Call, range: string, lengthBytes: number): Promise<ObjectTail | undefined | "other-bytes"> {
-    const reply = await this.#sendGet(call, range);
+    const reply = await this.#sendGet(call, range, { lengthBytes });
     if (reply.status === 416) return "other-bytes";
     if (await this.#isMissing(call, reply)) return undefined;
     const bytes = await this.#readObject(call, reply);
@@ -281,11 +284,11 @@ export class HttpStore<Held extends Expiring> implements ObjectStore {
         key,
         wholeKey: this.#calls.keyPrefix + key,
         signal,
-        send: async (asked, request, content) => {
-          const reply = await exchange.send(asked, request, signal, content);
+        send: async (asked, request, payload) => {
+          const reply = await exchange.send(asked, request, signal, payload);
           if (reply.status !== 429 || options?.waitsForKey !== true) return reply;
           await this.#calls.awaitKey(signal);
-          return exchange.send(asked, request, signal, content);
+          return exchange.send(asked, request, signal, payload);
         },
         toTrouble: (reply) => exchange.toTrouble(reply),
       });

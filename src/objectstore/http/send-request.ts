@@ -9,11 +9,9 @@
  * caller only learns the result of the second. A streamed body would prevent that, but costs a quarter more CPU for a large object and
  * turns each idle connection that a server has closed into a failed write. See `ObjectStore.createOnce`.
  *
- * The copy holds the event loop for about a millisecond a MiB. So the large bodies of tables are streamed in pieces instead.
+ * The copy holds the event loop for about a millisecond a MiB. So a broker's large requests are sent by a job (`bulk-requests.ts`).
  */
-import type { Clock } from "../../base/clock.ts";
 import { toFetchOptions } from "../../base/tls-options.ts";
-import { PIECE_BYTES, streamInPieces } from "./pieces.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -25,22 +23,21 @@ export interface HttpRequest {
 export interface SendOptions {
   /** The certificate authorities that a server's certificate must be from, as PEM. Undefined: those that the runtime trusts. */
   readonly ca?: string | undefined;
-  /** With it large bodies are streamed, and may be read after their request has ended. */
-  readonly piecesClock?: Clock | undefined;
   /** Default false. True: for a service of this machine. */
   readonly avoidsProxy?: boolean;
 }
 
+/** `sendRequest`, here or in a job. */
+export type Send = (...request: Parameters<typeof sendRequest>) => Promise<Pick<Response, "status" | "statusText" | "headers" | "body">>;
+
 /** Rejects with the signal's reason when that comes first. */
 export async function sendRequest(
   { method, url, headers }: HttpRequest,
-  content: string | Uint8Array | undefined,
+  body: string | Uint8Array | undefined,
   signal: AbortSignal | undefined,
-  { ca, piecesClock, avoidsProxy = false }: SendOptions = {},
+  { ca, avoidsProxy = false }: SendOptions = {},
 ): Promise<Response> {
   signal?.throwIfAborted();
-  const isLarge = content instanceof Uint8Array && content.length > PIECE_BYTES;
-  const body = isLarge && piecesClock !== undefined ? streamInPieces(content, piecesClock) : content;
   return fetch(url, {
     // A followed redirect would lose the signature, or repeat a create. Told to the caller, it names the region or the place.
     redirect: "manual",

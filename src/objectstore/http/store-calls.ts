@@ -2,7 +2,6 @@
  * What the calls of every body with a server share: a limit on concurrent requests, deadlines, the server's clock, reading bodies, and
  * deleting key by key. Nothing here retries. That belongs to `retrying-store.ts`, which knows what may be repeated.
  */
-import type { Clock } from "../../base/clock.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
@@ -11,10 +10,13 @@ import type { BodyParts } from "../kinds/store-kind.ts";
 import type { KeptObject, StoreCallOptions } from "../object-store.ts";
 import { Slots } from "../slots.ts";
 import { type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
+import { BULK_BYTES, BulkRequests } from "./bulk-requests.ts";
+import { type Checksum, PIECE_BYTES, sumInPieces, sumWhole } from "./checksums.ts";
 import type { CallFailure } from "./failures.ts";
-import { type Checksum, PIECE_BYTES, readInPieces, sumInPieces, sumWhole } from "./pieces.ts";
+import { readBodyInto } from "./read-body.ts";
+import { type Send, sendRequest } from "./send-request.ts";
 
-export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides" | "isForTables"> {
+export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides" | "isForTables" | "transferJobs"> {
   readonly prefix: string;
   /** As `CheckedClock.noteStoreTime`. */
   readonly onStoreTime?: ((dateMs: number, sentMs: number) => void) | undefined;
@@ -34,6 +36,8 @@ export interface AnswerFacts {
 
 /** The runtime allows a process 256 fetches. The first store and that of the sides stay below it. Tables have `table/files/request-slots.ts`. */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
+/** An acknowledgement or a relay waits for the requests of a side's store. Up to here, its reads never wait for a job. */
+const SIDE_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;
 const SINGLE_DELETES_AT_ONCE = 16;
 /** A little more than the second that some stores want between two writes to a key. */
@@ -43,8 +47,8 @@ export class StoreCalls {
   /** What the store puts before each key. It is "" or ends with "/". */
   readonly keyPrefix: string;
   readonly description: string;
-  /** As in `SendOptions`. Only the stores of tables have it. */
-  readonly piecesClock: Clock | undefined;
+  /** Undefined: every request is sent from this thread. */
+  readonly bulk: BulkRequests | undefined;
   /** These two are as in `ObjectStore`. */
   clockSkewMs: number | undefined;
   serverUrl: string | undefined;
@@ -56,7 +60,7 @@ export class StoreCalls {
     const prefix = options.isForTables === true ? options.prefix : checkPrefix(options.prefix);
     this.keyPrefix = prefix === "" ? "" : `${prefix}/`;
     this.description = describe(prefix);
-    this.piecesClock = options.isForTables === true ? options.clock : undefined;
+    this.bulk = options.transferJobs && new BulkRequests(options.transferJobs);
     this.#options = options;
     this.#slots = new Slots(options.maxConcurrentRequests ?? MAX_CONCURRENT_REQUESTS[options.isForSides === true ? "sides" : "first"]);
   }
@@ -96,7 +100,28 @@ export class StoreCalls {
       throw classify({ ...this.getContext(operation, key, ""), error, sent, timedOut: timeout.expired, aborted: timeout.aborted });
     } finally {
       timeout.dispose();
+      const returned = this.bulk?.whenReturned(timeout.signal);
+      if (returned !== undefined) await returned;
     }
+  }
+
+  isBulkWrite(bytes: Uint8Array): boolean {
+    return this.bulk !== undefined && this.#options.isForSides !== true && bytes.length > BULK_BYTES;
+  }
+
+  /**
+   * `lengthBytes`: of a range or a tail. Only segment objects are read in such parts, and by the hundred. Undefined: a whole object, which
+   * is metadata unless it is a table's.
+   */
+  isBulkRead(lengthBytes: number | undefined): boolean {
+    const { isForSides = false, isForTables = false } = this.#options;
+    if (this.bulk === undefined) return false;
+    return lengthBytes === undefined ? isForTables : !isForSides || lengthBytes > SIDE_READ_BYTES;
+  }
+
+  /** `into` is as in `GetOptions`. */
+  getSend(isBulk: boolean, into?: Uint8Array): Send {
+    return isBulk && this.bulk !== undefined ? this.bulk.makeSend(into) : sendRequest;
   }
 
   /**
@@ -109,22 +134,9 @@ export class StoreCalls {
     into: Uint8Array | undefined,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    if (body === undefined || body === null) return new Uint8Array(0);
-    if (into === undefined) return this.piecesClock === undefined ? new Response(body).bytes() : readInPieces(body, this.piecesClock);
-    const reader = body.getReader();
-    try {
-      for (let filled = 0; ; ) {
-        const { done, value } = await reader.read();
-        signal.throwIfAborted();
-        if (done) return into.subarray(0, filled);
-        const chunk: Uint8Array = value;
-        if (filled + chunk.length > into.length) this.verifyLength(key, into.length, filled + chunk.length);
-        into.set(chunk, filled);
-        filled += chunk.length;
-      }
-    } finally {
-      reader.cancel().catch(() => undefined);
-    }
+    const { bytes, receivedBytes } = await readBodyInto(body, into, signal);
+    if (into !== undefined && receivedBytes > into.length) this.verifyLength(key, into.length, receivedBytes);
+    return bytes;
   }
 
   /** A request for each key, some at a time. A failure concerns its key alone, so that what was deleted before it counts. */
@@ -157,7 +169,8 @@ export class StoreCalls {
   /** The checksum that a write of `bytes` carries. */
   sum(bytes: Uint8Array, checksum: Checksum, options?: StoreCallOptions): string | Promise<string> {
     if (options?.hasWrongChecksum === true) return sumWhole(Buffer.concat([bytes, Uint8Array.of(1)]), checksum);
-    const isLong = bytes.length > PIECE_BYTES && (this.piecesClock !== undefined || checksum.isSlow === true);
+    if (this.isBulkWrite(bytes)) return this.bulk!.sum(bytes, checksum);
+    const isLong = bytes.length > PIECE_BYTES && checksum.isSlow === true;
     return isLong ? sumInPieces(bytes, checksum, this.#options.clock) : sumWhole(bytes, checksum);
   }
 

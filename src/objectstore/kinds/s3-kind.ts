@@ -6,7 +6,7 @@ import { storeTrouble } from "../troubles.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { AMAZON } from "./vendors.ts";
 
-const SIDE_OPTIONS = { isForSides: true, getsQuickly: true, isDirect: true };
+const SIDE_OPTIONS = { isForSides: true, isDirect: true };
 
 const SESSION_PERMISSION = "s3express:CreateSession";
 
@@ -58,9 +58,19 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         return new S3RuleReader(named, clock);
       },
     },
-    async open({ clock, crc32c, onStoreTime, s3Access, isForSides = false, isForTables = false }) {
+    async open({ clock, crc32c, onStoreTime, s3Access, transferJobs, isForSides = false, isForTables = false }) {
       const { S3Store } = await import("../s3/s3-store.ts");
-      const parts = { clock, crc32c, onStoreTime, credentials, access: s3Access, isForTables, checksum, limitsKeyWrites: isR2 };
+      const parts = {
+        clock,
+        crc32c,
+        onStoreTime,
+        credentials,
+        access: s3Access,
+        transferJobs,
+        isForTables,
+        checksum,
+        limitsKeyWrites: isR2,
+      };
       return new S3Store({ ...named, ...parts, ...(isForSides ? SIDE_OPTIONS : {}) });
     },
     loanTerms: {

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
 import type { Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../object-store.ts";
@@ -120,6 +121,8 @@ export interface BodyParts {
   readonly isForSides?: boolean;
   /** Default false. True: it has the files of tables, so its objects may be large and others may have chosen its prefix. */
   readonly isForTables?: boolean;
+  /** They send the requests that have many bytes. Default: the calling thread sends all. */
+  readonly transferJobs?: Pick<Jobs, "start"> | undefined;
 }
 
 /** A bucket's own rules, for `weir doctor`. A broker never reads them and needs no permission for it. */

@@ -1,8 +1,8 @@
 /** OSS's own API. Its S3 API has no conditional write, and Alibaba documents `x-oss-forbid-overwrite` only for this one. */
 import type { Clock } from "../../base/clock.ts";
+import { MD5, sumWhole } from "../http/checksums.ts";
 import { DeletePace } from "../http/delete-pace.ts";
 import type { BulkDeletion, Dialect, HttpAnswer, Meaning, Verdict } from "../http/dialect.ts";
-import { MD5, sumWhole } from "../http/pieces.ts";
 import type { HttpRequest } from "../http/send-request.ts";
 import { MAX_LIST_PAGE } from "../keys.ts";
 import type { FolderPage, ObjectInfo } from "../object-store.ts";

@@ -6,7 +6,7 @@
  * object that is encrypted or has several parts.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import { type Checksum, MD5, makeCrc32cChecksum } from "../http/pieces.ts";
+import { type Checksum, MD5, makeCrc32cChecksum } from "../http/checksums.ts";
 
 /** What the headers of an answer say of an object. */
 export interface ObjectMarks {

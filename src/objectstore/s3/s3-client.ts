@@ -6,7 +6,6 @@
 import { createHash } from "node:crypto";
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import { defaultProvider } from "@aws-sdk/credential-provider-node";
-import type { Clock } from "../../base/clock.ts";
 import type { AnswerFacts } from "../http/store-calls.ts";
 import type { S3Access } from "./s3-access.ts";
 import type { Credentials } from "./s3-credentials.ts";
@@ -62,19 +61,17 @@ export interface ClientOptions {
   readonly onSent?: () => (facts: AnswerFacts) => void;
   /** For a directory bucket. Without them, each request is signed with the ordinary credentials. */
   readonly sessions?: S3Sessions | undefined;
-  /** As in `S3HttpHandler`. */
-  readonly piecesClock?: Clock | undefined;
 }
 
 export function makeS3Client(
   { region, endpoint, pathStyle, access = {} }: S3Place,
   credentials: (context?: unknown) => Promise<Credentials>,
-  { onSent, sessions, piecesClock, isMd5 = false }: ClientOptions = {},
+  { onSent, sessions, isMd5 = false }: ClientOptions = {},
 ): S3Client {
   const config: S3ClientConfig = {
     forcePathStyle: pathStyle,
     maxAttempts: 1,
-    requestHandler: new S3HttpHandler(recallAuthorities(access), piecesClock),
+    requestHandler: new S3HttpHandler(recallAuthorities(access)),
     // "memoized": the SDK must not remember them beside us.
     credentials: Object.assign(credentials, { memoized: true }),
     requestChecksumCalculation: "WHEN_REQUIRED",

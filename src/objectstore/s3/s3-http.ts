@@ -1,32 +1,38 @@
 /** The SDK's requests as fetches of the runtime. The SDK's own handler makes a Request, which keeps a copy of the body until it is collected. */
 import { FetchHttpHandler } from "@smithy/fetch-http-handler";
-import type { Clock } from "../../base/clock.ts";
-import { encodeUrlPart, type SendOptions, sendRequest } from "../http/send-request.ts";
+import { encodeUrlPart, type Send, sendRequest } from "../http/send-request.ts";
 
 type SdkRequest = Parameters<FetchHttpHandler["handle"]>[0];
 type SdkOptions = NonNullable<Parameters<FetchHttpHandler["handle"]>[1]>;
 type SdkAnswer = Awaited<ReturnType<FetchHttpHandler["handle"]>>;
 
-export class S3HttpHandler extends FetchHttpHandler {
-  readonly #options: SendOptions;
+/** For `S3Client.send`, which passes it on to the handler. */
+export interface SdkCallOptions {
+  readonly abortSignal: AbortSignal;
+  /** Default `sendRequest`. */
+  readonly send?: Send;
+}
 
-  /** Both are as in `SendOptions`. */
-  constructor(ca?: string, piecesClock?: Clock) {
+export class S3HttpHandler extends FetchHttpHandler {
+  readonly #ca: string | undefined;
+
+  /** As in `SendOptions`. */
+  constructor(ca?: string) {
     super();
-    this.#options = { ca, piecesClock };
+    this.#ca = ca;
   }
 
   /** Rejects with the signal's reason when that comes first. */
-  override async handle(request: SdkRequest, { abortSignal }: SdkOptions = {}): Promise<SdkAnswer> {
+  override async handle(request: SdkRequest, options: SdkOptions = {}): Promise<SdkAnswer> {
+    const { abortSignal, send = sendRequest } = options as Partial<SdkCallOptions>;
     const { method } = request;
-    const sent = { method, url: urlOf(request), headers: request.headers };
-    const answer = await sendRequest(sent, request.body, abortSignal as AbortSignal | undefined, this.#options);
+    const answer = await send({ method, url: urlOf(request), headers: request.headers }, request.body, abortSignal, { ca: this.#ca });
     const headers: Record<string, string> = {};
     answer.headers.forEach((value, name) => {
       headers[name] = value;
     });
     // What GET brings is read by the caller, as a stream; other answers are small and are read at once.
-    const content = method === "GET" && answer.body !== null ? answer.body : await answer.bytes();
+    const content = method === "GET" && answer.body !== null ? answer.body : await new Response(answer.body).bytes();
     return { response: { statusCode: answer.status, reason: answer.statusText, headers, body: content } };
   }
 }

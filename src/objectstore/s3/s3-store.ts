@@ -6,7 +6,7 @@
  * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
  * - Credentials of the default chain are renewed without a restart (`http/renewed-credentials.ts`), and so is the session of a directory
  *   bucket (`s3-sessions.ts`).
- * - The store of a WAL's side sends small creates and reads without the SDK (`direct/s3-direct.ts`).
+ * - Bulk requests, and the creates and reads of a WAL's side, are sent without the SDK where that works (`direct/s3-direct.ts`).
  * - Errors become troubles in `s3-errors.ts`, nowhere else.
  * - Limits, deadlines and the reading of bodies are in `http/store-calls.ts`.
  */
@@ -41,7 +41,7 @@ import type {
   TailOptions,
 } from "../object-store.ts";
 import { storeTrouble } from "../troubles.ts";
-import { S3Direct } from "./direct/s3-direct.ts";
+import { type DirectRead, S3Direct } from "./direct/s3-direct.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
 import { type ObjectMarks, S3Checksums } from "./s3-checksums.ts";
 import { askChain, type ClientOptions, makeS3Client, type S3Place } from "./s3-client.ts";
@@ -57,7 +57,7 @@ import {
   isTooManyRequests,
   s3Trouble,
 } from "./s3-errors.ts";
-import { S3QuickGet } from "./s3-quick-get.ts";
+import type { SdkCallOptions } from "./s3-http.ts";
 import { S3Sessions } from "./s3-sessions.ts";
 
 export interface S3StoreOptions extends S3Place, StoreCallsOptions {
@@ -69,16 +69,21 @@ export interface S3StoreOptions extends S3Place, StoreCallsOptions {
   readonly checksum?: "crc32c" | "md5" | undefined;
   /** As in `ObjectStore`. */
   readonly limitsKeyWrites?: boolean;
-  /** Default false. True: `s3-quick-get.ts` reads whole objects too, and not only ranges. A missing object then costs two requests. */
-  readonly getsQuickly?: boolean;
-  /** Default false. True: small creates and reads go through `direct/s3-direct.ts`. */
+  /** Default false. True: creates and reads go through `direct/s3-direct.ts` also if they are not bulk requests. */
   readonly isDirect?: boolean;
 }
 
+interface Found {
+  readonly bytes: Uint8Array;
+  readonly marks: ObjectMarks & { readonly contentRange: string | undefined };
+}
+
+const FIRST_BYTE: DirectRead = { range: "bytes=0-0", lengthBytes: 1, isBulk: false };
+
 export class S3Store implements ObjectStore {
   readonly description: string;
-  /** On the ground that `http/send-request.ts` and `direct/http-connection.ts` give. */
-  readonly keepsNoBytes: boolean;
+  /** On the ground that `http/send-request.ts`, `http/bulk-requests.ts` and `direct/http-connection.ts` give. */
+  readonly keepsNoBytes = true;
   readonly limitsKeyWrites: boolean;
   readonly #client: S3Client;
   readonly #credentials: RenewedCredentials<Credentials>;
@@ -88,19 +93,17 @@ export class S3Store implements ObjectStore {
   readonly #keyPrefix: string;
   readonly #calls: StoreCalls;
   readonly #checksums: S3Checksums;
-  readonly #quickGet: S3QuickGet | undefined;
-  readonly #direct: S3Direct | undefined;
+  readonly #direct: S3Direct;
+  readonly #isDirect: boolean;
   readonly #warmth: KeepWarm;
-  readonly #getsWholeQuickly: boolean;
   #deletesSingly = false;
   #isVersioned = false;
 
   constructor(options: S3StoreOptions) {
     const server = `${options.endpoint ?? "AWS"}, region ${options.region ?? "by default"}`;
     this.#calls = new StoreCalls(options, (prefix) => `s3://${options.bucket}/${prefix} (${server})`);
-    const { description, keyPrefix, piecesClock, onSent } = this.#calls;
+    const { description, keyPrefix, bulk, onSent } = this.#calls;
     this.description = description;
-    this.keepsNoBytes = piecesClock === undefined;
     this.#bucket = options.bucket;
     this.#region = options.region;
     this.#keyPrefix = keyPrefix;
@@ -113,15 +116,15 @@ export class S3Store implements ObjectStore {
     this.#credentials = new RenewedCredentials(askChain(options.credentials, options.access, isValid), options.clock, getSkewMs);
     const request = { place: options, description: this.description, credentials: this.#credentials, clock: options.clock };
     const sessions = isDirectoryBucket(options.bucket) ? new S3Sessions(() => createSession(request), options.clock) : undefined;
-    const clientOptions: ClientOptions = { sessions, piecesClock, onSent, isMd5 };
+    const clientOptions: ClientOptions = { sessions, onSent, isMd5 };
     const access = options.access ?? {};
     this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
-    this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), this.#direct?.warmUp(WARM_EVERY_MS)]));
+    this.#isDirect = options.isDirect === true;
+    const warmUp = () => (this.#isDirect ? this.#direct.warmUp(WARM_EVERY_MS) : undefined);
+    this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), warmUp()]));
     const place = { client: this.#client, bucket: options.bucket, keyPrefix: this.#keyPrefix, ca: access.authorities };
     const parts = { ...clientOptions, credentials: this.#credentials, clock: options.clock, wantsSpare: () => this.#warmth.isHeld };
-    this.#direct = options.isDirect === true ? new S3Direct({ ...place, ...parts }) : undefined;
-    this.#quickGet = isDirectoryBucket(options.bucket) ? undefined : new S3QuickGet(this.#client, this.#keyPrefix, options.clock, isMd5);
-    this.#getsWholeQuickly = options.getsQuickly === true;
+    this.#direct = new S3Direct({ ...place, ...parts, bulk });
   }
 
   get clockSkewMs(): number | undefined {
@@ -146,7 +149,8 @@ export class S3Store implements ObjectStore {
     const sum = typeof summing === "string" ? summing : await summing;
     return this.#call("createOnce", key, options, async (abortSignal) => {
       try {
-        const direct = this.#direct && (await this.#direct.tryCreate(key, bytes, sum, abortSignal));
+        const create = { body: bytes, checksum: sum, isBulk: this.#calls.isBulkWrite(bytes) };
+        const direct = this.#isDirect || create.isBulk ? await this.#direct.tryCreate(key, create, abortSignal) : undefined;
         if (direct === undefined) await this.#putObject(key, bytes, sum, true, abortSignal);
         else this.#noteWritten(sum, direct.etag, direct.versionId);
         return { outcome: "created" };
@@ -154,7 +158,7 @@ export class S3Store implements ObjectStore {
         if (isPreconditionFailed(error)) return { outcome: "exists" };
         if (!isTooManyRequests(error) || options?.waitsForKey === true) throw error;
         // Some stores allow one write a second to a key, and say so before they look at the condition.
-        if ((await this.#getObjectOrEmpty(key, "bytes=0-0", abortSignal).catch(() => undefined)) === undefined) throw error;
+        if ((await this.#getFirstByte(key, abortSignal).catch(() => undefined)) === undefined) throw error;
         return { outcome: "exists" };
       }
     });
@@ -170,7 +174,9 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
     return this.#call("get", key, options, async (abortSignal) => {
-      const found = await this.#getCheaply(key, range, options?.into, abortSignal);
+      const [wanted, lengthBytes] = range === undefined ? [] : [`bytes=${range.start}-${range.end - 1}`, range.end - range.start];
+      const read = { range: wanted, lengthBytes, into: options?.into, isBulk: this.#calls.isBulkRead(lengthBytes) };
+      const found = await this.#getCheaply(key, read, abortSignal);
       if (found === undefined) return undefined;
       if (range === undefined)
         await this.#calls.verifyChecksum(key, found.bytes, this.#checksums.kind, this.#checksums.findExpected(found.marks));
@@ -186,12 +192,13 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     assert(lengthBytes > 0, `empty tail of ${key}`);
     return this.#call("getTail", key, options, async (abortSignal) => {
-      const wanted = `bytes=-${lengthBytes}`;
-      const quick = await this.#quickGet?.tryGet(key, wanted, abortSignal);
-      const answer = quick === undefined ? await this.#getObjectOrEmpty(key, wanted, abortSignal) : undefined;
-      const bytes = quick === undefined ? answer?.bytes : await this.#calls.readBody(key, quick.body, undefined, abortSignal);
-      if (bytes === undefined) return undefined;
-      const contentRange = quick?.contentRange ?? answer?.output.ContentRange;
+      const read = { range: `bytes=-${lengthBytes}`, lengthBytes, isBulk: this.#calls.isBulkRead(lengthBytes) };
+      const found = await orEmpty(read, (each) => this.#getCheaply(key, each, abortSignal));
+      if (found === undefined) return undefined;
+      const {
+        bytes,
+        marks: { contentRange },
+      } = found;
       const sizeBytes = findObjectSize(contentRange, bytes.length);
       if (bytes.length > 0) this.#calls.verifyStart(key, sizeBytes - bytes.length, contentRange);
       this.#calls.verifyLength(key, Math.min(lengthBytes, sizeBytes), bytes.length);
@@ -205,7 +212,7 @@ export class S3Store implements ObjectStore {
   async head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined> {
     assertKey(key);
     return this.#call("head", key, options, async (abortSignal) => {
-      const answer = await this.#getObjectOrEmpty(key, "bytes=0-0", abortSignal);
+      const answer = await this.#getFirstByte(key, abortSignal);
       if (answer === undefined) return undefined;
       return {
         key,
@@ -248,7 +255,8 @@ export class S3Store implements ObjectStore {
 
   async close(): Promise<void> {
     this.#warmth.close();
-    this.#direct?.close();
+    this.#direct.close();
+    this.#calls.bulk?.close();
     this.#client.destroy();
   }
 
@@ -310,7 +318,8 @@ export class S3Store implements ObjectStore {
   async #putObject(key: string, bytes: Uint8Array, sum: string, isCreate: boolean, abortSignal: AbortSignal): Promise<void> {
     const object = { Bucket: this.#bucket, Key: this.#keyPrefix + key, Body: bytes, ContentLength: bytes.length };
     const command = new PutObjectCommand({ ...object, ...this.#checksums.toInput(sum), ...(isCreate ? { IfNoneMatch: "*" } : {}) });
-    const { ETag, VersionId } = await this.#client.send(command, { abortSignal });
+    const sending: SdkCallOptions = { abortSignal, send: this.#calls.getSend(this.#calls.isBulkWrite(bytes)) };
+    const { ETag, VersionId } = await this.#client.send(command, sending);
     this.#noteWritten(sum, ETag, VersionId);
   }
 
@@ -320,23 +329,17 @@ export class S3Store implements ObjectStore {
   }
 
   /** By the cheapest way that does not decline. */
-  async #getCheaply(
-    key: string,
-    range: { start: number; end: number } | undefined,
-    into: Uint8Array | undefined,
-    abortSignal: AbortSignal,
-  ): Promise<{ bytes: Uint8Array; marks: ObjectMarks & { readonly contentRange: string | undefined } } | undefined> {
+  async #getCheaply(key: string, read: DirectRead, abortSignal: AbortSignal): Promise<Found | undefined> {
+    // A table's whole file may be longer than a direct answer.
+    const isDirect = this.#isDirect || (read.isBulk && read.range !== undefined);
     try {
-      const direct = await this.#direct?.tryGet(key, range, into, abortSignal);
+      const direct = isDirect ? await this.#direct.tryGet(key, read, abortSignal) : undefined;
       if (direct !== undefined) return { bytes: direct.body, marks: direct };
     } catch (error) {
       if (isMissingObject(error)) return undefined;
       throw error;
     }
-    const wanted = range === undefined ? undefined : `bytes=${range.start}-${range.end - 1}`;
-    const quick = range !== undefined || this.#getsWholeQuickly ? await this.#quickGet?.tryGet(key, wanted, abortSignal) : undefined;
-    if (quick !== undefined) return { bytes: await this.#calls.readBody(key, quick.body, into, abortSignal), marks: quick };
-    const answer = await this.#getObject(key, wanted, abortSignal, into);
+    const answer = await this.#getObject(key, read, abortSignal);
     if (answer === undefined) return undefined;
     const { ChecksumCRC32C: checksum, ETag: etag, ContentRange: contentRange, ServerSideEncryption, SSECustomerAlgorithm } = answer.output;
     return { bytes: answer.bytes, marks: { checksum, etag, contentRange, encryption: ServerSideEncryption ?? SSECustomerAlgorithm } };
@@ -344,13 +347,13 @@ export class S3Store implements ObjectStore {
 
   async #getObject(
     key: string,
-    range: string | undefined,
+    { range, into, isBulk }: DirectRead,
     abortSignal: AbortSignal,
-    into?: Uint8Array,
   ): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
     try {
       const input = { Bucket: this.#bucket, Key: this.#keyPrefix + key, ...(range === undefined ? {} : { Range: range }) };
-      const output = await this.#client.send(new GetObjectCommand(input), { abortSignal });
+      const sending: SdkCallOptions = { abortSignal, send: this.#calls.getSend(isBulk, into) };
+      const output = await this.#client.send(new GetObjectCommand(input), sending);
       return { output, bytes: await this.#calls.readBody(key, output.Body?.transformToWebStream(), into, abortSignal) };
     } catch (error) {
       if (isMissingObject(error)) return undefined;
@@ -358,18 +361,8 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** For ranges that only an empty object cannot satisfy. */
-  async #getObjectOrEmpty(
-    key: string,
-    range: string,
-    abortSignal: AbortSignal,
-  ): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
-    try {
-      return await this.#getObject(key, range, abortSignal);
-    } catch (error) {
-      if (!isRangeUnsatisfiable(error)) throw error;
-      return this.#getObject(key, undefined, abortSignal);
-    }
+  #getFirstByte(key: string, abortSignal: AbortSignal): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
+    return orEmpty(FIRST_BYTE, (read) => this.#getObject(key, read, abortSignal));
   }
 
   /** One request. Its answer tells whether the credentials hold. */
@@ -402,5 +395,15 @@ export class S3Store implements ObjectStore {
       await this.#calls.awaitKey(signal);
       return send(signal);
     }
+  }
+}
+
+/** For ranges that only an empty object cannot satisfy. */
+async function orEmpty<Answer>(read: DirectRead, get: (read: DirectRead) => Promise<Answer>): Promise<Answer> {
+  try {
+    return await get(read);
+  } catch (error) {
+    if (!isRangeUnsatisfiable(error)) throw error;
+    return get({ range: undefined, lengthBytes: undefined, isBulk: false });
   }
 }

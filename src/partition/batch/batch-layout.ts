@@ -12,6 +12,7 @@ import {
   BASE_TIMESTAMP_AT,
   BATCH_HEADER_BYTES,
   BATCH_LOG_OVERHEAD,
+  COMPRESSION_MASK,
   CRC_AT,
   LAST_OFFSET_DELTA_AT,
   LEADER_EPOCH_AT,
@@ -111,4 +112,9 @@ export function addToSequence(sequence: number, increment: number): number {
 /** A batch's time as storage holds it. A copied batch may have any int64, such as nanoseconds. */
 export function toEntryTime(timestampMs: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(timestampMs, Number.MAX_SAFE_INTEGER));
+}
+
+/** Whether the producer has compressed the batch at bytes[start]. */
+export function isBatchCompressed(bytes: Uint8Array, start: number): boolean {
+  return ((bytes[start + ATTRIBUTES_AT + 1] ?? 0) & COMPRESSION_MASK) !== CODEC_NONE;
 }

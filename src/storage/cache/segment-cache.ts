@@ -11,8 +11,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Jobs } from "../../base/jobs.ts";
-import { findTurnBytes } from "../../base/turns.ts";
+import type { BlockJobs } from "../../base/jobs.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openBlock } from "../segment/open-block.ts";
 import { type IndexSource, readTail, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
@@ -40,7 +39,7 @@ const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
 const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {
-  readonly jobs: Jobs;
+  readonly jobs: BlockJobs;
   readonly clock: Clock;
   readonly capacityBytes: number;
   readonly fetchBudget: MemoryBudget;
@@ -66,9 +65,8 @@ interface FetchedRange {
 export class SegmentCache {
   readonly #store: ObjectStore;
   readonly #ranges: IndexSource["ranges"];
-  readonly #jobs: Jobs;
+  readonly #jobs: BlockJobs;
   readonly #crc32c: Crc32c;
-  readonly #clock: Clock;
   readonly #fetchBudget: MemoryBudget;
   /** Its holders wait for nothing but a processor, so one may wait for it with a lease of the fetch budget. */
   readonly #openingBudget: MemoryBudget;
@@ -83,16 +81,12 @@ export class SegmentCache {
   readonly #checkpointFlights = new Map<string, Promise<Uint8Array | undefined>>();
   readonly #indexFlights = new Map<string, Promise<SegmentIndex | undefined>>();
   #rangeRequests = 0;
-  /** Stored bytes that may be checked before the event loop serves others again. Many ranges can arrive in one turn. */
-  #turnBytes = findTurnBytes(0);
-  #nextTurn: Promise<void> | undefined;
 
   constructor(options: SegmentCacheOptions) {
     this.#store = options.store;
     this.#ranges = options.ranges;
     this.#jobs = options.jobs;
     this.#crc32c = options.crc32c;
-    this.#clock = options.clock;
     this.#fetchBudget = options.fetchBudget;
     const indexCapacity = Math.max(Math.floor(options.capacityBytes / 8), SEGMENT_TAIL_BYTES);
     this.#indexes = new LruCache(indexCapacity);
@@ -302,11 +296,9 @@ export class SegmentCache {
   /** Held once, for the cache. */
   async #open(index: SegmentIndex, stream: StreamId, entry: BlockEntry, stored: Uint8Array): Promise<HeldBlock> {
     const lease = await this.#openingBudget.acquire(entry.rawBytes);
-    while (this.#turnBytes <= 0) await this.#awaitNextTurn();
-    this.#turnBytes -= stored.length;
     const memory = this.#blockBuffers.take(entry.rawBytes);
     try {
-      const block = await openBlock(index, stream, entry, stored, this.#crc32c, this.#jobs, memory);
+      const block = await openBlock(stream, { objectKey: index.objectKey, entry, stored }, this.#jobs, memory);
       return new HeldBlock(block, memory, this.#blockBuffers, 1);
     } catch (error) {
       this.#blockBuffers.give(memory);
@@ -315,18 +307,6 @@ export class SegmentCache {
     } finally {
       lease.release();
     }
-  }
-
-  #awaitNextTurn(): Promise<void> {
-    const pausedMs = this.#clock.monotonicMs();
-    this.#nextTurn ??= new Promise((resolve) =>
-      this.#clock.defer(() => {
-        this.#turnBytes = findTurnBytes(this.#clock.monotonicMs() - pausedMs);
-        this.#nextTurn = undefined;
-        resolve();
-      }),
-    );
-    return this.#nextTurn;
   }
 
   /** The checkpoint of a stream that `index` names; undefined: the object is gone. */

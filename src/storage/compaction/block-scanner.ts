@@ -6,27 +6,26 @@
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
-import type { Jobs } from "../../base/jobs.ts";
 import type { GetOptions } from "../../objectstore/object-store.ts";
 import type { CommittedRange } from "../ports.ts";
-import type { DataBlock } from "../segment/data-block.ts";
-import { openBlock } from "../segment/open-block.ts";
+import type { StoredBlock } from "../segment/open-block.ts";
 import { type IndexSource, readIndex } from "../segment/read-index.ts";
 import { SEGMENT_TAIL_BYTES, segmentDamaged, segmentMissing } from "../segment/segment-format.ts";
 import type { BlockEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { type StreamId, streamKey } from "../types.ts";
 
 export interface BlockScannerOptions extends IndexSource {
-  readonly jobs: Jobs;
   readonly buffers: BufferPool;
+}
+
+export interface RangeBlock extends StoredBlock {
+  /** Of its range. The block may have batches behind it. */
+  readonly endOffset: number;
 }
 
 export interface ScannedBlock {
   readonly range: CommittedRange;
-  readonly entry: BlockEntry;
-  readonly block: DataBlock;
-  /** Of those in the block, the first ones: the others lie behind the range. */
-  readonly batchCount: number;
+  readonly block: RangeBlock;
   /** The range ends with it. */
   readonly isLast: boolean;
 }
@@ -61,17 +60,14 @@ export class BlockScanner {
 
   /** A block is valid until the next one is asked for. Rejects with a Trouble: the store's, "segment-missing" or "segment-damaged". */
   async *scan(stream: StreamId, ranges: readonly CommittedRange[], signal: AbortSignal): AsyncGenerator<ScannedBlock> {
-    const { crc32c, jobs, buffers } = this.#options;
+    const { buffers } = this.#options;
     for await (const { range, index, entries, isLast, stored, memory } of this.#readAhead(stream, ranges, signal)) {
       const bytes = await stored;
       const start = entries[0]!.position;
       for (const entry of entries) {
         const own = bytes.subarray(entry.position - start, entry.position - start + entry.storedBytes);
-        const raw = buffers.take(entry.rawBytes);
-        const block = await openBlock(index, stream, entry, own, crc32c, jobs, raw);
-        const batchCount = entry.endOffset <= range.endOffset ? block.batchCount : block.findBatch(range.endOffset);
-        yield { range, entry, block, batchCount, isLast: isLast && entry === entries.at(-1) };
-        buffers.give(raw);
+        const block = { objectKey: index.objectKey, entry, stored: own, endOffset: range.endOffset };
+        yield { range, block, isLast: isLast && entry === entries.at(-1) };
       }
       buffers.give(memory);
     }

@@ -8,12 +8,13 @@ import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
-import { openBlock } from "../segment/open-block.ts";
+import { openBlock, type StoredBlock } from "../segment/open-block.ts";
 import { type RepackedBatch, type RepackedBlock, type RepackOptions, repackBlock } from "../segment/repack-block.ts";
-import { type BlockCodec, CODEC_ZSTD, segmentDamaged } from "../segment/segment-format.ts";
+import { CODEC_ZSTD, segmentDamaged } from "../segment/segment-format.ts";
+import { describeBlock } from "../segment/segment-index.ts";
 import type { StreamId } from "../types.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
-import type { PlannedJoin, SourceBlock } from "./merge-plan.ts";
+import type { PlannedJoin } from "./merge-plan.ts";
 
 /** The batch without its records below `offset`. It still covers the same offsets. */
 export type TrimBatch = (batch: Uint8Array, offset: number) => Uint8Array;
@@ -24,8 +25,11 @@ export interface BlockJoinerOptions extends RepackOptions {
   readonly crc32c: Crc32c;
 }
 
-/** The stored bytes of a block of an input. */
-export type GetStored = (block: SourceBlock) => Uint8Array;
+/** Only its records in [fromOffset, endOffset) are wanted. */
+export interface JoinSource extends StoredBlock {
+  readonly fromOffset: number;
+  readonly endOffset: number;
+}
 
 /** A block cannot be read as its object's index says. */
 export class DamagedSource extends Error {
@@ -43,41 +47,39 @@ export function hasYielded(join: PlannedJoin): boolean {
   return join.every(({ entry }) => entry.codec !== CODEC_ZSTD) && join.some(({ index }) => isYieldedKey(index.objectKey));
 }
 
-/** Checks every block that it takes, and rejects with DamagedSource. `catchesUp`: a join that has yielded is compressed. */
+/**
+ * Checks every block that it takes, and rejects with DamagedSource. `isOwed`: the join has yielded, and is compressed now. Undefined: its
+ * only block is copied as it is.
+ */
 export async function joinBlocks(
   stream: StreamId,
-  join: PlannedJoin,
-  getStored: GetStored,
-  catchesUp: boolean,
+  join: readonly JoinSource[],
+  isOwed: boolean,
   options: BlockJoinerOptions,
-): Promise<RepackedBlock> {
+): Promise<RepackedBlock | undefined> {
   const { jobs, crc32c, buffers, trimBatch, isBatchCompressed } = options;
   const [first] = join;
   assert(first !== undefined, "a block is made of at least one");
-  const isOwed = catchesUp && hasYielded(join);
   const isCopied = !isOwed && join.length === 1 && first.entry.baseOffset >= first.fromOffset && first.entry.endOffset <= first.endOffset;
   const batches: RepackedBatch[] = [];
   const opened: Uint8Array[] = [];
   for (const source of join) {
-    const { index, entry } = source;
-    const stored = getStored(source);
+    const { objectKey, entry, stored } = source;
     try {
       if (!isCopied) {
         const memory = buffers.take(entry.rawBytes);
         opened.push(memory);
-        takeBatches(await openBlock(index, stream, entry, stored, crc32c, jobs, memory), source, trimBatch, batches);
+        takeBatches(await openBlock(stream, source, jobs, memory), source, trimBatch, batches);
       } else if (crc32c(stored, 0, stored.length) !== entry.crc)
-        throw segmentDamaged(index.objectKey, index.describeBlock(stream, entry), "wrong CRC32C");
+        throw segmentDamaged(objectKey, describeBlock(stream, entry), "wrong CRC32C");
     } catch (error) {
-      if (error instanceof Trouble && error.code === "segment-damaged") throw new DamagedSource(index.objectKey, error.message);
+      if (error instanceof Trouble && error.code === "segment-damaged") throw new DamagedSource(objectKey, error.message);
       throw error;
     }
   }
-  if (isCopied) return { ...first.entry, stored: getStored(first), codec: first.entry.codec as BlockCodec };
-  if (batches.length === 0) {
-    const { index, entry } = first;
-    throw new DamagedSource(index.objectKey, `${index.describeBlock(stream, entry)} has no batch that the metadata log names`);
-  }
+  if (isCopied) return undefined;
+  if (batches.length === 0)
+    throw new DamagedSource(first.objectKey, `${describeBlock(stream, first.entry)} has no batch that the metadata log names`);
   const plainLead = batches.reduce((sum, { bytes }) => sum + (isBatchCompressed(bytes, 0) ? -bytes.length : bytes.length), 0);
   const isCompressed = isOwed ? plainLead > 0 : join.some(({ entry }) => entry.codec === CODEC_ZSTD);
   const joined = repackBlock(batches, first.entry.term, isCompressed, options);
@@ -86,7 +88,7 @@ export async function joinBlocks(
 }
 
 /** Adds the wanted batches to `batches`. */
-function takeBatches(block: DataBlock, { fromOffset, endOffset }: SourceBlock, trimBatch: TrimBatch, batches: RepackedBatch[]): void {
+function takeBatches(block: DataBlock, { fromOffset, endOffset }: JoinSource, trimBatch: TrimBatch, batches: RepackedBatch[]): void {
   for (let at = block.findBatch(fromOffset); at < block.batchCount && block.baseOffset(at) < endOffset; at += 1) {
     const whole = block.bytes.subarray(block.batchStart(at), block.batchStart(at + 1));
     const bytes = block.baseOffset(at) < fromOffset ? trimBatch(whole, fromOffset) : whole;

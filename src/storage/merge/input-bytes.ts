@@ -7,6 +7,7 @@ import type { BufferPool } from "../../base/buffer-pool.ts";
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { POOLED_FROM_BYTES } from "../segment/repack-block.ts";
+import type { JoinSource } from "./block-joiner.ts";
 import type { PlannedRun, SourceBlock } from "./merge-plan.ts";
 
 interface Piece {
@@ -80,10 +81,11 @@ export class InputBytes {
     for (const { memory } of [...this.#pieces.values()].flat()) if (memory !== undefined) buffers.give(memory);
   }
 
-  readonly get = ({ index, entry }: SourceBlock): Uint8Array => {
+  get({ index, entry, fromOffset, endOffset }: SourceBlock): JoinSource {
     const end = entry.position + entry.storedBytes;
     const piece = this.#pieces.get(index.objectKey)?.find((candidate) => candidate.start <= entry.position && candidate.end >= end);
     assert(piece?.bytes !== undefined, "every block of the plan was read");
-    return piece.bytes.subarray(entry.position - piece.start, end - piece.start);
-  };
+    const stored = piece.bytes.subarray(entry.position - piece.start, end - piece.start);
+    return { objectKey: index.objectKey, entry, stored, fromOffset, endOffset };
+  }
 }

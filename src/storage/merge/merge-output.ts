@@ -1,17 +1,19 @@
 /** One object of a merge, made of blocks that are ready, and what it replaces. */
 import { assert } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
-import type { Crc32c } from "../../base/crc32c.ts";
-import type { Turns } from "../../base/turns.ts";
+import type { RunningJob } from "../../base/jobs.ts";
 import type { Replacement } from "../ports.ts";
 import { rawBlockBytes } from "../segment/data-block.ts";
-import { moveBlock, type RepackedBlock } from "../segment/repack-block.ts";
-import { type FinishedBlock, SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
+import { type FinishedBlock, segmentBytes } from "../segment/segment-writer.ts";
+import type { JoinedBlock, MergeJob, WrittenSection } from "./merge-job.ts";
 import type { MergeRun, PlannedRun } from "./merge-plan.ts";
+
+/** One that is copied from its input, or one that the job keeps. */
+export type OutputBlock = FinishedBlock | JoinedBlock;
 
 export interface Section {
   readonly run: PlannedRun;
-  readonly blocks: readonly RepackedBlock[];
+  readonly blocks: readonly OutputBlock[];
   readonly checkpoint: Uint8Array | undefined;
   /** Some blocks still wait for their compression. */
   readonly hasYielded: boolean;
@@ -25,29 +27,29 @@ export interface Output {
   readonly hasYielded: boolean;
 }
 
-export async function makeOutput(sections: readonly Section[], crc32c: Crc32c, buffers: BufferPool, turns: Turns): Promise<Output> {
+export async function makeOutput(sections: readonly Section[], job: RunningJob<MergeJob>, buffers: BufferPool): Promise<Output> {
   const blocks = sections.flatMap((section) => section.blocks);
-  const storedBytes = blocks.reduce((sum, { stored }) => sum + stored.length, 0);
+  const storedBytes = blocks.reduce((sum, block) => sum + ("stored" in block ? block.stored.length : block.storedBytes), 0);
   const checkpointBytes = sections.reduce((sum, { checkpoint }) => sum + (checkpoint?.length ?? 0), 0);
   const memory = buffers.take(segmentBytes(sections.length, blocks.length, storedBytes, checkpointBytes));
-  const writer = new SegmentWriter(memory, crc32c);
-  for (const { run, blocks: own, checkpoint } of sections) {
-    assert((checkpoint === undefined) === (run.checkpoint === undefined), "a checkpoint was read where one moves");
-    writer.beginStream(run.stream, checkpoint && { bytes: checkpoint, endOffset: run.checkpoint!.endOffset });
-    for (const block of own) {
-      moveBlock(block, writer, buffers);
-      if (turns.isOver) await turns.next();
-    }
-  }
   return {
-    bytes: writer.finish(),
+    bytes: await job.step("write", { sections: sections.map(toWritten), memory }),
     memory,
     replacements: sections.map((section) => toReplacement(section.run, section.blocks)),
     hasYielded: sections.some(({ hasYielded }) => hasYielded),
   };
 }
 
-export function toReplacement({ stream, ranges, checkpoint }: MergeRun, blocks: readonly FinishedBlock[]): Replacement {
+function toWritten({ run, blocks, checkpoint }: Section): WrittenSection {
+  assert((checkpoint === undefined) === (run.checkpoint === undefined), "a checkpoint was read where one moves");
+  return {
+    stream: run.stream,
+    checkpoint: checkpoint && { bytes: checkpoint, endOffset: run.checkpoint!.endOffset },
+    blocks: blocks.map((block) => ("stored" in block ? block : block.number)),
+  };
+}
+
+export function toReplacement({ stream, ranges, checkpoint }: MergeRun, blocks: readonly OutputBlock[]): Replacement {
   const baseOffset = ranges[0]?.baseOffset ?? checkpoint?.endOffset ?? 0;
   return {
     stream,

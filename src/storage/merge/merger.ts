@@ -13,7 +13,7 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Jobs } from "../../base/jobs.ts";
+import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { Pacer } from "../../base/rates/pacer.ts";
 import { Turns } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -22,19 +22,18 @@ import { MemoryBudget } from "../cache/memory-budget.ts";
 import type { SegmentCache } from "../cache/segment-cache.ts";
 import type { CheckpointPlace, CommittedRange, CommittedRangesPort, ObjectReplacement, ObjectReplacementPort } from "../ports.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
-import type { IsBatchCompressed } from "../segment/data-block.ts";
 import { isUnreadable, readIndex, SHORT_TAIL_BYTES } from "../segment/read-index.ts";
-import type { RepackedBlock } from "../segment/repack-block.ts";
-import { BLOCK_ENTRY_BYTES, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
+import { BLOCK_ENTRY_BYTES, type BlockCodec, SEGMENT_TAIL_BYTES, STREAM_ENTRY_BYTES } from "../segment/segment-format.ts";
 import type { SegmentIndex } from "../segment/segment-index.ts";
 import { compareStreams, writeSegment } from "../segment/segment-writer.ts";
 import { type StreamId, streamKey } from "../types.ts";
 import { findLargeBytes } from "../upload/large-ranges.ts";
 import { isMergedKey, isYieldedKey, mergedKey, yieldedKey } from "../upload/object-keys.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
-import { DamagedSource, hasYielded, joinBlocks, type TrimBatch } from "./block-joiner.ts";
+import { hasYielded } from "./block-joiner.ts";
 import { countParallelReads, InputBytes } from "./input-bytes.ts";
-import { makeOutput, type Output, type Section, toReplacement } from "./merge-output.ts";
+import { MERGE_JOB, type MergeJob } from "./merge-job.ts";
+import { makeOutput, type Output, type OutputBlock, type Section, toReplacement } from "./merge-output.ts";
 import {
   dividePack,
   findRuns,
@@ -61,8 +60,6 @@ export interface MergerOptions {
   readonly metrics: Metrics;
   readonly zstdLevel: number;
   readonly compression: Pick<CompressionBudget, "hasRoom">;
-  readonly isBatchCompressed: IsBatchCompressed;
-  readonly trimBatch: TrimBatch;
   /** Of a merged object, about. */
   readonly objectBytes: number;
   /** Shared with uploads. */
@@ -493,33 +490,56 @@ export class Merger {
 
   /** Without the runs that turn out to be damaged. Undefined: all are. */
   async #build(runs: readonly PlannedRun[], input: InputBytes, pass: Pass): Promise<Output | undefined> {
-    const { crc32c, clock, buffers } = this.#options;
+    const { jobs, zstdLevel, buffers } = this.#options;
     const isOwed = runs.some(({ joins }) => joins.some(hasYielded));
     const catchesUp = isOwed && (pass.mustCompress || this.hasSpareProcessors());
-    const turns = new Turns(clock);
-    const sections: Section[] = [];
-    for (const run of runs) {
-      const missing = run.ranges.filter(({ objectKey }) => input.missing.has(objectKey));
-      for (const { objectKey } of missing) this.#noteDamage(run.stream, objectKey, `segment object ${objectKey} is missing`);
-      if (missing.length > 0) continue;
-      try {
-        const blocks: RepackedBlock[] = [];
-        for (const join of run.joins) {
-          blocks.push(await joinBlocks(run.stream, join, input.get, catchesUp, this.#options));
-          if (turns.isOver) await turns.next();
-        }
-        const index = run.checkpoint && pass.indexes.get(run.checkpoint.objectKey);
-        const entry = index?.findStream(run.stream);
-        const checkpoint = index === undefined || entry === undefined ? undefined : await this.#options.cache.readCheckpoint(index, entry);
-        if (run.checkpoint !== undefined && checkpoint === undefined) continue;
+    const job = jobs.start(MERGE_JOB, zstdLevel);
+    try {
+      const sections: Section[] = [];
+      for (const run of runs) {
+        const blocks = await this.#join(run, input, catchesUp, job);
+        const checkpoint = blocks && (await this.#readCheckpoint(run, pass));
+        if (blocks === undefined || (run.checkpoint !== undefined && checkpoint === undefined)) continue;
         sections.push({ run, blocks, checkpoint, hasYielded: !catchesUp && run.joins.some(hasYielded) });
-      } catch (error) {
-        if (error instanceof DamagedSource) this.#noteDamage(run.stream, error.objectKey, error.message);
-        else if (isUnreadable(error) && run.checkpoint !== undefined) this.#noteDamage(run.stream, run.checkpoint.objectKey, error.message);
-        else throw error;
       }
+      return sections.length === 0 ? undefined : await makeOutput(sections, job, buffers);
+    } finally {
+      job.close();
     }
-    return sections.length === 0 ? undefined : await makeOutput(sections, crc32c, buffers, turns);
+  }
+
+  /** Undefined: an input is missing or damaged. `catchesUp`: a join that has yielded is compressed. */
+  async #join(run: PlannedRun, input: InputBytes, catchesUp: boolean, job: RunningJob<MergeJob>): Promise<OutputBlock[] | undefined> {
+    const { stream } = run;
+    const missing = run.ranges.filter(({ objectKey }) => input.missing.has(objectKey));
+    for (const { objectKey } of missing) this.#noteDamage(stream, objectKey, `segment object ${objectKey} is missing`);
+    if (missing.length > 0) return undefined;
+    const blocks: OutputBlock[] = [];
+    for (const join of run.joins) {
+      const sources = join.map((source) => input.get(source));
+      const result = await job.step("join", { stream, sources, isOwed: catchesUp && hasYielded(join) });
+      if (result.kind === "damaged") {
+        this.#noteDamage(stream, result.objectKey, result.message);
+        return undefined;
+      }
+      const { entry, stored } = sources[0]!;
+      blocks.push(result.kind === "joined" ? result.block : { ...entry, stored, codec: entry.codec as BlockCodec });
+    }
+    return blocks;
+  }
+
+  /** Undefined: the run moves none, or it is gone or damaged. */
+  async #readCheckpoint({ stream, checkpoint }: PlannedRun, pass: Pass): Promise<Uint8Array | undefined> {
+    const index = checkpoint && pass.indexes.get(checkpoint.objectKey);
+    const entry = index?.findStream(stream);
+    if (index === undefined || entry === undefined) return undefined;
+    try {
+      return await this.#options.cache.readCheckpoint(index, entry);
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      this.#noteDamage(stream, index.objectKey, error.message);
+      return undefined;
+    }
   }
 
   /** Without a stream, nothing in the object can be read. */

@@ -3,7 +3,8 @@
  * (block p lies at p mod capacity), so that whether a position still holds its bytes is a comparison.
  *
  * Invariants: [tail, head) may not be overwritten (its write is open or in flight); [head - capacity, tail) is the read cache; the ring
- * never wraps inside a claim. Views are for the synchronous section that made them.
+ * never wraps inside a claim. Views are for the synchronous section that made them. Whoever copies later asks
+ * `holds` after the copy.
  *
  * Neighbours: `wal/group-commit-wal.ts`, its only writer, and before it the recovery scan (`wal/scan.ts`). Ring positions have nothing to
  * do with places on the device.

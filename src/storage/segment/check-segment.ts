@@ -3,12 +3,12 @@
  * parts, for `weir audit` and `weir object inspect`.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Jobs } from "../../base/jobs.ts";
+import type { BlockJobs } from "../../base/jobs.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { streamKey } from "../types.ts";
 import { openBlock } from "./open-block.ts";
 import * as format from "./segment-format.ts";
-import { SegmentIndex, type StreamEntry } from "./segment-index.ts";
+import { describeBlock, SegmentIndex, type StreamEntry } from "./segment-index.ts";
 
 export interface CheckedSegment {
   /** undefined: footer or index are damaged, so nothing in the object can be read. */
@@ -20,7 +20,7 @@ export interface CheckedSegment {
   readonly damagedCheckpoints: ReadonlySet<number>;
 }
 
-export async function checkSegment(objectKey: string, bytes: Uint8Array, crc32c: Crc32c, jobs: Jobs): Promise<CheckedSegment> {
+export async function checkSegment(objectKey: string, bytes: Uint8Array, crc32c: Crc32c, jobs: BlockJobs): Promise<CheckedSegment> {
   const damage: Trouble[] = [];
   const damagedBlocks = new Set<number>();
   const damagedCheckpoints = new Set<number>();
@@ -49,9 +49,9 @@ export async function checkSegment(objectKey: string, bytes: Uint8Array, crc32c:
     for (let number = firstBlock; number < firstBlock + blockCount; number += 1) {
       const entry = opened.getBlock(number);
       const isWhole = await attempt(async () => {
-        if (entry.position !== position) throw misplaced(objectKey, opened.describeBlock(stream, entry));
+        if (entry.position !== position) throw misplaced(objectKey, describeBlock(stream, entry));
         const stored = bytes.subarray(entry.position, entry.position + entry.storedBytes);
-        await openBlock(opened, stream, entry, stored, crc32c, jobs);
+        await openBlock(stream, { objectKey, entry, stored }, jobs);
       });
       if (!isWhole) damagedBlocks.add(number);
       position = entry.position + entry.storedBytes;

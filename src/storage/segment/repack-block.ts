@@ -1,7 +1,7 @@
-/** Makes a block of batches that come from other blocks, and an object of such blocks. Both use pooled memory. */
+/** Makes a block of batches that come from other blocks, and an object of such blocks. Both use pooled memory, and run in jobs. */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
-import type { Jobs } from "../../base/jobs.ts";
+import type { BlockJobs } from "../../base/jobs.ts";
 import { DataBlock, rawBlockBytes } from "./data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD } from "./segment-format.ts";
 import type { FinishedBlock, SegmentWriter } from "./segment-writer.ts";
@@ -9,8 +9,11 @@ import type { FinishedBlock, SegmentWriter } from "./segment-writer.ts";
 /** Smaller blocks are not kept in the pool's memory, so that its list stays short. */
 export const POOLED_FROM_BYTES = 64 * 1024;
 
+/** Free memory is kept for longer than the wait between two objects at the default limit of merging. */
+export const REWRITE_MEMORY_IDLE_MS = 2_000;
+
 export interface RepackOptions {
-  readonly jobs: Jobs;
+  readonly jobs: BlockJobs;
   readonly zstdLevel: number;
   readonly buffers: BufferPool;
 }

@@ -206,7 +206,8 @@ export class SegmentIndex {
   }
 
   /** "block 3 of AAAA-0 [17, 42)": how errors name it. */
-  describeBlock(stream: StreamId, entry: BlockEntry): string {
-    return `block ${entry.number} of ${streamKey(stream)} [${entry.baseOffset}, ${entry.endOffset})`;
-  }
+}
+
+export function describeBlock(stream: StreamId, entry: BlockEntry): string {
+  return `block ${entry.number} of ${streamKey(stream)} [${entry.baseOffset}, ${entry.endOffset})`;
 }

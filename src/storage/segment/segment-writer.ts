@@ -109,20 +109,19 @@ export class SegmentWriter {
   /** Of the stream that was begun last, in offset order. `stored` is copied. */
   addBlock({ stored, ...facts }: FinishedBlock): void {
     this.#object.set(stored, this.#position);
-    this.takeBlock(this.#position, stored.length, facts);
+    this.takeBlock(stored.length, this.#crc32c(this.#object, this.#position, this.#position + stored.length), facts);
   }
 
-  /** As `addBlock`, for a block that lies in the target already, at `position` or behind it. */
-  takeBlock(start: number, storedBytes: number, facts: BlockFacts): void {
+  /** As `addBlock`, for a block that lies at `position` already. */
+  takeBlock(storedBytes: number, checksum: number, facts: BlockFacts): void {
     const blocks = this.#streams.at(-1)?.blocks;
     assert(blocks !== undefined, "a block belongs to a stream");
     const next = blocks.at(-1)?.facts.endOffset ?? -1;
     assert(facts.baseOffset >= next && facts.endOffset > facts.baseOffset && facts.batchCount > 0, "blocks of a stream ascend");
     const position = this.#position;
-    assert(start >= position && start + storedBytes <= this.#object.length, "a block lies behind those that the object has");
-    if (start > position) this.#object.copyWithin(position, start, start + storedBytes);
     this.#position += storedBytes;
-    blocks.push({ facts, position, storedBytes, checksum: this.#crc32c(this.#object, position, this.#position) });
+    assert(this.#position <= this.#object.length, "a block lies in the object's memory");
+    blocks.push({ facts, position, storedBytes, checksum });
   }
 
   /** Checkpoints, index and footer; answers the object, a view of the target. */

@@ -1,5 +1,6 @@
 /** One block of an upload on its way into the object: its batches are copied from ring or device, and then it is entered in the index. */
 import { assert } from "../../base/assert.ts";
+import { SPAN_FIELDS } from "../../base/jobs.ts";
 import { type IsBatchCompressed, rawBlockBytes, writeBatchCount, writeBatchEntry } from "../segment/data-block.ts";
 import { CODEC_NONE, CODEC_ZSTD } from "../segment/segment-format.ts";
 import type { SegmentWriter } from "../segment/segment-writer.ts";
@@ -13,7 +14,7 @@ export class GatheredBlock {
   readonly rawBytes: number;
   /** Less than `rawBytes`: a zstd frame has replaced the raw content. */
   storedBytes: number;
-  /** In the object's memory, until `addTo`. */
+  /** In the object's memory, until the block is moved to its final place. */
   start = 0;
   #compressedBytes = 0;
   #newestSequence: number;
@@ -38,13 +39,30 @@ export class GatheredBlock {
     return this.#compressedBytes * 2 >= this.planned.payloadBytes;
   }
 
-  /** Writes the raw content at object[start], except the batches that have left the ring. Returns where it ends. */
-  copyFromRing(object: Uint8Array, view: DataView, start: number, wal: Wal, isBatchCompressed: IsBatchCompressed): number {
-    const { batchCount } = this;
+  /** Adds the batches that the ring has to the `spans` of `BlockJobs.copySpans`, from `spans[first]` on. Returns the next free index. */
+  listSpans(wal: Wal, spans: Uint32Array, first: number): number {
+    const { index } = this.run.log;
+    let position = this.start + rawBlockBytes(this.batchCount, 0);
+    let next = first;
+    for (let sequence = this.planned.firstSequence; sequence < this.planned.endSequence; sequence += 1) {
+      const location = index.location(sequence);
+      if (wal.isInRing(location)) {
+        spans[next] = wal.findInRing(location);
+        spans[next + 1] = position;
+        spans[next + 2] = location.length;
+        next += SPAN_FIELDS;
+      }
+      position += location.length;
+    }
+    return next;
+  }
+
+  /** After the copy of the spans. A batch that has left the ring by now may have been overwritten before it was copied, so it is unread. */
+  writeDirectory(object: Uint8Array, view: DataView, wal: Wal, isBatchCompressed: IsBatchCompressed): void {
+    const { batchCount, start } = this;
     const { index, id } = this.run.log;
     let position = start + rawBlockBytes(batchCount, 0);
     let newestMs = Number.NEGATIVE_INFINITY;
-    this.start = start;
     writeBatchCount(view, start, batchCount);
     for (let at = 0; at < batchCount; at += 1) {
       const sequence = this.planned.firstSequence + at;
@@ -52,20 +70,17 @@ export class GatheredBlock {
       const baseOffset = index.baseOffset(sequence);
       const timestampMs = index.maxTimestampMs(sequence);
       writeBatchEntry(view, start, batchCount, at, baseOffset, index.lastOffset(sequence), timestampMs, location.length);
-      const bytes = wal.tryView(location);
-      if (bytes !== undefined) this.#copy(bytes, object, position, isBatchCompressed);
-      else {
+      if (!wal.isInRing(location)) {
         this.#unread ??= { places: [], starts: [] };
         this.#unread.places.push({ location, stream: id, term: index.term(sequence), baseOffset });
         this.#unread.starts.push(position);
-      }
+      } else if (isBatchCompressed(object, position)) this.#compressedBytes += location.length;
       position += location.length;
       if (timestampMs <= newestMs) continue;
       newestMs = timestampMs;
       this.#newestSequence = sequence;
     }
     assert(position === start + this.rawBytes, "the batches fill their block");
-    return position;
   }
 
   /** Rejects with a Trouble of the device. */
@@ -81,12 +96,12 @@ export class GatheredBlock {
     if (isBatchCompressed(object, position)) this.#compressedBytes += batch.length;
   }
 
-  /** `writer` writes to the memory that holds this block. */
-  addTo(writer: SegmentWriter): void {
+  /** The block has been moved to the writer's position. */
+  addTo(writer: SegmentWriter, checksum: number): void {
     const { run, planned, rawBytes, storedBytes } = this;
     const { index, id } = run.log;
     if (planned === run.blocks[0]) writer.beginStream(id, run.checkpoint && { bytes: run.checkpoint, endOffset: run.endOffset });
-    writer.takeBlock(this.start, storedBytes, {
+    writer.takeBlock(storedBytes, checksum, {
       codec: storedBytes < rawBytes ? CODEC_ZSTD : CODEC_NONE,
       rawBytes,
       term: planned.term,

@@ -1,11 +1,12 @@
 /**
- * Makes the object of a planned part, a group of blocks at a time. Batches are copied once, from ring or device to the end of the object.
- * One job compresses the group's blocks where they lie, and the blocks then move together. Never keeps a view of the ring.
+ * Makes the object of a planned part, a group of blocks at a time. The event loop only writes the directories and the index. Three jobs
+ * move the bytes: one copies the batches from the ring to the end of the object, one compresses the blocks where they lie, and one moves
+ * them together and sums them. Batches that have left the ring are read from the device.
  */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Jobs } from "../../base/jobs.ts";
+import { type BlockJobs, SPAN_FIELDS } from "../../base/jobs.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
@@ -19,7 +20,7 @@ import type { PlannedPart } from "./upload-plan.ts";
 
 export interface PartBuilderOptions {
   readonly wal: Wal;
-  readonly jobs: Jobs;
+  readonly jobs: BlockJobs;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -42,19 +43,22 @@ export interface BuiltObject {
 
 /** How much of an upload is done at once. */
 interface Pace {
-  /** A group is copied in one turn of the event loop, and is closed when it has so much. */
+  /** A group is closed when it has so much. Its jobs are then short enough not to hold up a cold read. */
   readonly groupBytes: number;
+  /** The same for the batches, which the event loop lists in one turn. */
+  readonly groupBatches: number;
   /** Blocks that are read from the device side by side. */
   readonly reads: number;
   readonly jobs: number;
 }
 
-const USUAL: Pace = { groupBytes: 384 * 1024, reads: 2, jobs: 1 };
+const USUAL: Pace = { groupBytes: 2 * 1024 * 1024, groupBatches: 1024, reads: 2, jobs: 1 };
 /** While somebody waits for the upload. */
-const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, reads: 128, jobs: 4 };
-const MAX_GROUP_BYTES = 8 * 1024 * 1024;
-/** The bookkeeping for a batch takes as long as copying this much. */
-const BATCH_WORK_BYTES = 512;
+const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
+const MAX_GROUP_BYTES = 16 * 1024 * 1024;
+const MAX_GROUP_BATCHES = 32 * 1024;
+/** Hardly any batch takes less room in the WAL. */
+const SMALL_BATCH_BYTES = 256;
 /** Index, directories, checkpoints. */
 const OVERHEAD_BYTES = 64 * 1024;
 /** A compressed block larger than this part of the raw one is not worth its decompressions. */
@@ -97,7 +101,7 @@ export class PartBuilder {
 
   /** `isUrgent`: somebody waits for the upload now. After a rejection jobs may still use the memory, so it is not used again. */
   async build(part: PlannedPart, isUrgent: () => boolean = () => false): Promise<BuiltObject> {
-    const { wal, clock, crc32c, compression, isBatchCompressed } = this.#options;
+    const { wal, crc32c, compression, isBatchCompressed } = this.#options;
     const object = this.#buffers.take(objectBytesAtMost(part));
     const view = new DataView(object.buffer, object.byteOffset, object.length);
     const writer = new SegmentWriter(object, crc32c);
@@ -106,13 +110,15 @@ export class PartBuilder {
     let seenLsn = wal.headLsn;
     for (let next = 0; next < blocks.length; ) {
       const pace = isUrgent() ? URGENT : USUAL;
-      // A busy event loop has few turns. Uploads stay ahead if each turn takes more than producers have added since the last one.
-      const addedBytes = (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
+      // A busy event loop has few turns. Uploads stay ahead if each group has more than producers have added during the last one.
+      const wantedBytes = 2 * (wal.headLsn - seenLsn) * WAL_BLOCK_BYTES;
       seenLsn = wal.headLsn;
-      const group = takeGroup(blocks, next, Math.min(Math.max(pace.groupBytes, 2 * addedBytes), MAX_GROUP_BYTES));
+      const groupBytes = Math.min(Math.max(pace.groupBytes, wantedBytes), MAX_GROUP_BYTES);
+      const groupBatches = Math.min(Math.max(pace.groupBatches, wantedBytes / SMALL_BATCH_BYTES), MAX_GROUP_BATCHES);
+      const group = takeGroup(blocks, next, groupBytes, groupBatches);
       next += group.length;
-      let position = writer.position;
-      for (const block of group) position = block.copyFromRing(object, view, position, wal, isBatchCompressed);
+      await this.#copyFromRing(object, writer.position, group);
+      for (const block of group) block.writeDirectory(object, view, wal, isBatchCompressed);
       const unread = group.filter((block) => !block.isWhole);
       for (const some of divide(unread, pace.reads)) await Promise.all(some.map((block) => block.readRest(object, wal, isBatchCompressed)));
 
@@ -124,11 +130,36 @@ export class PartBuilder {
         hasYielded = true;
         this.#yieldedBytes.add(wanted.reduce((sum, { planned }) => sum + planned.payloadBytes, 0));
       }
-      for (const block of group) block.addTo(writer);
-      // Waiting for the compression has ended the turn already.
-      if (level === 0 && next < blocks.length) await new Promise<void>((resolve) => clock.defer(resolve));
+      await this.#moveTogether(object, writer, group);
     }
     return { bytes: writer.finish(), hasYielded, reuse: () => this.#buffers.give(object) };
+  }
+
+  /** Places the blocks one behind the other, from `start` on. */
+  async #copyFromRing(object: Uint8Array, start: number, group: readonly GatheredBlock[]): Promise<void> {
+    const { wal, jobs } = this.#options;
+    const spans = new Uint32Array(SPAN_FIELDS * group.reduce((sum, { batchCount }) => sum + batchCount, 0));
+    let [position, filled] = [start, 0];
+    for (const block of group) {
+      block.start = position;
+      position += block.rawBytes;
+      filled = block.listSpans(wal, spans, filled);
+    }
+    if (filled > 0) await jobs.copySpans(wal.ringMemory, object, spans.subarray(0, filled), false);
+  }
+
+  /** Closes the gaps that compression has left, and gives the blocks to `writer`. */
+  async #moveTogether(object: Uint8Array, writer: SegmentWriter, group: readonly GatheredBlock[]): Promise<void> {
+    const spans = new Uint32Array(SPAN_FIELDS * group.length);
+    let { position } = writer;
+    group.forEach(({ start, storedBytes }, at) => {
+      spans[SPAN_FIELDS * at] = start;
+      spans[SPAN_FIELDS * at + 1] = position;
+      spans[SPAN_FIELDS * at + 2] = storedBytes;
+      position += storedBytes;
+    });
+    await this.#options.jobs.copySpans(object, object, spans, true);
+    for (const [at, block] of group.entries()) block.addTo(writer, spans[SPAN_FIELDS * at + 3]!);
   }
 
   /** Not what producers have mostly compressed. After a block that zstd could not make much smaller, only one now and then. */
@@ -166,13 +197,14 @@ function listBlocks(part: PlannedPart): readonly GatheredBlock[] {
   return blocks;
 }
 
-/** Blocks from `first` on, until they have `groupBytes`. A large one is alone, for the memory of its read and its frame. */
-function takeGroup(blocks: readonly GatheredBlock[], first: number, groupBytes: number): readonly GatheredBlock[] {
+/** Blocks from `first` on, until they reach one of the limits. A large one is alone, for the memory of its read and its frame. */
+function takeGroup(blocks: readonly GatheredBlock[], first: number, groupBytes: number, groupBatches: number): readonly GatheredBlock[] {
   let end = first;
-  for (let bytes = 0; end < blocks.length && bytes < groupBytes; end += 1) {
+  for (let bytes = 0, batches = 0; end < blocks.length && bytes < groupBytes && batches < groupBatches; end += 1) {
     const { rawBytes, batchCount } = blocks[end]!;
     if (rawBytes > LARGE_BATCH_BYTES) return blocks.slice(first, Math.max(end, first + 1));
-    bytes += rawBytes + BATCH_WORK_BYTES * batchCount;
+    bytes += rawBytes;
+    batches += batchCount;
   }
   return blocks.slice(first, end);
 }

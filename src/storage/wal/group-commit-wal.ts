@@ -316,6 +316,14 @@ export class GroupCommitWal implements Wal {
     return ringBlock >= 0 && this.#ring.holds(ringBlock, offset);
   }
 
+  get ringMemory(): Uint8Array {
+    return this.#ring.bytes;
+  }
+
+  findInRing({ ringBlock, offset }: WalLocation): number {
+    return this.#ring.placeOf(ringBlock) + offset;
+  }
+
   readOne(place: PayloadPlace): Promise<OwnPayload> {
     return this.#payloads.readOne(place);
   }

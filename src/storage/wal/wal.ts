@@ -168,6 +168,12 @@ export interface Wal {
 
   isInRing(location: WalLocation): boolean;
 
+  /** The ring's memory, for a job that copies payloads. A copy counts only if `isInRing` is still true after it. */
+  readonly ringMemory: Uint8Array;
+
+  /** Where a payload that `isInRing` begins in `ringMemory`. */
+  findInRing(location: WalLocation): number;
+
   /**
    * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, term, base offset, payload CRC32C)
    * against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only. Rejects, when

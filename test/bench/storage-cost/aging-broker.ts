@@ -102,7 +102,7 @@ export class AgingBroker {
       for (let number = 0; number < index.blockCount; number += 1) {
         const entry = index.getBlock(number);
         const stored = bytes.subarray(entry.position, entry.position + entry.storedBytes);
-        const block = await openBlock(index, index.getStream(0).stream, entry, stored, crc32c, syncJobs);
+        const block = await openBlock(index.getStream(0).stream, { objectKey: key, entry, stored }, syncJobs);
         for (const { value } of decodeBatches(block.bytes.subarray(block.batchStart(0)))) labels.add(labelOf(value));
       }
     }

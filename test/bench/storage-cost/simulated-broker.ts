@@ -1,8 +1,10 @@
 /** A whole broker whose clock, object store, WAL device and network are simulated, so that days pass in minutes. All that decides what is stored is its own. */
 
 import { drainMicrotasks } from "bun:jsc";
+import { makeLocalJobs } from "../../../src/base/local-job.ts";
 import type { ConnectionEvents, Transport, TransportConnection } from "../../../src/base/transport.ts";
 import type { Broker, BrokerParts } from "../../../src/broker/broker.ts";
+import { makeJobTools } from "../../../src/broker/jobs/job-tools.ts";
 import { buildBroker } from "../../../src/broker/wire-up.ts";
 import type { World } from "../../../src/broker/world.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
@@ -117,12 +119,14 @@ export async function startBroker(
   const logger = new RecordingLogger();
   const usage = new StoreUsage();
   const client = new Client();
+  const objectBytes = config.uploadSizeBytes;
+  const tools = makeJobTools({ clock, jobs: syncJobs, crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon, objectBytes });
   const world: World = {
     version: "simulated",
     clock,
     random,
     logger,
-    jobs: syncJobs,
+    jobs: makeLocalJobs(syncJobs, () => tools),
     transport: client,
     secrets: { environment: {}, files: NO_FILES },
     sendHttp: () => Promise.reject(new Error("there is no web")),
@@ -133,7 +137,6 @@ export async function startBroker(
     storeUsage: usage,
     crc32c: addon.crc32c,
     blockCodecs: addon,
-    keyTables: addon,
     allocateRing: (capacityBytes) => new Uint8Array(capacityBytes),
     openObjectStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),
     openSideStore: async () => new RetryingStore(new MeteredStore(store, clock, NO_METRICS, usage), clock, random),

@@ -367,8 +367,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "bad-crc-ignored-in-object",
     harm: "a flipped bit of an object reaches a reader",
     file: "src/storage/segment/open-block.ts",
-    find: "  if (crc32c(stored, 0, stored.length) !== entry.crc)",
-    replace: "  if (crc32c(stored, 0, stored.length) < 0)",
+    find: "  if (crc !== entry.crc)",
+    replace: "  if (crc < 0)",
   },
   {
     name: "pending-swept",

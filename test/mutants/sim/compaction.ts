@@ -5,9 +5,10 @@
 import type { Mutant } from "../mutant.ts";
 
 const BATCH_COMPACTION = "src/maintenance/compaction/batch-compaction.ts";
-const PARTITION_COMPACTION = "src/maintenance/compaction/partition-compaction.ts";
+const COMPACTION_JOB = "src/maintenance/compaction/compaction-job.ts";
 const COMPACTION = "src/maintenance/compaction/compaction.ts";
 const REWRITER = "src/storage/compaction/rewriter.ts";
+const REWRITE_JOB = "src/storage/compaction/rewrite-job.ts";
 const MERGER = "src/storage/merge/merger.ts";
 const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
 const EVALUATE = "src/controller/evaluate.ts";
@@ -70,8 +71,8 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "compaction-trusts-aborted",
     scenario: "compaction",
     harm: "a record of an aborted transaction supersedes the committed one before it",
-    file: PARTITION_COMPACTION,
-    find: "isControl || batch.recordCount === 0 || isAborted(batch);",
+    file: COMPACTION_JOB,
+    find: "isControl || batch.recordCount === 0 || this.#isAborted(batch);",
     replace: "isControl || batch.recordCount === 0;",
   },
   {
@@ -115,20 +116,20 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     // Where retention divides the log into ranges.
     scenario: "forks",
     harm: "the last batch of a range goes: who has read what is before it asks for an offset that nothing has",
-    file: REWRITER,
+    file: REWRITE_JOB,
     find: "    if (this.#removed !== undefined) {",
     replace: "    if (this.#removed !== undefined && this.#pending.length === 0) {",
     also: [
-      { file: PARTITION_COMPACTION, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
+      { file: COMPACTION_JOB, find: "isReplayed || batch.lastOffset + 1 >= endOffset ?", replace: "isReplayed ?" },
       // So that it is met often.
-      { find: "output.hasRoom(next, rules)) continue;", replace: "output.ranges.length < 2) continue;" },
+      { file: REWRITER, find: "output.hasRoom(next, rules, objectBytes)) continue;", replace: "output.ranges.length < 2) continue;" },
     ],
   },
   {
     name: "cleaned-range-without-times",
     scenario: "compaction",
     harm: "a range that log compaction has written says that its records are older than they are",
-    file: REWRITER,
+    file: REWRITE_JOB,
     find: "Math.max(this.#maxTimestampMs ?? 0, block.maxTimestampMs)",
     replace: "Math.min(this.#maxTimestampMs ?? block.maxTimestampMs, this.#pending[0]!.maxTimestampMs)",
   },
@@ -266,8 +267,8 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "fork-within-compacting-transaction",
     scenario: "forks",
     harm: "a topic is forked within a transaction that is committed later: the fork aborts it, and has lost what it has superseded",
-    file: PARTITION_COMPACTION,
-    find: "open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;",
+    file: COMPACTION_JOB,
+    find: "this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;",
     replace: "endOffset;",
   },
 ];

@@ -52,7 +52,7 @@ export const BUCKET_SIDE_RULES: readonly Mutant[] = [
     name: "direct-create-repeated-unseen",
     harm: "a late copy creates a trimmed key again, and nobody deletes it",
     file: "src/objectstore/s3/direct/s3-direct.ts",
-    find: "if (isCreate && !(error instanceof NotConnected)) throw error;",
+    find: 'if (isCreate && name !== "NotConnected") throw error;',
     replace: "",
     tests: DIRECT_TESTS,
   },

@@ -49,7 +49,7 @@ export const PAGING_RULES: readonly Mutant[] = [
   {
     name: "page-compaction-empty-batch",
     harm: "each run of log compaction pages in and rewrites a clean range that ends with an empty batch",
-    file: "src/storage/compaction/rewriter.ts",
+    file: "src/storage/compaction/rewrite-job.ts",
     find: " && Buffer.compare(rules.empty(old).bytes, old) !== 0;",
     replace: ";",
     tests: ["test/unit/maintenance/paging/paged-compaction.test.ts"],

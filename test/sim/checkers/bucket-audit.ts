@@ -34,7 +34,7 @@ import { SeededRandom } from "../../unit/support/seeded-random.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { FastBucket } from "../world/fast-bucket.ts";
 import type { SimProcess } from "../world/process.ts";
-import { SimJobs } from "../world/sim-world.ts";
+import { makeSimJobs } from "../world/sim-world.ts";
 import type { ObjectWatch } from "./object-watch.ts";
 
 type Find = (anomaly: string, detail: string) => void;
@@ -87,7 +87,7 @@ export class BucketAudit {
   /** As `weir audit --scrub` does it (`cli/offline/audit-command.ts`). */
   private async runCommand(excusedOrphans: ReadonlySet<string>): Promise<void> {
     const { clock } = this.auditor;
-    const world = { clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc, jobs: new SimJobs(this.auditor) };
+    const world = { clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc, jobs: makeSimJobs(this.auditor) };
     const cluster = await openAuditedCluster(this.bucket, world);
     const known = new Set<string>();
     const report = (finding: Finding): void => {

@@ -23,11 +23,11 @@ import { CLUSTER_STORE } from "../../../src/storage/wal/sides/wal-side.ts";
 import type { LogFields, Logger } from "../../../src/telemetry/telemetry.ts";
 import { NO_ROUTES } from "../../support/no-routes.ts";
 import { blockCodecs } from "../../unit/protocol/block-codecs.ts";
-import { compressBlocks } from "../../unit/support/compress-blocks.ts";
 import { makeInProcessDecoder } from "../../unit/support/in-process-decoder.ts";
 import { startInProcessWorker } from "../../unit/support/in-process-worker.ts";
 import { NO_METRICS } from "../../unit/support/recording-telemetry.ts";
 import { tableCrc32c } from "../../unit/support/table-crc32c.ts";
+import { makeBlockJobs, makeTestJobs, type Schedule } from "../../unit/support/test-jobs.ts";
 import { useCrc } from "../workloads/sim-batch.ts";
 import type { FastBucket } from "./fast-bucket.ts";
 import type { Faults } from "./faults.ts";
@@ -41,6 +41,10 @@ import { SimStore, TABLES_FOLDER } from "./sim-store.ts";
 const POISON = Buffer.alloc(64, POISON_BYTE);
 /** Compression is slow, and the processor is used up in every second period. So uploads yield, and merging catches up. */
 const JOB_CPU_MS = 400;
+const JOB_MS = 2;
+/** Long enough for producers to overwrite the ring meanwhile. */
+const SLOW_JOB_MS = 200;
+const SLOW_JOB_ONE_IN = 100;
 const PERIOD_MS = 10_000;
 const getUsedMs = (nowMs: number): number => Math.floor(nowMs / (2 * PERIOD_MS)) * PERIOD_MS + Math.min(nowMs % (2 * PERIOD_MS), PERIOD_MS);
 
@@ -107,6 +111,7 @@ const NO_EVACUATORS: Evacuators = { standBy: () => {}, evacuate: async () => 1 }
 
 export interface SimWorld extends World {
   readonly poisonReused: true;
+  readonly poisonReleased: true;
   readonly snapshotEverySlots: number;
   readonly garbageGraceMs: number;
   readonly checkpointBatches: number;
@@ -122,18 +127,14 @@ export interface SimWorld extends World {
 
 const native = tryLoadNative();
 
-function tryLoadNative(): Pick<World, "crc32c" | "blockCodecs" | "keyTables"> {
+function tryLoadNative(): Pick<World, "crc32c" | "blockCodecs"> {
   try {
     const addon = loadAddon();
     useCrc(addon.crc32c);
-    return { crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon };
+    return { crc32c: addon.crc32c, blockCodecs: addon };
   } catch {
-    return { crc32c: tableCrc32c, blockCodecs, keyTables: { noteKeys: noAddon, siftRecords: noAddon, shiftTimestamps: noAddon } };
+    return { crc32c: tableCrc32c, blockCodecs };
   }
-}
-
-function noAddon(): never {
-  throw new Error("log compaction needs the addon, which is not built");
 }
 
 export function makeSimWorld(parts: WorldParts): SimWorld {
@@ -156,7 +157,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     version: "0.1.0-sim",
     clock,
     random: process.random,
-    jobs: new SimJobs(process),
+    jobs: makeSimJobs(process),
     transport: network.transportOf(process),
     secrets: { environment: {}, files: NO_FILES },
     sendHttp: () => Promise.reject(new Error("the simulation has no web")),
@@ -180,7 +181,6 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     },
     crc32c: native.crc32c,
     blockCodecs: native.blockCodecs,
-    keyTables: native.keyTables,
     // Smaller than configured: the configuration allows no ring that laps within minutes.
     allocateRing: () => makeRing(process, faults, sizes.ringBytes),
     populateRing: () => {},
@@ -241,6 +241,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
     metricsContentType: "text/plain",
     onBug: (error) => process.bug(error),
     poisonReused: true,
+    poisonReleased: true,
     snapshotEverySlots: sizes.snapshotEverySlots,
     garbageGraceMs: sizes.garbageGraceMs,
     checkpointBatches: sizes.checkpointBatches,
@@ -300,34 +301,12 @@ function makeRing(process: SimProcess, faults: Faults, lengthBytes: number): Uin
   return ring;
 }
 
-/** zstd at once, its completion when the scheduler says. */
-export class SimJobs implements Jobs {
-  private readonly process: SimProcess;
-
-  constructor(process: SimProcess) {
-    this.process = process;
-  }
-
-  zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number> {
-    return this.complete(() => {
-      compressBlocks(bytes, spans, level, maxShare);
-      return JOB_CPU_MS;
-    });
-  }
-
-  zstdDecompressInto(bytes: Uint8Array, target: Uint8Array): Promise<number> {
-    return this.complete(() => {
-      const content = Bun.zstdDecompressSync(bytes);
-      if (content.length > target.length) throw new Error(`zstd frame of ${content.length} bytes, ${target.length} allowed`);
-      target.set(content);
-      return content.length;
-    });
-  }
-
-  private complete<Result>(work: () => Result): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      // The work is done when it completes: what it reads must have stayed as it was.
-      this.process.post(this.process.random.nextFloat() * 3, "job", () => {
+/** Jobs work and end in any order. The work is done late, as a thread would do it: what it reads must have stayed as it was. */
+export function makeSimJobs(process: SimProcess): Jobs {
+  const schedule: Schedule = (work) =>
+    new Promise((resolve, reject) => {
+      const delayMs = process.random.nextFloat() * (process.random.nextInt(SLOW_JOB_ONE_IN) === 0 ? SLOW_JOB_MS : JOB_MS);
+      process.post(delayMs, "job", () => {
         try {
           resolve(work());
         } catch (error) {
@@ -335,7 +314,8 @@ export class SimJobs implements Jobs {
         }
       });
     });
-  }
+  const { crc32c } = native;
+  return makeTestJobs({ clock: process.clock, crc32c, schedule, blocks: makeBlockJobs(crc32c, schedule, JOB_CPU_MS) });
 }
 
 class SimLogger implements Logger {

@@ -4,7 +4,8 @@ import type { Jobs } from "../../../src/base/jobs.ts";
 import { isMergedKey, isYieldedKey } from "../../../src/storage/upload/object-keys.ts";
 import { AgingBroker, MINUTE_MS } from "../../bench/storage-cost/aging-broker.ts";
 import { fetchAll } from "../../support/raw-client.ts";
-import { syncJobs } from "../storage/storage-harness.ts";
+import { crc32c, syncJobs } from "../storage/storage-harness.ts";
+import { makeTestJobs } from "../support/test-jobs.ts";
 
 const SETTINGS = ["upload.interval.ms=1000", `merge.interval.ms=${MINUTE_MS}`, "replaced.object.retention.ms=0"];
 const VALUES = Array.from({ length: 6 }, (_, at) => `value ${at}; `.repeat(60_000));
@@ -22,7 +23,7 @@ function runBusy(settings: readonly string[], work: (broker: AgingBroker, machin
   };
   const zstdCompressBlocks: Jobs["zstdCompressBlocks"] = async (...job) => (await syncJobs.zstdCompressBlocks(...job)) + 2_000;
   broker.world = {
-    jobs: { ...syncJobs, zstdCompressBlocks },
+    jobs: makeTestJobs({ clock: broker.clock, crc32c, blocks: { ...syncJobs, zstdCompressBlocks } }),
     processor: { readCores: () => 2, readBusyMs: () => 0, readUsedMs, readIdleMs: () => 2 * (readMs - usedMs) },
   };
   return broker.time.run(broker.restart([...SETTINGS, ...settings]).then(() => work(broker, machine)));

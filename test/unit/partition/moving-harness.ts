@@ -23,7 +23,6 @@ import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { BLANK_POSITION, formatWal } from "../../../src/storage/wal/open-wal.ts";
 import { WAL_BLOCK_BYTES } from "../../../src/storage/wal/wal-device.ts";
 import { drive, LISTENERS, openCluster } from "../controller/cluster-harness.ts";
-import { syncJobs } from "../storage/storage-harness.ts";
 import { deviceBytes, openTestWal } from "../storage/wal/wal-harness.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -32,6 +31,7 @@ import { BASE_TIME, decompressForTest, makeBatch } from "../support/record-batch
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
 import { tableCrc32c } from "../support/table-crc32c.ts";
+import { makeTestJobs } from "../support/test-jobs.ts";
 import { validateBatch } from "../support/validate-batch.ts";
 
 interface Life {
@@ -203,7 +203,7 @@ export class MovingCluster {
       isBatchCompressed: () => false,
       clock,
       random,
-      jobs: syncJobs,
+      jobs: makeTestJobs({ clock, crc32c: tableCrc32c }),
       crc32c: tableCrc32c,
       logger,
       metrics: NO_METRICS,

@@ -2,7 +2,7 @@
 
 import { expect } from "bun:test";
 import type { Clock } from "../../../src/base/clock.ts";
-import type { Jobs } from "../../../src/base/jobs.ts";
+import type { BlockJobs, Jobs } from "../../../src/base/jobs.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { LocalStorage, type LocalStorageOptions } from "../../../src/storage/local-storage.ts";
@@ -23,11 +23,11 @@ import { makeObjectKeys } from "../../../src/storage/upload/object-keys.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import type { OpenedWal, OpenWalOptions } from "../../../src/storage/wal/wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../../src/storage/wal/wal-device.ts";
-import { compressBlocks } from "../support/compress-blocks.ts";
 import type { ManualClock } from "../support/manual-clock.ts";
 import { NO_PAGES } from "../support/no-pages.ts";
 import { NO_METRICS, type RecordingLogger } from "../support/recording-telemetry.ts";
 import { SeededRandom } from "../support/seeded-random.ts";
+import { makeBlockJobs, makeTestJobs } from "../support/test-jobs.ts";
 import { crc32c, deviceBytes, openTestWal, TOPIC_A, TOPIC_B } from "./wal/wal-harness.ts";
 
 export { crc32c, TOPIC_A, TOPIC_B };
@@ -36,18 +36,9 @@ export const STREAM_B: StreamId = { topicId: TOPIC_B, partition: 7 };
 export const NO_LIMIT = { endOffset: Number.MAX_SAFE_INTEGER, maxBytes: 1 << 30, atLeastOneBatch: true };
 
 /** zstd without threads: a run of the same seed is the same run. */
-export const syncJobs: Jobs = {
-  zstdCompressBlocks: async (bytes, spans, level, maxShare) => {
-    compressBlocks(bytes, spans, level, maxShare);
-    return 0;
-  },
-  zstdDecompressInto: async (bytes, target) => {
-    const content = Bun.zstdDecompressSync(bytes as Uint8Array<ArrayBuffer>);
-    if (content.length > target.length) throw new Error("larger than allowed");
-    target.set(content);
-    return content.length;
-  },
-};
+export const syncJobs = makeBlockJobs(crc32c);
+
+const isBatchCompressed = (bytes: Uint8Array, start: number): boolean => bytes[start] === 1;
 
 interface FakePartition {
   readonly id: StreamId;
@@ -199,6 +190,7 @@ export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, Co
 }
 
 export interface World {
+  readonly jobs: Jobs;
   readonly clock: ManualClock;
   readonly logger: RecordingLogger;
   readonly random: SeededRandom;
@@ -211,6 +203,7 @@ export interface World {
 }
 
 export interface WorldOptions {
+  readonly blockJobs?: BlockJobs;
   readonly seed?: number;
   readonly device?: WalDevice;
   readonly deviceBlocks?: number;
@@ -241,6 +234,9 @@ export async function openWorld(options: WorldOptions = {}): Promise<World> {
   const metadata = options.from?.metadata ?? new FakeMetadata(clock, random);
   metadata.walId = opened.wal.walId;
   for (const id of options.streams ?? []) metadata.add(id);
+  // The batches of these tests have no records in them.
+  const tools = { isBatchCompressed: options.storage?.isBatchCompressed ?? isBatchCompressed, trimBatch: (batch: Uint8Array) => batch };
+  const jobs = makeTestJobs({ clock, crc32c, blocks: options.blockJobs ?? syncJobs, tools });
   const storage = new LocalStorage({
     wal: opened.wal,
     recovered: opened.recovered,
@@ -251,10 +247,10 @@ export async function openWorld(options: WorldOptions = {}): Promise<World> {
     commits: metadata,
     ranges: metadata,
     makeObjectKey: makeObjectKeys(5, opened.wal.walId, random),
-    isBatchCompressed: (bytes, start) => bytes[start] === 1,
+    isBatchCompressed,
     clock,
     random,
-    jobs: syncJobs,
+    jobs,
     crc32c,
     logger: opened.logger,
     metrics: NO_METRICS,
@@ -266,7 +262,7 @@ export async function openWorld(options: WorldOptions = {}): Promise<World> {
     segmentZstdLevel: 1,
     ...options.storage,
   });
-  return { clock, logger: opened.logger, random, device, wal: opened.wal, opened, store, metadata, storage };
+  return { clock, logger: opened.logger, random, device, wal: opened.wal, opened, store, metadata, storage, jobs };
 }
 
 /** Lets turns and time pass until the promise settles. */

@@ -1,6 +1,6 @@
 /** Checks a segment object, throws its first damage, and counts what it holds. */
 import type { Crc32c } from "../../../src/base/crc32c.ts";
-import type { Jobs } from "../../../src/base/jobs.ts";
+import type { BlockJobs } from "../../../src/base/jobs.ts";
 import { checkSegment } from "../../../src/storage/segment/check-segment.ts";
 
 export interface SegmentSummary {
@@ -12,7 +12,7 @@ export interface SegmentSummary {
   readonly storedBytes: number;
 }
 
-export async function verifySegment(objectKey: string, bytes: Uint8Array, crc32c: Crc32c, jobs: Jobs): Promise<SegmentSummary> {
+export async function verifySegment(objectKey: string, bytes: Uint8Array, crc32c: Crc32c, jobs: BlockJobs): Promise<SegmentSummary> {
   const { index, damage } = await checkSegment(objectKey, bytes, crc32c, jobs);
   if (damage[0] !== undefined) throw damage[0];
   const summary = { streams: index!.streamCount, blocks: index!.blockCount, batches: 0, checkpoints: 0, rawBytes: 0 };

@@ -4,6 +4,7 @@
  * Bounds: the store limits its concurrent requests, and a connection without a request lives for `IDLE_MS`.
  */
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
+import type { JobKind, JobSteps } from "../../../base/jobs.ts";
 import type { HttpAnswer } from "./answer-parser.ts";
 import { type ConnectionOwner, HttpConnection, type HttpRequest, type Server } from "./http-connection.ts";
 
@@ -13,7 +14,7 @@ const SWEEP_EVERY_MS = 5_000;
 /** After a request has waited so long, the connections that have not been answered since may be dead too. */
 const SUSPECT_AFTER_MS = 500;
 
-export class ConnectionPool {
+export class ConnectionPool implements JobSteps {
   readonly #server: Server;
   readonly #clock: Clock;
   /** The longest idle comes first. */
@@ -83,3 +84,9 @@ export class ConnectionPool {
     while (this.#idle.length > 0 && this.#idle[0]!.sinceMs <= sinceMs) this.#idle[0]!.close();
   }
 }
+
+/** A pool for bulk requests. Its sockets encrypt on the job thread, and send the caller's bytes without a copy. */
+export const CONNECTIONS_JOB: JobKind<Server, ConnectionPool, { readonly clock: Clock }> = {
+  name: "connections",
+  begin: (server, { clock }) => new ConnectionPool(server, clock),
+};

@@ -5,6 +5,7 @@
  * connection with a request keeps the process alive.
  */
 import type { Socket } from "bun";
+import { freeNow } from "../../../base/buffer-pool.ts";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import { toClientOptions } from "../../../base/tls-options.ts";
 import { AnswerParser, BadAnswer, type HttpAnswer } from "./answer-parser.ts";
@@ -49,6 +50,8 @@ interface Exchange extends PromiseWithResolvers<HttpAnswer> {
 const CONNECT_MS = 3_000;
 /** The loser of a hedge is mostly answered a moment later. Waiting for that is cheaper than a new handshake. */
 const ABANDONED_MS = 1_000;
+/** The memory of such a chunk serves the next one. Left to the collector, each would be new memory. */
+const FREED_CHUNK_BYTES = 16 * 1024;
 /** A small request is copied here, so that it needs one system call. */
 const joined = Buffer.allocUnsafeSlow(64 * 1024);
 
@@ -187,6 +190,7 @@ export class HttpConnection {
     } catch (error) {
       this.close(error);
     }
+    if (chunk.length >= FREED_CHUNK_BYTES) freeNow(chunk);
     if (answer === undefined) return;
     if (answer.status < 300 && this.#unsent.length > 0) {
       this.close(new BadAnswer("the answer reports a success before the request was sent in full"));

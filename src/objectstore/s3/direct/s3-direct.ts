@@ -1,10 +1,10 @@
 /**
- * Small creates and reads, signed here and sent on connections of the store's own (decision 0033). A request that this file declines
- * goes through the SDK.
+ * Creates and reads that are signed here and sent on connections of the store's own (decision 0033). Those of bulk requests are on the
+ * job thread. A request that this file declines goes through the SDK.
  *
  * | What happens                                     | A create                        | A read          |
  * |--------------------------------------------------|---------------------------------|-----------------|
- * | a proxy, a large object, or no connection        | is declined                     | is declined     |
+ * | a proxy, or no connection                        | is declined                     | is declined     |
  * | a redirect, or a refusal such as 400 or 403      | is declined, it was not applied | is declined     |
  * | 408, 409, 412, 416, 429, 5xx, or a missing key   | throws what the SDK would       | the same        |
  * | the connection breaks, or the answer is not HTTP | throws, its outcome is unknown  | is declined     |
@@ -13,15 +13,17 @@
  */
 import type { S3Client } from "@aws-sdk/client-s3";
 import type { Clock } from "../../../base/clock.ts";
+import type { RunningJob } from "../../../base/jobs.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { tryFindProxy } from "../../../base/system/proxy.ts";
+import type { BulkRequests } from "../../http/bulk-requests.ts";
 import type { RenewedCredentials } from "../../http/renewed-credentials.ts";
 import type { ClientOptions } from "../s3-client.ts";
 import type { Credentials } from "../s3-credentials.ts";
 import { toServiceError } from "../s3-errors.ts";
-import { BadAnswer, type HttpAnswer } from "./answer-parser.ts";
-import { ConnectionPool } from "./connection-pool.ts";
-import { NotConnected } from "./http-connection.ts";
+import type { HttpAnswer } from "./answer-parser.ts";
+import { CONNECTIONS_JOB, ConnectionPool } from "./connection-pool.ts";
+import type { HttpRequest } from "./http-connection.ts";
 import { findAddress, type S3Address } from "./s3-address.ts";
 import { S3Signer } from "./s3-signer.ts";
 
@@ -36,23 +38,35 @@ export interface S3DirectOptions extends ClientOptions {
   readonly clock: Clock;
   /** True: a connection is kept ready beside those in use. */
   readonly wantsSpare: () => boolean;
+  readonly bulk: BulkRequests | undefined;
 }
 
 interface Route extends S3Address {
   readonly origin: string;
   readonly signer: S3Signer;
   readonly pool: ConnectionPool;
+  readonly bulkPool: RunningJob<ConnectionPool> | undefined;
 }
 
-interface DirectRequest {
-  readonly body?: Uint8Array;
-  readonly checksum?: string;
-  readonly range?: string | undefined;
+export interface DirectRead {
+  /** The value of the Range header. Undefined: the whole object. */
+  readonly range: string | undefined;
+  /** Of the range, at most. */
+  readonly lengthBytes: number | undefined;
+  /** As in `GetOptions`. */
   readonly into?: Uint8Array | undefined;
+  readonly isBulk: boolean;
 }
 
-/** These sockets encrypt on the event loop. The runtime's `fetch` has a thread for that, which pays off for larger objects. */
-const MAX_DIRECT_BYTES = 1024 * 1024;
+export interface DirectCreate {
+  readonly body: Uint8Array;
+  /** The CRC32C or the MD5, as S3 takes it. */
+  readonly checksum: string;
+  readonly isBulk: boolean;
+}
+
+type DirectRequest = Partial<DirectRead & DirectCreate>;
+
 /** The size of a whole object is not known before. This is enough for those of a WAL. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
@@ -76,20 +90,14 @@ export class S3Direct {
     this.#options = options;
   }
 
-  /** PUT with `If-None-Match: *`. Undefined: declined. `checksum`: the CRC32C or the MD5, as S3 takes it. */
-  tryCreate(key: string, body: Uint8Array, checksum: string, signal: AbortSignal): Promise<HttpAnswer | undefined> {
-    return body.length > MAX_DIRECT_BYTES ? Promise.resolve(undefined) : this.#trySend(key, { body, checksum }, signal);
+  /** PUT with `If-None-Match: *`. Undefined: declined. */
+  tryCreate(key: string, create: DirectCreate, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    return this.#trySend(key, create, signal);
   }
 
-  /** Undefined: declined. `into` is as in `GetOptions`. */
-  async tryGet(
-    key: string,
-    range: { readonly start: number; readonly end: number } | undefined,
-    into: Uint8Array | undefined,
-    signal: AbortSignal,
-  ): Promise<HttpAnswer | undefined> {
-    if (range !== undefined && range.end - range.start > MAX_DIRECT_BYTES) return undefined;
-    return this.#trySend(key, { range: range && `bytes=${range.start}-${range.end - 1}`, into }, signal);
+  /** Undefined: declined. */
+  tryGet(key: string, read: DirectRead, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    return this.#trySend(key, read, signal);
   }
 
   /** Has a connection ready for the next `forMs`. Rejects as `findAddress` does. */
@@ -101,11 +109,13 @@ export class S3Direct {
   close(): void {
     this.#declineFor(Number.POSITIVE_INFINITY);
     this.#route?.pool.close();
+    this.#route?.bulkPool?.close();
   }
 
-  async #trySend(key: string, { body, checksum, range, into }: DirectRequest, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+  async #trySend(key: string, request: DirectRequest, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    const { body, checksum, range, lengthBytes = MAX_WHOLE_BYTES, into, isBulk = false } = request;
     if (this.#isDeclining() || !PLAIN_KEY.test(key)) return undefined;
-    const { client, sessions, clock, onSent, wantsSpare, isMd5 = false } = this.#options;
+    const { client, sessions, clock, onSent, isMd5 = false } = this.#options;
     const route = this.#route ?? (await this.#findRoute());
     if (route === undefined) return undefined;
     const session = sessions && (await sessions.provide());
@@ -129,22 +139,30 @@ export class S3Direct {
     const signed = route.signer.sign(unsigned, credentials, session !== undefined, wallMs);
     const content = isCreate ? `content-type: application/octet-stream\r\ncontent-length: ${body.length}\r\n` : "";
     const head = `${method} ${path} HTTP/1.1\r\n${signed}user-agent: weir\r\n${content}\r\n`;
-    const maxAnswerBytes = isCreate ? MAX_ERROR_BYTES : range === undefined ? MAX_WHOLE_BYTES : MAX_DIRECT_BYTES;
+    const maxAnswerBytes = isCreate ? MAX_ERROR_BYTES : Math.max(lengthBytes, MAX_ERROR_BYTES);
     const onAnswer = onSent?.();
     let answer: HttpAnswer;
     try {
-      const answered = route.pool.send({ head, body, maxAnswerBytes, into }, signal);
-      if (wantsSpare()) route.pool.keepSpare();
-      answer = await answered;
+      answer = await this.#send(route, { head, body, maxAnswerBytes, into }, isBulk, signal);
     } catch (error) {
       signal.throwIfAborted();
-      if (error instanceof NotConnected) this.#declineFor(UNREACHABLE_FOR_MS);
-      else if (error instanceof BadAnswer) this.#declineFor(REFUSED_FOR_MS);
-      if (isCreate && !(error instanceof NotConnected)) throw error;
+      // By name, because an error loses its class on its way from a job.
+      const { name } = error as Error;
+      if (name === "NotConnected") this.#declineFor(UNREACHABLE_FOR_MS);
+      else if (name === "BadAnswer") this.#declineFor(REFUSED_FOR_MS);
+      if (isCreate && name !== "NotConnected") throw error;
       return undefined;
     }
     onAnswer?.({ serverUrl: route.origin, dateMs: this.#parseDate(answer.date ?? "") });
     return this.#judge(answer, isCreate, session?.sessionToken);
+  }
+
+  #send({ pool, bulkPool }: Route, request: HttpRequest, isBulk: boolean, signal: AbortSignal): Promise<HttpAnswer> {
+    const { bulk, wantsSpare } = this.#options;
+    if (isBulk && bulk !== undefined && bulkPool !== undefined) return bulk.track(signal, bulkPool.step("send", request, signal));
+    const answered = pool.send(request, signal);
+    if (wantsSpare()) pool.keepSpare();
+    return answered;
   }
 
   #judge(answer: HttpAnswer, isCreate: boolean, sessionToken: string | undefined): HttpAnswer | undefined {
@@ -182,7 +200,7 @@ export class S3Direct {
 
   /** Requests do not share a search, because one that waits for credentials may never end. */
   async #findRoute(): Promise<Route | undefined> {
-    const { client, bucket, keyPrefix, ca, clock } = this.#options;
+    const { client, bucket, keyPrefix, ca, clock, bulk } = this.#options;
     const address = this.#route ?? (await findAddress(client, bucket, keyPrefix));
     if (this.#route !== undefined) return this.#route;
     if (address === undefined || tryFindProxy(readProcessEnvironment(), address.url) !== undefined) {
@@ -192,7 +210,8 @@ export class S3Direct {
     const { origin, protocol, hostname, port } = address.url;
     const isSecure = protocol === "https:";
     const server = { hostname: hostname.replace(/^\[(.*)\]$/, "$1"), port: Number(port || (isSecure ? 443 : 80)), isSecure, ca };
-    this.#route = { ...address, origin, signer: new S3Signer(address), pool: new ConnectionPool(server, clock) };
+    const pools = { pool: new ConnectionPool(server, clock), bulkPool: bulk?.jobs.start(CONNECTIONS_JOB, server) };
+    this.#route = { ...address, ...pools, origin, signer: new S3Signer(address) };
     return this.#route;
   }
 }

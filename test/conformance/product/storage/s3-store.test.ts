@@ -1,10 +1,12 @@
 /** The S3 body on real servers: the shared suite, the fault proxy, and what each operator's mistake looks like. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { RetryingStore } from "../../../../src/objectstore/retrying-store.ts";
 import { S3Store, type S3StoreOptions } from "../../../../src/objectstore/s3/s3-store.ts";
+import { startJobThread } from "../../../support/job-thread.ts";
 import { type FaultProxy, S3_SERVERS, type S3Server, startFaultProxy, startS3Server, whyNoS3Server } from "../../../support/s3-servers.ts";
 import { describeStore } from "../../../support/store-suite.ts";
 import { tableCrc32c } from "../../../unit/support/table-crc32c.ts";
@@ -50,12 +52,24 @@ for (const kind of S3_SERVERS) {
       expect(Math.abs(store.clockSkewMs!)).toBeLessThan(5_000);
     });
 
-    test("accepts a quick GET, which then needs no request of the SDK", async () => {
-      const quick = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a_b", getsQuickly: true });
-      await quick.put("quick/a-1", Buffer.from("one"));
-      for (let count = 0; count < 3; count++) expect(Buffer.from((await quick.get("quick/a-1"))!).toString()).toBe("one");
-      const gets = (await proxy.requests()).filter(({ method, url }) => method === "GET" && url.includes("quick/a-1"));
-      expect(gets.map(({ url }) => url.includes("x-id=GetObject"))).toEqual([true, false, false]);
+    test("accepts the bulk requests of the job thread, which need no request of the SDK", async () => {
+      const bulk = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a_b", transferJobs: startJobThread() });
+      const bytes = new SystemRandom().fillBytes(new Uint8Array(3_000_000));
+      expect(await bulk.createOnce("bulk/a-1", bytes)).toEqual({ outcome: "created" });
+      const into = new Uint8Array(2_000_000);
+      expect(await bulk.get("bulk/a-1", { start: 5, end: 2_000_005 }, { into })).toBe(into);
+      expect(Buffer.compare(into, bytes.subarray(5, 2_000_005))).toBe(0);
+      expect(await bulk.getTail("bulk/a-1", 10)).toEqual({ bytes: bytes.slice(-10), sizeBytes: bytes.length });
+      const sent = (await proxy.requests()).filter(({ url }) => url.includes("bulk/a-1"));
+      expect(sent.map(({ url }) => url.includes("x-id"))).toEqual([false, false, false]);
+    });
+
+    describe("with the job thread", () => {
+      let bulk: S3Store;
+      beforeAll(() => {
+        bulk = open({ prefix: "jobs", transferJobs: startJobThread() });
+      });
+      describeStore(() => bulk, 120_000);
     });
 
     test("accepts creates and reads that are signed without the SDK, and an applied one is not repeated", async () => {

@@ -1,9 +1,11 @@
 /** The real clock, generator and codecs keep what their interfaces promise. */
+
 import { describe, expect, test } from "bun:test";
-import type { Jobs } from "../../../../src/base/jobs.ts";
+import type { BlockJobs } from "../../../../src/base/jobs.ts";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../../../src/base/system/system-random.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
 
 describe("SystemClock", () => {
   const clock = new SystemClock();
@@ -53,7 +55,7 @@ describe("SystemRandom", () => {
 });
 
 describe("the addon's jobs", () => {
-  const jobs: Jobs = loadAddon();
+  const jobs: BlockJobs = loadAddon();
   const bytes = Buffer.from("some words that repeat, some words that repeat. ".repeat(1000));
 
   async function compress(): Promise<Uint8Array> {
@@ -87,27 +89,42 @@ describe("the addon's jobs", () => {
     const frame = await compress();
     expect(frame.length).toBeLessThan(bytes.length / 10);
     const content = new Uint8Array(bytes.length + 2).fill(7);
-    expect(await jobs.zstdDecompressInto(frame, content)).toBe(bytes.length);
+    expect(await jobs.unpackBlock(frame, true, content)).toEqual({ crc: tableCrc32c(frame, 0, frame.length), rawBytes: bytes.length });
     expect(Buffer.from(content.buffer, 0, bytes.length).equals(bytes)).toBe(true);
     expect([...content.subarray(bytes.length)]).toEqual([7, 7]);
   });
 
   test("a view is written within its bounds", async () => {
     const memory = new Uint8Array(bytes.length + 20).fill(7);
-    await jobs.zstdDecompressInto(await compress(), memory.subarray(10, 10 + bytes.length));
+    await jobs.unpackBlock(await compress(), true, memory.subarray(10, 10 + bytes.length));
     expect(Buffer.from(memory.buffer, 10, bytes.length).equals(bytes)).toBe(true);
     expect([memory[9], memory[10 + bytes.length]]).toEqual([7, 7]);
   });
 
   test("what would be larger than its memory is refused", async () => {
     const frame = await compress();
-    await expect(jobs.zstdDecompressInto(frame, new Uint8Array(bytes.length - 1))).rejects.toThrow("too small");
+    expect((await jobs.unpackBlock(frame, true, new Uint8Array(bytes.length - 1))).failure).toContain("too small");
   });
 
   test("damage is refused", async () => {
     const frame = Buffer.from(await compress());
     const content = new Uint8Array(bytes.length);
-    await expect(jobs.zstdDecompressInto(frame.subarray(0, frame.length - 4), content)).rejects.toThrow();
-    await expect(jobs.zstdDecompressInto(Buffer.from("not zstd at all"), content)).rejects.toThrow();
+    expect((await jobs.unpackBlock(frame.subarray(0, frame.length - 4), true, content)).failure).toBeString();
+    expect((await jobs.unpackBlock(Buffer.from("not zstd at all"), true, content)).failure).toBeString();
+  });
+
+  test.each([100, 100_000])("a block of %d bytes without compression is copied and summed", async (length) => {
+    const stored = new SystemRandom().fillBytes(new Uint8Array(length));
+    const target = new Uint8Array(length);
+    expect(await jobs.unpackBlock(stored, false, target)).toEqual({ crc: tableCrc32c(stored, 0, length), rawBytes: length });
+    expect(Buffer.compare(target, stored)).toBe(0);
+  });
+
+  test("spans are copied between views, and one outside its memory is refused", async () => {
+    const [source, target] = [Buffer.from("--123456789").subarray(1), Buffer.from("............").subarray(2)];
+    const spans = Uint32Array.of(1, 0, 9, 0, 0, 9, 1, 0);
+    await jobs.copySpans(source, target, spans, true);
+    expect([target.toString(), spans[3]]).toEqual(["123456789-", 0xe306_9283]);
+    await expect(jobs.copySpans(source, target, Uint32Array.of(5, 0, 6, 0), false)).rejects.toThrow("outside its memory");
   });
 });

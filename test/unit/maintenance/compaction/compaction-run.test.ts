@@ -19,6 +19,7 @@ import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
+import { makeTestJobs } from "../../support/test-jobs.ts";
 
 const LARGE: CommittedRange = { objectKey: "object", baseOffset: 0, endOffset: 100, maxTimestampMs: 0, sizeBytes: 1 << 30 };
 
@@ -50,11 +51,10 @@ function openDue(
     metrics: NO_METRICS,
     onBug,
     random: new SeededRandom(1),
-    keyTables: loadAddon(),
+    jobs: makeTestJobs({ clock: api.services.clock, crc32c: loadAddon().crc32c }),
     ranges,
     metadata: Object.assign(metadata, { canReplace: true, getCompactedEnd: () => 0 }),
     rewriter: {} as Rewriter,
-    compress: (_codec, content) => content,
     isMergedSoon: () => true,
     upload: async () => {},
     opener: { uncover: async () => {} },

@@ -6,7 +6,6 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { Pacer } from "../../../../src/base/rates/pacer.ts";
 import { findCompactable } from "../../../../src/maintenance/compaction/compaction.ts";
 import { compactPartition } from "../../../../src/maintenance/compaction/partition-compaction.ts";
-import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { readStoredBatch, type StoredBatch, viewOf } from "../../../../src/partition/batch/batch-layout.ts";
 import { makeMarker } from "../../../../src/partition/batch/control-batch.ts";
 import type { Compress, Decompress } from "../../../../src/partition/batch/record-content.ts";
@@ -17,8 +16,8 @@ import { buildBatch, iterateRecords } from "../../../../src/protocol/records.ts"
 import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
 import { crc32c, drain, drive, NO_LIMIT, openStream, openWorld, STREAM_A, tryAppendBatch } from "../../storage/storage-harness.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
+import { makeTestJobs } from "../../support/test-jobs.ts";
 
-const keyTables = loadAddon();
 const GZIP = 1;
 const KEYS = 25;
 const DELETE_RETENTION_MS = 10_000;
@@ -171,7 +170,7 @@ class Log {
       isWanted: () => this.isWanted,
       onReplacing,
     };
-    const options = { rewriter, compress, decompress, crc32c, random: this.random, keyTables, clock: world.clock };
+    const options = { rewriter, random: this.random, jobs: makeTestJobs({ clock: world.clock, crc32c, tools: { compress, decompress } }) };
     const result = await drive(world.clock, compactPartition({ ...plan, ...rules }, options, new AbortController().signal));
     expect(result.mapBytes).toBeLessThanOrEqual(Math.max(mapBytes, 16 * 24));
     if (!result.isComplete) return;

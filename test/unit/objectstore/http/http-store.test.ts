@@ -1,13 +1,15 @@
 /** The rules that hold for every vendor, over a small dialect whose token stands in the query. */
+
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
+import { makeCrc32cChecksum } from "../../../../src/objectstore/http/checksums.ts";
 import type { Dialect, Meaning } from "../../../../src/objectstore/http/dialect.ts";
 import { HttpStore, type HttpStoreOptions } from "../../../../src/objectstore/http/http-store.ts";
-import { makeCrc32cChecksum } from "../../../../src/objectstore/http/pieces.ts";
 import { probeConditionalWrites } from "../../../../src/objectstore/probe-store.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { FakeS3, refusal, type SeenRequest, xml } from "../../../support/fake-s3.ts";
+import { startJobThread } from "../../../support/job-thread.ts";
 import { getFreePorts } from "../../../support/ports.ts";
 import { describeStore } from "../../../support/store-suite.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -268,10 +270,10 @@ test("a checksum in an answer is verified, and a create that stored other bytes 
   expect(await codeOf(store.createOnce("a", BYTES))).toBe("store-outcome-unknown");
 });
 
-test("a table's large file has the same bytes and checksum in pieces", async () => {
+test("a table's large file has the same bytes and checksum in a job", async () => {
   const bytes = new SeededRandom(1).fillBytes(new Uint8Array(2_200_000));
-  const ofTables = open({}, { isForTables: true });
+  const ofTables = open({}, { isForTables: true, transferJobs: startJobThread() });
   for (const each of [store, ofTables]) await each.put("a", bytes);
-  const [whole, inPieces] = server.requests.map(({ headers }) => [headers.get("x-sum"), headers.get("content-length")]);
-  expect([inPieces, Buffer.compare((await ofTables.get("a"))!, bytes), ofTables.keepsNoBytes]).toEqual([whole, 0, false]);
+  const [whole, inJob] = server.requests.map(({ headers }) => [headers.get("x-sum"), headers.get("content-length")]);
+  expect([inJob, Buffer.compare((await ofTables.get("a"))!, bytes), ofTables.keepsNoBytes]).toEqual([whole, 0, true]);
 });

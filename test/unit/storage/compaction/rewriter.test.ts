@@ -9,6 +9,7 @@ import type { ObjectReplacement } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { GateStore } from "../gate-store.ts";
 import { drive, makeBatch, openStream, openWorld, STREAM_A, STREAM_B, tryAppendBatch } from "../storage-harness.ts";
+import { startKeepingJob } from "./keeping-job.ts";
 
 const RATE = 1e9;
 const UPLOADS = 6;
@@ -52,8 +53,6 @@ async function openFilled() {
 }
 
 const keepAll: RewriteRules = {
-  compact: (bytes) => ({ bytes, maxTimestampMs: 99 }),
-  empty: (bytes) => ({ bytes, maxTimestampMs: 99 }),
   limits: UNLIMITED,
   isWanted: () => true,
   onReplacing: () => {},
@@ -65,7 +64,9 @@ test("streams of the same objects share their indexes, and reads do not wait for
     store.rangedReads = 0;
     let batches = 0;
     const count = (): boolean => ++batches > 0;
-    expect(await drive(world.clock, rewriter.scan(id, world.metadata.getRanges(id), count, signal))).toBe(UPLOADS);
+    expect(await drive(world.clock, rewriter.scan(id, world.metadata.getRanges(id), startKeepingJob(world.jobs, id, count), signal))).toBe(
+      UPLOADS,
+    );
     expect(batches).toBe(UPLOADS);
     return store.rangedReads;
   };
@@ -78,7 +79,12 @@ test("a scan ends where its visitor says, and tells how many ranges were whole",
   const { world, rewriter } = await openFilled();
   let batches = 0;
   const visit = (): boolean => ++batches < 4;
-  expect(await drive(world.clock, rewriter.scan(STREAM_A, world.metadata.getRanges(STREAM_A), visit, signal))).toBe(3);
+  expect(
+    await drive(
+      world.clock,
+      rewriter.scan(STREAM_A, world.metadata.getRanges(STREAM_A), startKeepingJob(world.jobs, STREAM_A, visit), signal),
+    ),
+  ).toBe(3);
   expect(batches).toBe(4);
   expect(world.storage.heldBytes).toBe(0);
 });
@@ -87,7 +93,10 @@ test("a small stream takes little of the memory that uploads need", async () => 
   const { world, rewriter } = await openFilled();
   const ranges = world.metadata.getRanges(STREAM_A);
   const compaction = { policy: "compact", endOffset: ranges.at(-1)!.endOffset, forkLimit: 0 };
-  const result = await drive(world.clock, rewriter.rewrite(STREAM_A, ranges, keepAll, compaction, signal));
+  const result = await drive(
+    world.clock,
+    rewriter.rewrite(STREAM_A, ranges, startKeepingJob(world.jobs, STREAM_A), keepAll, compaction, signal),
+  );
   expect(result).toMatchObject({ isComplete: true, objectCount: 1 });
   expect(result.bufferBytes).toBeLessThan(16 << 20);
   expect(world.metadata.getRanges(STREAM_A)).toHaveLength(1);
@@ -100,7 +109,14 @@ test("nothing is replaced when the wish ends while the last object is written", 
   const rules = { ...keepAll, isWanted: () => store.putKeys.length === puts };
   const result = await drive(
     world.clock,
-    rewriter.rewrite(STREAM_A, ranges, rules, { policy: undefined, endOffset: 1, forkLimit: 0 }, signal),
+    rewriter.rewrite(
+      STREAM_A,
+      ranges,
+      startKeepingJob(world.jobs, STREAM_A),
+      rules,
+      { policy: undefined, endOffset: 1, forkLimit: 0 },
+      signal,
+    ),
   );
   expect(result).toMatchObject({ isComplete: false, objectCount: 1 });
   expect(world.metadata.getRanges(STREAM_A)).toEqual(ranges);
@@ -119,6 +135,9 @@ test("each object tells the metadata log how far the run has come", async () => 
   );
   const rules = { ...keepAll, limits: { ...UNLIMITED, maxBytes: 80 } };
   const compaction = { policy: "compact", endOffset: 11, forkLimit: 12 };
-  await drive(world.clock, rewriter.rewrite(STREAM_A, [...world.metadata.getRanges(STREAM_A)], rules, compaction, signal));
+  await drive(
+    world.clock,
+    rewriter.rewrite(STREAM_A, [...world.metadata.getRanges(STREAM_A)], startKeepingJob(world.jobs, STREAM_A), rules, compaction, signal),
+  );
   expect(told).toEqual([4, 8, 11].map((endOffset) => ({ ...compaction, endOffset })));
 });

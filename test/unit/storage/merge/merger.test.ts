@@ -6,6 +6,7 @@ import type { MergeLimits } from "../../../../src/storage/merge/merge-plan.ts";
 import type { Stream, StreamId } from "../../../../src/storage/types.ts";
 import { isMergedKey } from "../../../../src/storage/upload/object-keys.ts";
 import { verifySegment } from "../../support/verify-segment.ts";
+import { startKeepingJob } from "../compaction/keeping-job.ts";
 import {
   crc32c,
   drive,
@@ -24,9 +25,6 @@ import {
 
 const UNLIMITED: MergeLimits = { maxSpanMs: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY, border: 0 };
 const RATE = 1e8;
-/** The batches of these tests have no records in them. */
-const keepBatch = (batch: Uint8Array): Uint8Array => batch;
-
 interface Written {
   readonly id: StreamId;
   readonly stream: Stream;
@@ -56,7 +54,7 @@ async function writeObjects(uploads: number, streamCount = 7, sizeOf = (random: 
     }
     await drive(world.clock, world.storage.flushToObjects());
   }
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
   const merge = (limits = UNLIMITED) => {
     const streams = written.map(({ id: stream }) => ({ stream, ...limits }));
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
@@ -190,7 +188,7 @@ test("little is read for nothing, and a merge's memory is charged with its input
     return bytes;
   };
   const streams = written.filter(({ id }) => id.partition % 2 === 0).map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   const { outputBytes } = await drive(world.clock, merge());
   expect(readBytes).toBeGreaterThan(0);
@@ -216,7 +214,7 @@ test.each([
     return get(key, range, options);
   };
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, mebibytes * 1024 * 1024), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, mebibytes * 1024 * 1024));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   await drive(world.clock, merge());
   expect(most).toBe(atOnce);
@@ -237,7 +235,7 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     await drive(world.clock, world.storage.flushToObjects());
     const fork = { id, stream, batches: [...batches.slice(0, partition), own] };
     await expectReadable(world, [fork], false);
-    const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+    const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
     const streams = [{ stream: id, ...UNLIMITED }];
     const work = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
     await drive(world.clock, work());
@@ -247,7 +245,10 @@ test("a fork reads its source's blocks up to any batch, also when they were merg
     const rewriter = world.storage.createRewriter(world.metadata, new Pacer(world.clock, RATE));
     const seen: Uint8Array[] = [];
     const note = (batch: Uint8Array): boolean => seen.push(batch.slice()) > 0;
-    await drive(world.clock, rewriter.scan(id, world.metadata.getRanges(id), note, new AbortController().signal));
+    await drive(
+      world.clock,
+      rewriter.scan(id, world.metadata.getRanges(id), startKeepingJob(world.jobs, id, note), new AbortController().signal),
+    );
     expect(seen).toHaveLength(fork.batches.length);
   }
 });
@@ -258,7 +259,7 @@ test("a page is never an input, and is a large neighbour; small ranges between l
   const { ranges } = world.metadata.get(id);
   const page = { depth: 1, hash: "", hasYielded: false };
   for (const at of [3, 9]) ranges[at] = { ...ranges[at]!, objectKey: `data/page-${at}`, page };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
   const listFinal = () => world.metadata.getRanges(id).map((range) => merger.isFinal(id, range));
   expect(listFinal().flatMap((isFinal, at) => (isFinal ? [at] : []))).toEqual([3, 9]);
   await merge();
@@ -286,7 +287,7 @@ test("the next pack is read while the objects of one are written side by side, w
     writingBytes -= bytes.length;
     return createOnce(key, bytes, options);
   };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(clock, 2e9), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(clock, 2e9));
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), new AbortController().signal);
   const { outputCount } = await drive(clock, merge());
@@ -309,7 +310,7 @@ test("if one object of a pack is not written, the others are committed before th
     stop.abort(new Error("stopped"));
     throw stop.signal.reason;
   };
-  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE), keepBatch);
+  const merger = world.storage.createMerger(world.metadata, new Pacer(world.clock, RATE));
   const streams = written.map(({ id: stream }) => ({ stream, ...UNLIMITED }));
   const merge = async () => merger.merge(streams, await merger.findInputs(streams), stop.signal);
   await expect(drive(world.clock, merge())).rejects.toThrow("stopped");

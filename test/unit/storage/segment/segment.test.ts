@@ -47,14 +47,8 @@ async function expectSample(bytes: Uint8Array): Promise<void> {
     for (const [i, batches] of sample.entries()) {
       const block = index.getBlock(entry.firstBlock + i);
       expect(block.term).toBe(terms[i] ?? -1);
-      const opened = await openBlock(
-        index,
-        stream,
-        block,
-        bytes.slice(block.position, block.position + block.storedBytes),
-        crc32c,
-        syncJobs,
-      );
+      const stored = bytes.slice(block.position, block.position + block.storedBytes);
+      const opened = await openBlock(stream, { objectKey: index.objectKey, entry: block, stored }, syncJobs);
       for (const [n, batch] of batches.entries()) {
         expect(opened.baseOffset(n)).toBe(batch.baseOffset);
         expect(opened.lastOffset(n)).toBe(batch.lastOffset);

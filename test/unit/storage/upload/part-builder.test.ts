@@ -1,6 +1,6 @@
 /** What zstd cannot make much smaller is stored as it is, and then only tried now and then, stream by stream. */
 import { expect, test } from "bun:test";
-import type { Jobs } from "../../../../src/base/jobs.ts";
+import type { BlockJobs } from "../../../../src/base/jobs.ts";
 import type { Stream } from "../../../../src/storage/types.ts";
 import {
   drive,
@@ -16,10 +16,11 @@ import {
 } from "../storage-harness.ts";
 
 /** "Compresses" to the share of the length that the test sets. */
-class SharingJobs implements Jobs {
+class SharingJobs implements BlockJobs {
   share = 1;
   calls = 0;
-  readonly zstdDecompressInto = syncJobs.zstdDecompressInto;
+  readonly unpackBlock = syncJobs.unpackBlock;
+  readonly copySpans = syncJobs.copySpans;
 
   async zstdCompressBlocks(_bytes: Uint8Array, spans: Uint32Array, _level: number, maxShare: number): Promise<number> {
     this.calls += 1;
@@ -43,7 +44,7 @@ async function upload(world: World, jobs: SharingJobs, stream: Stream, count: nu
 
 test("a stream that does not compress is tried once in sixteen blocks, until it does", async () => {
   const jobs = new SharingJobs();
-  const world = await openWorld({ storage: { jobs, isBatchCompressed: () => false } });
+  const world = await openWorld({ blockJobs: jobs, storage: { isBatchCompressed: () => false } });
   world.metadata.add(STREAM_A);
   world.metadata.add(STREAM_B);
   const a = openStream(world, STREAM_A);
@@ -58,19 +59,23 @@ test("a stream that does not compress is tried once in sixteen blocks, until it 
 
 test("at level 0 nothing is compressed", async () => {
   const jobs = new SharingJobs();
-  const world = await openWorld({ storage: { jobs, isBatchCompressed: () => false, segmentZstdLevel: 0 } });
+  const world = await openWorld({ blockJobs: jobs, storage: { isBatchCompressed: () => false, segmentZstdLevel: 0 } });
   world.metadata.add(STREAM_A);
   expect(await upload(world, jobs, openStream(world, STREAM_A), 3)).toEqual([0, 0, 0]);
 });
 
 test("small blocks of many streams share one job, and several jobs only while somebody waits for the upload", async () => {
   const blockCounts: number[] = [];
-  const zstdCompressBlocks: Jobs["zstdCompressBlocks"] = (bytes, spans, ...rest) => {
+  const zstdCompressBlocks: BlockJobs["zstdCompressBlocks"] = (bytes, spans, ...rest) => {
     blockCounts.push(spans.length / 2);
     return syncJobs.zstdCompressBlocks(bytes, spans, ...rest);
   };
   const ids = Array.from({ length: 40 }, (_, partition) => ({ ...STREAM_A, partition }));
-  const world = await openWorld({ streams: ids, storage: { jobs: { ...syncJobs, zstdCompressBlocks }, isBatchCompressed: () => false } });
+  const world = await openWorld({
+    streams: ids,
+    blockJobs: { ...syncJobs, zstdCompressBlocks },
+    storage: { isBatchCompressed: () => false },
+  });
   for (const id of ids.slice(0, 20)) expect(tryAppendBatch(world, openStream(world, id), makeBatch(0, 1, 1, 100))).toBe(true);
   await drive(world.clock, world.clock.sleep(3_000));
   expect([blockCounts.splice(0), world.metadata.commits.length]).toEqual([[20], 1]);

@@ -5,7 +5,7 @@ import { SystemClock } from "../../../../src/base/system/system-clock.ts";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
 import { parseObjectStore } from "../../../../src/config/places.ts";
 import { listClusterRemains } from "../../../../src/metadata/log/cluster-remains.ts";
-import { PIECE_BYTES } from "../../../../src/objectstore/http/pieces.ts";
+import { PIECE_BYTES } from "../../../../src/objectstore/http/checksums.ts";
 import type { StorageAccess, StorePlace } from "../../../../src/objectstore/kinds/store-kind.ts";
 import { locateFolder } from "../../../../src/objectstore/kinds/uri-kinds.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
@@ -207,7 +207,7 @@ describe("what a catalog or a manifest cannot ask for", () => {
 });
 
 describe("limits", () => {
-  test("a large file goes in pieces with its length and checksum, and a store that refuses it is not asked for ever", async () => {
+  test("a large file is sent with its length and checksum, and a store that refuses it is not asked for ever", async () => {
     using _ = useAwsKeys();
     await using s3 = new FakeS3();
     const location = "s3://lake/tables/orders";

@@ -124,10 +124,10 @@ test("a refusal is the SDK's to explain, and ends direct requests for a minute",
   expect(takeWays()).toEqual(["direct", "sdk", "sdk", "direct"]);
 });
 
-test("a large object, a key with escapes and a store behind a proxy go through the SDK", async () => {
+test("a key with escapes and a store behind a proxy go through the SDK, and a large object does not", async () => {
   await store.createOnce("large", new Uint8Array(1024 * 1024 + 1));
   await store.createOnce("a=b", BYTES);
-  expect(takeWays()).toEqual(["sdk", "sdk"]);
+  expect(takeWays()).toEqual(["direct", "sdk"]);
   await using proxy = new FakeS3();
   using _proxy = setVariable("http_proxy", proxy.endpoint);
   await open().createOnce("c", BYTES);

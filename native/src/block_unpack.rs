@@ -1,16 +1,26 @@
-//! zstd decompression on a thread of the runtime's pool, into memory that the caller owns and uses again: the runtime's own call makes new memory
-//! for every result, and new memory costs a page fault for every 4 KiB.
+//! Checks and decompresses a stored block, into memory that the caller owns and uses again: the runtime's own call makes new memory for
+//! every result, and new memory costs a page fault for every 4 KiB.
 
 use std::cell::RefCell;
 
-use napi::bindgen_prelude::{AsyncTask, Uint8Array};
-use napi::{Env, Error, Task};
+use napi::Env;
+use napi::bindgen_prelude::{Object, Uint8Array};
 use napi_derive::napi;
 use zstd_safe::{DCtx, get_error_name};
+
+use crate::{background, checksum};
 
 thread_local! {
     /// About 160 KiB for each thread that has decompressed; one-shot calls need no window beside it.
     static CONTEXT: RefCell<DCtx<'static>> = RefCell::new(DCtx::create());
+}
+
+#[napi(object, js_name = "UnpackedBlock")]
+pub struct UnpackedBlock {
+    pub crc: u32,
+    #[napi(js_name = "rawBytes")]
+    pub raw_bytes: f64,
+    pub failure: Option<String>,
 }
 
 /// Content of the zstd frames that `source` consists of, at the start of `target`; its length. Whatever goes wrong, `target` then holds anything.
@@ -18,30 +28,39 @@ fn decompress(source: &[u8], target: &mut [u8]) -> Result<usize, &'static str> {
     CONTEXT.with_borrow_mut(|context| context.decompress(target, source).map_err(get_error_name))
 }
 
-pub struct Decompression {
-    source: Uint8Array,
-    target: Uint8Array,
+fn unpack(stored: &[u8], is_zstd: bool, target: &mut [u8]) -> UnpackedBlock {
+    let crc = checksum::crc32c(stored, 0);
+    let unpacked = if is_zstd {
+        decompress(stored, target)
+    } else {
+        if let Some(raw) = target.get_mut(..stored.len()) {
+            raw.copy_from_slice(stored);
+        }
+        Ok(stored.len())
+    };
+    UnpackedBlock { crc, raw_bytes: unpacked.unwrap_or(0) as f64, failure: unpacked.err().map(str::to_owned) }
 }
 
-impl Task for Decompression {
-    type Output = usize;
-    type JsValue = f64;
-
-    fn compute(&mut self) -> napi::Result<usize> {
-        // SAFETY: JavaScript's promise (`Addon.zstdDecompressInto`): until the task settles nobody else reads, writes, moves or frees `target`.
-        // The reference in `self` keeps it from being collected.
-        let target = unsafe { self.target.as_mut() };
-        decompress(&self.source, target).map_err(Error::from_reason)
-    }
-
-    fn resolve(&mut self, _: Env, length: usize) -> napi::Result<f64> {
-        Ok(length as f64)
-    }
+#[napi(js_name = "unpackBlock")]
+pub fn unpack_block(env: &Env, stored: Uint8Array, is_zstd: bool, mut target: Uint8Array) -> napi::Result<Object<'_>> {
+    let (deferred, promise) = env.create_deferred()?;
+    background::run(move || {
+        // SAFETY: JavaScript's promise (`BlockJobs.unpackBlock`): until the job settles nobody else reads, writes, moves or frees `target`.
+        // The references in this closure keep the arrays from being collected.
+        let unpacked = unpack(&stored, is_zstd, unsafe { target.as_mut() });
+        deferred.resolve(move |_| {
+            drop((stored, target));
+            Ok(unpacked)
+        });
+    });
+    Ok(promise)
 }
 
-#[napi(js_name = "zstdDecompressInto")]
-pub fn zstd_decompress_into(source: Uint8Array, target: Uint8Array) -> AsyncTask<Decompression> {
-    AsyncTask::new(Decompression { source, target })
+/// For a block so small that this takes less time than handing it to a thread.
+#[napi(js_name = "unpackBlockNow")]
+pub fn unpack_block_now(stored: &[u8], is_zstd: bool, mut target: Uint8Array) -> UnpackedBlock {
+    // SAFETY: JavaScript does not run during the call, and the two arrays do not overlap.
+    unpack(stored, is_zstd, unsafe { target.as_mut() })
 }
 
 #[cfg(test)]
@@ -61,6 +80,15 @@ mod tests {
         assert_eq!(decompress(&frame(&content), &mut target), Ok(content.len()));
         assert_eq!(target[..content.len()], content[..]);
         assert_eq!(target[content.len()..], [7; 3]);
+    }
+
+    #[test]
+    fn a_block_without_compression_is_copied_only_if_it_fits() {
+        let mut target = [7; 10];
+        let unpacked = unpack(b"123456789", false, &mut target);
+        assert_eq!((unpacked.crc, unpacked.raw_bytes, &target), (0xe306_9283, 9.0, b"123456789\x07"));
+        assert_eq!(unpack(b"twelve bytes", false, &mut target).raw_bytes, 12.0);
+        assert_eq!(&target, b"123456789\x07");
     }
 
     #[test]

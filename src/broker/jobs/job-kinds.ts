@@ -1,0 +1,16 @@
+/** All kinds of jobs. The job thread finds them here by their names. */
+import type { JobKind, JobSteps } from "../../base/jobs.ts";
+import { COMPACTION_JOB } from "../../maintenance/compaction/compaction-job.ts";
+import { HORIZON_JOB } from "../../maintenance/compaction/horizon-job.ts";
+import { TRANSFER_JOB } from "../../objectstore/http/transfer-job.ts";
+import { CONNECTIONS_JOB } from "../../objectstore/s3/direct/connection-pool.ts";
+import { MERGE_JOB } from "../../storage/merge/merge-job.ts";
+import type { JobTools } from "./job-tools.ts";
+
+export const JOB_KINDS: readonly JobKind<never, JobSteps, JobTools>[] = [
+  TRANSFER_JOB,
+  CONNECTIONS_JOB,
+  MERGE_JOB,
+  COMPACTION_JOB,
+  HORIZON_JOB,
+];

@@ -1,0 +1,37 @@
+/** The jobs of a real process. */
+import type { Clock } from "../../base/clock.ts";
+import type { Jobs } from "../../base/jobs.ts";
+import { makeLocalJobs, pickBlockJobs } from "../../base/local-job.ts";
+import { JobThread } from "../../machine/job-thread/job-thread.ts";
+import { getAddonName, loadAddon } from "../../native/load-addon.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import { type JobTools, makeJobTools } from "./job-tools.ts";
+
+export interface ThreadSettings {
+  readonly addonName: string;
+  /** As in `JobToolParts`. */
+  readonly objectBytes: number;
+}
+
+/** For a broker. */
+export function makeThreadJobs(objectBytes: number, metrics: Metrics, onBug: (error: unknown) => void): Jobs {
+  const entry = Bun.isStandaloneExecutable ? "./broker/jobs/thread-main.ts" : `${import.meta.dir}/thread-main.ts`;
+  const getSettings = (): ThreadSettings => ({ addonName: getAddonName(), objectBytes });
+  const thread = new JobThread({ entry, getSettings, onBug });
+  metrics.observedGauge(
+    "weir_job_steps",
+    "Requests to the object store, and steps of merging and log compaction, that the job thread has not finished.",
+    () => thread.openSteps,
+  );
+  return { ...pickBlockJobs(loadAddon()), start: (kind, input) => thread.start(kind, input) };
+}
+
+/** For a process that serves no clients. A thread would only delay its first request. */
+export function makeInlineJobs(objectBytes: number, clock: Clock): Jobs {
+  const addon = loadAddon();
+  let tools: JobTools | undefined;
+  return makeLocalJobs(addon, () => {
+    tools ??= makeJobTools({ clock, jobs: addon, crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon, objectBytes });
+    return tools;
+  });
+}

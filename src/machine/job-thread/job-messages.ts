@@ -1,0 +1,133 @@
+/**
+ * What crosses between the event loop and the job thread. Bytes do not: a lent array crosses as its address, and the job thread works in
+ * the event loop's memory. The pools can therefore free that memory at once, which a SharedArrayBuffer would not allow.
+ *
+ * Invariant: the event loop refers to each lent array until the step is answered, and the job thread detaches its views before it answers.
+ */
+import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
+import { AssertionFailure } from "../../base/assert.ts";
+import { codeOf, messageOf, Trouble, type TroubleOptions } from "../../base/trouble.ts";
+
+export type Order = StepOrder | { readonly type: "abort"; readonly step: number } | { readonly type: "close"; readonly job: number };
+
+export interface StepOrder {
+  readonly type: "step";
+  readonly job: number;
+  /** Only with a job's first step. */
+  readonly begin: { readonly kind: string; readonly input: unknown } | undefined;
+  readonly step: number;
+  readonly name: string;
+  readonly input: unknown;
+  /** An address and a length for each lent array. */
+  readonly lent: readonly number[];
+  readonly canAbort: boolean;
+}
+
+export type Report =
+  | { readonly type: "done"; readonly step: number; readonly result: unknown }
+  | { readonly type: "failed"; readonly step: number; readonly error: SentError }
+  | { readonly type: "bug"; readonly error: SentError };
+
+export interface SentError {
+  readonly name: string;
+  readonly message: string;
+  readonly stack: string;
+  readonly code: string | undefined;
+  readonly trouble: Pick<TroubleOptions, "retryable" | "remedy" | "exitCode"> | undefined;
+  readonly cause: SentError | undefined;
+}
+
+/** Stands for a part of a lent array. */
+interface LentPart {
+  readonly $lent: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+const MAX_CAUSES = 4;
+
+/** The input of a step as it is sent. Its arrays are added to `arrays`. */
+export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
+  return mapArrays(input, (bytes): LentPart => {
+    const { length } = bytes as Uint8Array;
+    return { $lent: arrays.push(bytes as Uint8Array) - 1, start: 0, end: length };
+  });
+}
+
+/** As in `StepOrder.lent`. */
+export function listAddresses(arrays: readonly Uint8Array[]): number[] {
+  // Asking for the buffer moves a small array out of the collector's heap. After that its address is fixed.
+  return arrays.flatMap((bytes) => (bytes.length > 0 && bytes.buffer.byteLength > 0 ? [ptr(bytes), bytes.length] : [0, 0]));
+}
+
+/** At the job thread: views of the lent arrays. */
+export function borrowArrays(lent: readonly number[]): Uint8Array[] {
+  return Array.from({ length: lent.length / 2 }, (_, at) => {
+    const length = lent[2 * at + 1]!;
+    return length === 0 ? new Uint8Array(0) : new Uint8Array(toArrayBuffer(lent[2 * at] as Pointer, 0, length));
+  });
+}
+
+/** A view that a job has kept becomes empty, so it cannot touch memory that has another use by then. */
+export function returnArrays(borrowed: readonly Uint8Array[]): void {
+  for (const { buffer } of borrowed) (buffer as ArrayBuffer).transfer(0);
+}
+
+/** Puts the arrays back into an input or a result. */
+export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unknown {
+  return mapArrays(sent, (part) => {
+    if (part instanceof Uint8Array) return part;
+    const bytes = arrays[part.$lent]!;
+    return part.end - part.start === bytes.length ? bytes : bytes.subarray(part.start, part.end);
+  });
+}
+
+/** The result of a step as it is sent. The memory of the job's own arrays is added to `transfers`. */
+export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], transfers: ArrayBuffer[]): unknown {
+  return mapArrays(result, (found) => {
+    const bytes = found as Uint8Array;
+    const $lent = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
+    if ($lent >= 0) return { $lent, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
+    // An empty array may be a constant, and a part would take all of its memory along.
+    const own = bytes.length > 0 && bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
+    transfers.push(own.buffer as ArrayBuffer);
+    return own;
+  });
+}
+
+/** Copies only the objects that hold an array. */
+function mapArrays(value: unknown, replace: (found: Uint8Array | LentPart) => unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (value instanceof Uint8Array || "$lent" in value) return replace(value as Uint8Array | LentPart);
+  if (Array.isArray(value)) return value.map((item) => mapArrays(item, replace));
+  if (Object.getPrototypeOf(value) !== Object.prototype) throw new AssertionFailure(`a job gets plain data, not a ${value.constructor}`);
+  const fields = value as Record<string, unknown>;
+  let mapped = fields;
+  for (const name in fields) {
+    const field = mapArrays(fields[name], replace);
+    if (Object.is(field, fields[name])) continue;
+    if (mapped === fields) mapped = { ...fields };
+    mapped[name] = field;
+  }
+  return mapped;
+}
+
+export function sendError(error: unknown, depth = 0): SentError {
+  const { name, stack = "", cause } = error instanceof Error ? error : new Error();
+  const remedy = error instanceof Trouble && error.remedy !== undefined ? { remedy: error.remedy } : {};
+  return {
+    name,
+    message: messageOf(error),
+    stack,
+    code: codeOf(error),
+    trouble: error instanceof Trouble ? { retryable: error.retryable, exitCode: error.exitCode, ...remedy } : undefined,
+    cause: cause === undefined || depth >= MAX_CAUSES ? undefined : sendError(cause, depth + 1),
+  };
+}
+
+export function receiveError({ name, message, stack, code, trouble, cause: sentCause }: SentError): Error {
+  const cause = sentCause && { cause: receiveError(sentCause) };
+  if (trouble !== undefined) return new Trouble({ ...trouble, ...cause, code: code ?? "", message });
+  const error = name === "AssertionFailure" ? new AssertionFailure(message, cause) : new Error(message, cause);
+  return Object.assign(error, { name, stack }, code === undefined ? {} : { code });
+}

@@ -1,0 +1,106 @@
+/**
+ * The event loop's end of the job thread. The thread starts with the first step, and lives as long as the process. It is never terminated,
+ * because the addon may be working for it.
+ *
+ * Invariant: a step settles only by the thread's report. So a thread that hangs keeps its lent arrays, and its requests count as stalled.
+ */
+import { assert } from "../../base/assert.ts";
+import type { JobKind, JobSteps, Jobs, RunningJob } from "../../base/jobs.ts";
+import { closedJob } from "../../base/local-job.ts";
+import { lendArrays, listAddresses, type Order, type Report, receiveError, resolveArrays, type StepOrder } from "./job-messages.ts";
+
+export interface JobThreadOptions {
+  /** Of the module that calls `serveJobs`. */
+  readonly entry: string;
+  /** The module finds it in `workerData`. It is asked for when the thread starts. */
+  readonly getSettings: () => unknown;
+  /** The thread has failed an assertion, has thrown outside of a step, or has ended. */
+  readonly onBug: (error: unknown) => void;
+}
+
+interface OpenStep {
+  readonly arrays: readonly Uint8Array[];
+  readonly signal: AbortSignal | undefined;
+  readonly onAbort: () => void;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+type Thread = import("node:worker_threads").Worker;
+
+export class JobThread implements Pick<Jobs, "start"> {
+  readonly #options: JobThreadOptions;
+  readonly #steps = new Map<number, OpenStep>();
+  #thread: Thread | undefined;
+  #jobCount = 0;
+  #stepCount = 0;
+
+  constructor(options: JobThreadOptions) {
+    this.#options = options;
+  }
+
+  /** Steps that wait for the thread or run there. */
+  get openSteps(): number {
+    return this.#steps.size;
+  }
+
+  start<Input, Job extends JobSteps>(kind: JobKind<Input, Job, never>, input: Input): RunningJob<Job> {
+    const job = this.#jobCount++;
+    let state: "new" | "begun" | "closed" = "new";
+    const step = async (name: string, stepInput: unknown, signal?: AbortSignal): Promise<unknown> => {
+      signal?.throwIfAborted();
+      if (state === "closed") throw closedJob();
+      const begin = state === "new" ? { kind: kind.name, input } : undefined;
+      const result = this.#order({ job, begin, name, input: stepInput }, signal);
+      state = "begun";
+      return await result;
+    };
+    const close = (): void => {
+      if (state === "begun") this.#post({ type: "close", job });
+      state = "closed";
+    };
+    return { step, close } as RunningJob<Job>;
+  }
+
+  #order(wanted: Pick<StepOrder, "job" | "begin" | "name" | "input">, signal: AbortSignal | undefined): Promise<unknown> {
+    const step = this.#stepCount++;
+    const arrays: Uint8Array[] = [];
+    const input = lendArrays(wanted.input, arrays);
+    this.#post({ ...wanted, type: "step", step, input, lent: listAddresses(arrays), canAbort: signal !== undefined });
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const onAbort = (): void => this.#post({ type: "abort", step });
+    signal?.addEventListener("abort", onAbort, { once: true });
+    if (this.#steps.size === 0) this.#thread?.ref();
+    this.#steps.set(step, { arrays, signal, onAbort, resolve, reject });
+    return promise;
+  }
+
+  #post(order: Order): void {
+    this.#thread ??= this.#startThread();
+    this.#thread.postMessage(order);
+  }
+
+  #startThread(): Thread {
+    const { entry, getSettings, onBug } = this.#options;
+    const { Worker }: typeof import("node:worker_threads") = require("node:worker_threads");
+    const thread = new Worker(entry, { name: "weir-jobs", workerData: getSettings() });
+    thread.on("message", (report: Report) => this.#take(report));
+    thread.on("error", onBug);
+    thread.on("exit", (code) => onBug(new Error(`the job thread has ended with code ${code}`)));
+    return thread;
+  }
+
+  #take(report: Report): void {
+    if (report.type === "bug") {
+      this.#options.onBug(receiveError(report.error));
+      return;
+    }
+    const step = this.#steps.get(report.step);
+    assert(step !== undefined, "a step is reported once");
+    this.#steps.delete(report.step);
+    if (this.#steps.size === 0) this.#thread?.unref();
+    step.signal?.removeEventListener("abort", step.onAbort);
+    if (report.type === "done") step.resolve(resolveArrays(report.result, step.arrays));
+    else step.reject(step.signal?.aborted === true ? step.signal.reason : receiveError(report.error));
+  }
+}

@@ -1,0 +1,55 @@
+/** The job thread's end: runs the steps that `job-thread.ts` orders, and reports each of them once. */
+import { parentPort } from "node:worker_threads";
+import { AssertionFailure, assert } from "../../base/assert.ts";
+import type { JobSteps } from "../../base/jobs.ts";
+import { LocalJob } from "../../base/local-job.ts";
+import {
+  borrowArrays,
+  giveArrays,
+  type Order,
+  type Report,
+  resolveArrays,
+  returnArrays,
+  type StepOrder,
+  sendError,
+} from "./job-messages.ts";
+
+export type BeginJob = (kind: string, input: unknown) => JobSteps;
+
+export function serveJobs(beginJob: BeginJob): void {
+  assert(parentPort !== null, "jobs are served by a thread of their own");
+  const port = parentPort;
+  const jobs = new Map<number, LocalJob>();
+  const aborts = new Map<number, AbortController>();
+  const reportBug = (error: unknown): void => port.postMessage({ type: "bug", error: sendError(error) } satisfies Report);
+
+  const runStep = async ({ job, begin, step, name, input, lent, canAbort }: StepOrder): Promise<void> => {
+    if (begin !== undefined) jobs.set(job, new LocalJob(() => beginJob(begin.kind, begin.input)));
+    if (canAbort) aborts.set(step, new AbortController());
+    const borrowed = borrowArrays(lent);
+    const transfers: ArrayBuffer[] = [];
+    let report: Report;
+    try {
+      const result = await jobs.get(job)!.step(name, resolveArrays(input, borrowed), aborts.get(step)?.signal);
+      report = { type: "done", step, result: giveArrays(result, borrowed, transfers) };
+    } catch (error) {
+      // A store would take it for a failed request.
+      if (error instanceof AssertionFailure) reportBug(error);
+      report = { type: "failed", step, error: sendError(error) };
+    }
+    aborts.delete(step);
+    returnArrays(borrowed);
+    port.postMessage(report, transfers);
+  };
+
+  process.on("uncaughtException", reportBug);
+  process.on("unhandledRejection", reportBug);
+  port.on("message", (order: Order) => {
+    if (order.type === "step") runStep(order).catch(reportBug);
+    else if (order.type === "abort") aborts.get(order.step)?.abort();
+    else {
+      jobs.get(order.job)?.close();
+      jobs.delete(order.job);
+    }
+  });
+}

@@ -1,0 +1,174 @@
+/** The two passes of `partition-compaction.ts` over the batches. They run as a job, which also holds the key map. */
+import { assert } from "../../base/assert.ts";
+import type { JobKind } from "../../base/jobs.ts";
+import { Turns } from "../../base/turns.ts";
+import type { KeyTables } from "../../native/addon.ts";
+import { readStoredBatch, type StoredBatch, toEntryTime, viewOf } from "../../partition/batch/batch-layout.ts";
+import { readMarker } from "../../partition/batch/control-batch.ts";
+import { NO_TIMESTAMP } from "../../partition/batch/empty-batch.ts";
+import type { Compress, Decompress } from "../../partition/batch/record-content.ts";
+import { getWalkPosition, nextRecord, startWalk } from "../../partition/batch/record-walk.ts";
+import { type AbortedTransaction, makeAbortedSearch } from "../../partition/transaction-state.ts";
+import { getInt64Number } from "../../protocol/big-endian.ts";
+import { CONTROL_BIT, MAX_TIMESTAMP_AT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
+import { type BatchRules, type NewBatch, type RewriteInput, RewriteJob, type RewriteTools } from "../../storage/compaction/rewrite-job.ts";
+import { type BatchCompactionOptions, compactBatch, emptyBatch, openRecords } from "./batch-compaction.ts";
+import { KeyMap, malformedRecords } from "./key-map.ts";
+
+export interface CompactionTools extends RewriteTools {
+  readonly compress: Compress;
+  readonly decompress: Decompress;
+  readonly keyTables: KeyTables;
+}
+
+/** What decides about a batch. */
+export interface BatchPlan {
+  /** Below it, the last run has been. */
+  readonly compactedEnd: number;
+  /** The end of the last range. Or `compactedEnd`, for a run that only removes expired tombstones. */
+  readonly endOffset: number;
+  /** The batch at this offset keeps its tombstones or its marker. Infinity: none does. */
+  readonly keptOffset: number;
+  /** Where the newest checkpoint ends. */
+  readonly stateEnd: number;
+  /** All transactions with records in the ranges have ended below it. */
+  readonly decidedEnd: number;
+  readonly aborted: readonly AbortedTransaction[];
+  /** No owner tells readers of transactions that were aborted below it, now or later. */
+  readonly purgedEnd: number;
+  readonly deleteRetentionMs: number;
+  /** As in `BatchCompactionOptions`. */
+  readonly nowMs: number;
+  readonly latestMs: number;
+  readonly mapBytes: number;
+}
+
+export interface CompactionInput extends BatchPlan, RewriteInput {
+  /** As in `KeyMap`. */
+  readonly secret: Uint8Array;
+}
+
+export interface CompactionCounts {
+  readonly keyCount: number;
+  /** Records that were removed because they have no key. */
+  readonly keylessCount: number;
+  readonly mapBytes: number;
+  /** The earliest delete horizon of the tombstones that are left. Infinity: there is none. */
+  readonly horizonMs: number;
+}
+
+/** Its steps come in this order: `prepare`, `scan` for the first pass, `endFirstPass`, those of a rewrite, and `count`. */
+export class CompactionJob extends RewriteJob {
+  readonly #plan: BatchPlan;
+  readonly #tools: CompactionTools;
+  readonly #map: KeyMap;
+  readonly #isAborted: BatchCompactionOptions["isAborted"];
+  /** Producers whose transaction goes on behind the last batch of the first pass. */
+  readonly #open = new Set<number>();
+  /** The map has got full at this offset, which may be within a range and within a batch. */
+  #fullAt: number | undefined;
+  #rules: BatchRules | undefined;
+  #horizonMs = Number.POSITIVE_INFINITY;
+
+  constructor(input: CompactionInput, tools: CompactionTools) {
+    super(input, tools);
+    this.#plan = input;
+    this.#tools = tools;
+    this.#map = new KeyMap(input.mapBytes, input.endOffset - input.compactedEnd, input.secret, tools.keyTables);
+    this.#isAborted = makeAbortedSearch(input.aborted);
+  }
+
+  prepare(): Promise<void> {
+    return this.#map.prepare(new Turns(this.#tools.clock));
+  }
+
+  protected visit(bytes: Uint8Array): boolean {
+    const { compactedEnd } = this.#plan;
+    const batch = readStoredBatch(viewOf(bytes), 0);
+    const isControl = (batch.attributes & CONTROL_BIT) !== 0;
+    if (isControl) this.#open.delete(batch.producerId);
+    else if ((batch.attributes & TRANSACTIONAL_BIT) !== 0) this.#open.add(batch.producerId);
+    const isPassed = batch.lastOffset < compactedEnd || isControl || batch.recordCount === 0 || this.#isAborted(batch);
+    if (!isPassed) this.#fullAt = noteBatch(this.#map, openRecords(bytes, batch.attributes, this.#tools.decompress), batch, compactedEnd);
+    return this.#fullAt === undefined;
+  }
+
+  /** The run ends where the plan does, or where the map is full. */
+  endFirstPass(): { readonly endOffset: number; readonly forkLimit: number } {
+    const plan = this.#plan;
+    // A full map may know keys above its end. That is no harm: they have newer records, which stay where they are.
+    const hasKeysBehind = this.#fullAt !== undefined;
+    const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
+    // A fork that ends within a transaction aborts it, and needs the records that this one has superseded.
+    const forkLimit = this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;
+    const onHorizon = (horizonMs: number): void => {
+      this.#horizonMs = Math.min(this.#horizonMs, horizonMs);
+    };
+    this.#rules = makeRules(plan, { ...this.#tools, ...plan, map: this.#map, isAborted: this.#isAborted, endOffset, onHorizon });
+    return { endOffset, forkLimit };
+  }
+
+  protected getRules(): BatchRules {
+    assert(this.#rules !== undefined, "the first pass has ended");
+    return this.#rules;
+  }
+
+  count(): CompactionCounts {
+    const map = this.#map;
+    return { keyCount: map.size, keylessCount: map.keylessCount, mapBytes: map.sizeBytes, horizonMs: this.#horizonMs };
+  }
+
+  override close(): void {
+    super.close();
+    this.#map.free();
+  }
+}
+
+export const COMPACTION_JOB: JobKind<CompactionInput, CompactionJob, CompactionTools> = {
+  name: "compaction",
+  begin: (input, tools) => new CompactionJob(input, tools),
+};
+
+/** Notes the records from `fromOffset` on. If the map gets full, answers an offset below which all are noted. An empty map takes at least one. */
+function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }: StoredBatch, fromOffset: number): number | undefined {
+  const nextOffset = (): number => {
+    const record = nextRecord(records, records.length);
+    if (record === undefined) throw malformedRecords();
+    return baseOffset + record.offsetDelta;
+  };
+  let start = 0;
+  let count = recordCount;
+  startWalk(0);
+  for (; baseOffset < fromOffset && count > 0 && nextOffset() < fromOffset; count--) start = getWalkPosition();
+  const { room } = map;
+  if (count === 0 || map.note(records.subarray(start), count, baseOffset)) return undefined;
+  startWalk(start);
+  for (let index = 0; index < room; index++) nextOffset();
+  return nextOffset();
+}
+
+/** The second pass: what becomes of each batch, in offset order. */
+function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionOptions): BatchRules {
+  const { endOffset, keptOffset, crc32c } = options;
+  /** Producers of which records are left in a transaction that has not ended yet. */
+  const remaining = new Set<number>();
+  let lastEpoch = -1;
+  const empty = (old: Uint8Array): NewBatch => ({ bytes: emptyBatch(old, crc32c), maxTimestampMs: NO_TIMESTAMP });
+  const compact = (old: Uint8Array): NewBatch | undefined => {
+    const view = viewOf(old);
+    const batch = readStoredBatch(view, 0);
+    if (batch.baseOffset >= endOffset) return { bytes: old, maxTimestampMs: toEntryTime(batch.maxTimestampMs) };
+    const isReplayed = batch.lastOffset >= stateEnd && (batch.producerId >= 0 || batch.leaderEpoch !== lastEpoch);
+    lastEpoch = batch.leaderEpoch;
+    let bytes = compactBatch(old, options);
+    if ((batch.attributes & CONTROL_BIT) !== 0) {
+      const isTold = batch.baseOffset >= purgedEnd && readMarker(old, view, batch)?.isCommit === false;
+      const isNeeded = isTold || isReplayed || batch.baseOffset >= keptOffset;
+      if (!remaining.delete(batch.producerId) && !isNeeded) bytes = undefined;
+    } else if (bytes !== undefined && (batch.attributes & TRANSACTIONAL_BIT) !== 0) remaining.add(batch.producerId);
+    if (bytes !== undefined) return { bytes, maxTimestampMs: toEntryTime(getInt64Number(bytes, MAX_TIMESTAMP_AT)) };
+    // A fork may end where the run does, and no range ends with a gap.
+    return isReplayed || batch.lastOffset + 1 >= endOffset ? empty(old) : undefined;
+  };
+  return { compact, empty };
+}

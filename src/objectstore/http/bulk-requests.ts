@@ -1,0 +1,61 @@
+/**
+ * The requests of a store that jobs send: *bulk* requests. Signatures, retries, limits and the meaning of answers stay on the event loop.
+ *
+ * Invariant: a call of the store settles only after its steps (`whenReturned`). Then no job reads its bytes, writes to its `into`, or
+ * begins to send it.
+ */
+import type { Jobs, RunningJob } from "../../base/jobs.ts";
+import type { Checksum } from "./checksums.ts";
+import { ArrivedBody } from "./read-body.ts";
+import type { Send } from "./send-request.ts";
+import { TRANSFER_JOB, type TransferJob } from "./transfer-job.ts";
+
+/** A shorter body costs the event loop less than the request itself. So the slots of the metadata log do not pass through a job. */
+export const BULK_BYTES = 256 * 1024;
+
+export class BulkRequests {
+  readonly jobs: Pick<Jobs, "start">;
+  /** By the signal of its call: its steps. */
+  readonly #steps = new WeakMap<AbortSignal, Promise<unknown>>();
+  #job: RunningJob<TransferJob> | undefined;
+
+  constructor(jobs: Pick<Jobs, "start">) {
+    this.jobs = jobs;
+  }
+
+  /** For one request. The body of a success is read into `into`. */
+  makeSend(into: Uint8Array | undefined): Send {
+    return async (request, content, signal, { ca } = {}) => {
+      const { body, receivedBytes, headers, ...status } = await this.track(
+        signal,
+        this.#getJob().step("send", { request, content, ca, into }, signal),
+      );
+      return { ...status, headers: new Headers(headers), body: new ArrivedBody({ bytes: body, receivedBytes }) };
+    };
+  }
+
+  sum(bytes: Uint8Array, { name }: Checksum): Promise<string> {
+    return this.#getJob().step("sum", { name, bytes });
+  }
+
+  /** For each step that borrows the caller's memory. */
+  track<Result>(signal: AbortSignal | undefined, step: Promise<Result>): Promise<Result> {
+    if (signal !== undefined) this.#steps.set(signal, Promise.allSettled([this.#steps.get(signal), step]));
+    return step;
+  }
+
+  /** Undefined: the call has made no step. After its signal has aborted, it can make no further one. */
+  whenReturned(signal: AbortSignal): Promise<unknown> | undefined {
+    return this.#steps.get(signal);
+  }
+
+  close(): void {
+    this.#job?.close();
+    this.#job = undefined;
+  }
+
+  #getJob(): RunningJob<TransferJob> {
+    this.#job ??= this.jobs.start(TRANSFER_JOB, undefined);
+    return this.#job;
+  }
+}

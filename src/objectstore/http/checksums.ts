@@ -1,0 +1,76 @@
+/** The checksums that stores verify. */
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { loadAddon } from "../../native/load-addon.ts";
+
+/** MD5 takes about two milliseconds for so much. */
+export const PIECE_BYTES = 1024 ** 2;
+
+/** A kind of checksum. */
+export interface Checksum {
+  /** For messages and jobs. */
+  readonly name: string;
+  /** True: it takes more than a millisecond for a MiB. */
+  readonly isSlow?: boolean;
+  /** `finish` gives the sum as the store's headers spell it. */
+  begin(): { add(bytes: Uint8Array, start: number, end: number): void; finish(): string };
+}
+
+/** In base64. */
+export const MD5: Checksum = {
+  name: "MD5",
+  isSlow: true,
+  begin() {
+    const hash = new Bun.MD5();
+    return { add: (bytes, start, end) => void hash.update(bytes.subarray(start, end)), finish: () => hash.digest("base64") };
+  },
+};
+
+/** CRC-64/NVME. The eight bytes, little-endian, in base64. */
+export const CRC64: Checksum = {
+  name: "CRC-64",
+  begin() {
+    let crc = "0000000000000000";
+    return {
+      add(bytes, start, end) {
+        crc = loadAddon().crc64Nvme(bytes.subarray(start, end), crc);
+      },
+      finish: () => Buffer.from(crc, "hex").reverse().toString("base64"),
+    };
+  },
+};
+
+const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+/** The four bytes, big-endian, in base64. */
+export function makeCrc32cChecksum(crc32c: Crc32c): Checksum {
+  const begin = () => {
+    let crc = 0;
+    const add = (bytes: Uint8Array, start: number, end: number): void => {
+      crc = crc32c(bytes, start, end, crc);
+    };
+    const finish = (): string => {
+      let text = "";
+      for (let shift = 26; shift > 0; shift -= 6) text += BASE64[(crc >>> shift) & 63];
+      return `${text}${BASE64[(crc & 3) << 4]}==`;
+    };
+    return { add, finish };
+  };
+  return { name: "CRC32C", begin };
+}
+
+export function sumWhole(bytes: Uint8Array, checksum: Checksum): string {
+  const sum = checksum.begin();
+  sum.add(bytes, 0, bytes.length);
+  return sum.finish();
+}
+
+/** With a turn of the event loop between the pieces. */
+export async function sumInPieces(bytes: Uint8Array, checksum: Checksum, clock: Clock): Promise<string> {
+  const sum = checksum.begin();
+  for (let start = 0; start < bytes.length; start += PIECE_BYTES) {
+    if (start > 0) await new Promise<void>((resolve) => clock.defer(resolve));
+    sum.add(bytes, start, Math.min(bytes.length, start + PIECE_BYTES));
+  }
+  return sum.finish();
+}

@@ -1,0 +1,48 @@
+/** Reads the body of an answer, into the caller's memory if there is some. */
+
+export interface ReadBody {
+  readonly bytes: Uint8Array;
+  /** More than `bytes` has: the body is longer than the memory, and was not read to its end. */
+  readonly receivedBytes: number;
+}
+
+/** A body that a job has read already. The SDK and the dialects only pass it on. */
+export class ArrivedBody extends ReadableStream<Uint8Array> {
+  readonly read: ReadBody;
+
+  constructor(read: ReadBody) {
+    super({
+      pull(stream) {
+        if (read.bytes.length > 0) stream.enqueue(read.bytes);
+        stream.close();
+      },
+    });
+    this.read = read;
+  }
+}
+
+/** After the abort nothing is written to `into`. */
+export async function readBodyInto(
+  body: ReadableStream<Uint8Array> | null | undefined,
+  into: Uint8Array | undefined,
+  signal: AbortSignal,
+): Promise<ReadBody> {
+  if (body instanceof ArrivedBody) return body.read;
+  if (body === undefined || body === null || into === undefined) {
+    const bytes = await new Response(body).bytes();
+    return { bytes, receivedBytes: bytes.length };
+  }
+  const reader = body.getReader();
+  try {
+    for (let filled = 0; ; ) {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      const receivedBytes = filled + (value?.length ?? 0);
+      if (done || receivedBytes > into.length) return { bytes: into.subarray(0, filled), receivedBytes };
+      into.set(value, filled);
+      filled = receivedBytes;
+    }
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}

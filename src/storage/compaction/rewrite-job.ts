@@ -1,0 +1,219 @@
+/** The part of a rewrite that looks at batches. It runs as a job, and a subclass says what becomes of each batch. */
+import type { BufferPool } from "../../base/buffer-pool.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import type { BlockJobs, JobSteps } from "../../base/jobs.ts";
+import { Turns } from "../../base/turns.ts";
+import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
+import { openBlock } from "../segment/open-block.ts";
+import { moveBlock, type RepackedBatch, type RepackedBlock, type RepackOptions, repackBlock } from "../segment/repack-block.ts";
+import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
+import { SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
+import type { StreamId } from "../types.ts";
+import { isYieldedKey } from "../upload/object-keys.ts";
+import type { RangeBlock } from "./block-scanner.ts";
+
+export interface RewriteTools {
+  readonly clock: Clock;
+  readonly jobs: BlockJobs;
+  readonly crc32c: Crc32c;
+  readonly buffers: BufferPool;
+  readonly isBatchCompressed: IsBatchCompressed;
+}
+
+export interface RewriteInput {
+  readonly stream: StreamId;
+  readonly zstdLevel: number;
+}
+
+export interface NewBatch {
+  readonly bytes: Uint8Array;
+  readonly maxTimestampMs: number;
+}
+
+export interface BatchRules {
+  /** What is left of a batch; undefined: nothing. The batch is valid during the call, and the result until the next one. */
+  readonly compact: (batch: Uint8Array) => NewBatch | undefined;
+  /** What stands for a batch whose offsets must stay covered, in memory of its own. */
+  readonly empty: (batch: Uint8Array) => NewBatch;
+}
+
+/** Of the object that is being made. */
+export interface RewriteProgress {
+  /** Of its closed blocks. */
+  readonly storedBytes: number;
+  readonly payloadBytes: number;
+  /** It differs from its ranges by more than batches without content, which each run would find again at the end of a range. */
+  readonly isChanged: boolean;
+}
+
+export interface RewrittenObject {
+  readonly bytes: Uint8Array;
+  /** Of its batches. */
+  readonly sizeBytes: number;
+  readonly maxTimestampMs: number | undefined;
+}
+
+type ObjectOptions = RewriteTools & RepackOptions & RewriteInput;
+
+export abstract class RewriteJob implements JobSteps {
+  readonly #options: ObjectOptions;
+  #object: NewObject;
+
+  constructor({ stream, zstdLevel }: RewriteInput, tools: RewriteTools) {
+    this.#options = { ...tools, stream, zstdLevel };
+    this.#object = new NewObject(this.#options);
+  }
+
+  /** For `scan`. False: no more batches are wanted. The bytes are valid during the call. */
+  protected abstract visit(batch: Uint8Array): boolean;
+
+  /** For `add`. */
+  protected abstract getRules(): BatchRules;
+
+  /** False: `visit` has ended the scan. Rejects with the Trouble "segment-damaged". */
+  scan(stored: RangeBlock): Promise<boolean> {
+    return this.#withBlock(stored, async (block, batchCount) => {
+      const turns = new Turns(this.#options.clock);
+      for (let batch = 0; batch < batchCount; batch += 1) {
+        if (!this.visit(block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1)))) return false;
+        if (turns.isOver) await turns.next();
+      }
+      return true;
+    });
+  }
+
+  /** Adds what is left of the block to the object. Rejects as `scan` does. */
+  async add(stored: RangeBlock): Promise<RewriteProgress> {
+    await this.#withBlock(stored, (block, batchCount) => this.#object.add(stored, block, batchCount, this.getRules()));
+    return this.#object.progress;
+  }
+
+  /** Nothing more is added. Returns the memory that `write` needs. */
+  seal(): Promise<number> {
+    return this.#object.seal();
+  }
+
+  /** Writes the object to the start of `memory`, and begins the next one. */
+  async write(memory: Uint8Array): Promise<RewrittenObject> {
+    const written = await this.#object.write(memory);
+    this.discard();
+    return written;
+  }
+
+  /** Begins the next object. */
+  discard(): void {
+    this.#object.free();
+    this.#object = new NewObject(this.#options);
+  }
+
+  close(): void {
+    this.#object.free();
+  }
+
+  /** `batchCount`: the first batches of the block. The others lie behind its range. */
+  async #withBlock<Result>(stored: RangeBlock, use: (block: DataBlock, batchCount: number) => Promise<Result>): Promise<Result> {
+    const { stream, jobs, buffers } = this.#options;
+    const { entry, endOffset } = stored;
+    const raw = buffers.take(entry.rawBytes);
+    const block = await openBlock(stream, stored, jobs, raw);
+    const result = await use(block, entry.endOffset <= endOffset ? block.batchCount : block.findBatch(endOffset));
+    buffers.give(raw);
+    return result;
+  }
+}
+
+class NewObject {
+  readonly #options: ObjectOptions;
+  readonly #blocks: RepackedBlock[] = [];
+  #pending: RepackedBatch[] = [];
+  /** Of the pool. It has copies of the pending batches, because their blocks do not stay. */
+  #staging: Uint8Array | undefined;
+  #pendingBytes = 0;
+  /** What stands for the last batch that was added, if nothing is left of it. */
+  #removed: RepackedBatch | undefined;
+  #term = 0;
+  #isCompressed = false;
+  #isChanged = false;
+  #storedBytes = 0;
+  #payloadBytes = 0;
+  #maxTimestampMs: number | undefined;
+
+  constructor(options: ObjectOptions) {
+    this.#options = options;
+  }
+
+  get progress(): RewriteProgress {
+    return { storedBytes: this.#storedBytes, payloadBytes: this.#payloadBytes + this.#pendingBytes, isChanged: this.#isChanged };
+  }
+
+  async add({ objectKey, entry }: RangeBlock, block: DataBlock, batchCount: number, rules: BatchRules): Promise<void> {
+    const { term } = entry;
+    const hasYielded = isYieldedKey(objectKey) && this.#options.zstdLevel > 0;
+    const turns = new Turns(this.#options.clock);
+    if (term !== this.#term) await this.#closeBlock();
+    this.#term = term;
+    for (let batch = 0; batch < batchCount; batch += 1) {
+      const old = block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1));
+      const kept = rules.compact(old);
+      this.#isChanged ||= kept?.bytes !== old && Buffer.compare(rules.empty(old).bytes, old) !== 0;
+      const offsets = { baseOffset: block.baseOffset(batch), lastOffset: block.lastOffset(batch) };
+      this.#removed = kept === undefined && batch === batchCount - 1 ? { ...rules.empty(old), ...offsets } : undefined;
+      if (turns.isOver) await turns.next();
+      if (kept === undefined) continue;
+      if (this.#pending.length > 0 && this.#pendingBytes + kept.bytes.length > BLOCK_TARGET_BYTES) await this.#closeBlock();
+      const isLarge = kept.bytes.length > BLOCK_TARGET_BYTES;
+      this.#pending.push({ ...kept, ...offsets, bytes: isLarge ? kept.bytes : this.#stage(kept.bytes) });
+      this.#pendingBytes += kept.bytes.length;
+      this.#isCompressed ||= entry.codec === CODEC_ZSTD || (hasYielded && !this.#options.isBatchCompressed(old, 0));
+      if (isLarge) await this.#closeBlock();
+    }
+  }
+
+  async seal(): Promise<number> {
+    if (this.#removed !== undefined) {
+      this.#pending.push(this.#removed);
+      this.#pendingBytes += this.#removed.bytes.length;
+    }
+    await this.#closeBlock();
+    return segmentBytes(1, this.#blocks.length, this.#storedBytes, 0);
+  }
+
+  async write(memory: Uint8Array): Promise<RewrittenObject> {
+    const { stream, crc32c, buffers, clock } = this.#options;
+    const turns = new Turns(clock);
+    const writer = new SegmentWriter(memory, crc32c);
+    writer.beginStream(stream, undefined);
+    for (const block of this.#blocks.splice(0)) {
+      moveBlock(block, writer, buffers);
+      if (turns.isOver) await turns.next();
+    }
+    return { bytes: writer.finish(), sizeBytes: this.#payloadBytes, maxTimestampMs: this.#maxTimestampMs };
+  }
+
+  /** It is not used any more. */
+  free(): void {
+    const memories = [this.#staging, ...this.#blocks.map(({ memory }) => memory)];
+    for (const memory of memories) if (memory !== undefined) this.#options.buffers.give(memory);
+  }
+
+  #stage(batch: Uint8Array): Uint8Array {
+    this.#staging ??= this.#options.buffers.take(BLOCK_TARGET_BYTES);
+    this.#staging.set(batch, this.#pendingBytes);
+    return this.#staging.subarray(this.#pendingBytes, this.#pendingBytes + batch.length);
+  }
+
+  async #closeBlock(): Promise<void> {
+    if (this.#pending.length === 0) return;
+    const block = await repackBlock(this.#pending, this.#term, this.#isCompressed, this.#options);
+    if (this.#staging !== undefined) this.#options.buffers.give(this.#staging);
+    this.#staging = undefined;
+    this.#blocks.push(block);
+    if (block.maxTimestampMs >= 0) this.#maxTimestampMs = Math.max(this.#maxTimestampMs ?? 0, block.maxTimestampMs);
+    this.#storedBytes += block.stored.length;
+    this.#payloadBytes += this.#pendingBytes;
+    this.#pending = [];
+    this.#pendingBytes = 0;
+    this.#isCompressed = false;
+  }
+}

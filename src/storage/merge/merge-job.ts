@@ -1,0 +1,83 @@
+/** The job that makes one object of a merge: it joins blocks, keeps them, and then writes them into the object. */
+import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { JobKind, JobSteps } from "../../base/jobs.ts";
+import { Turns } from "../../base/turns.ts";
+import { moveBlock, type RepackedBlock } from "../segment/repack-block.ts";
+import { type FinishedBlock, SegmentWriter, type StreamSection } from "../segment/segment-writer.ts";
+import type { StreamId } from "../types.ts";
+import { type BlockJoinerOptions, DamagedSource, type JoinSource, joinBlocks } from "./block-joiner.ts";
+
+export interface MergeTools extends Omit<BlockJoinerOptions, "zstdLevel"> {
+  readonly clock: Clock;
+}
+
+/** A block that the job keeps. */
+export interface JoinedBlock {
+  readonly number: number;
+  readonly storedBytes: number;
+  readonly rawBytes: number;
+  readonly batchCount: number;
+}
+
+export type JoinResult =
+  | { readonly kind: "joined"; readonly block: JoinedBlock }
+  /** Its only block is whole, and is copied as it is. */
+  | { readonly kind: "copied" }
+  | { readonly kind: "damaged"; readonly objectKey: string; readonly message: string };
+
+export interface WrittenSection extends Omit<StreamSection, "blocks"> {
+  /** A number is that of a `JoinedBlock`. */
+  readonly blocks: readonly (FinishedBlock | number)[];
+}
+
+export class MergeJob implements JobSteps {
+  readonly #options: MergeTools & BlockJoinerOptions;
+  readonly #blocks: (RepackedBlock | undefined)[] = [];
+
+  constructor(zstdLevel: number, tools: MergeTools) {
+    this.#options = { ...tools, zstdLevel };
+  }
+
+  /** As `joinBlocks`. */
+  async join(input: { readonly stream: StreamId; readonly sources: readonly JoinSource[]; readonly isOwed: boolean }): Promise<JoinResult> {
+    try {
+      const joined = await joinBlocks(input.stream, input.sources, input.isOwed, this.#options);
+      if (joined === undefined) return { kind: "copied" };
+      const { stored, rawBytes, batchCount } = joined;
+      return { kind: "joined", block: { number: this.#blocks.push(joined) - 1, storedBytes: stored.length, rawBytes, batchCount } };
+    } catch (error) {
+      if (!(error instanceof DamagedSource)) throw error;
+      return { kind: "damaged", objectKey: error.objectKey, message: error.message };
+    }
+  }
+
+  /** Returns the object, at the start of `memory`. */
+  async write({ sections, memory }: { readonly sections: readonly WrittenSection[]; readonly memory: Uint8Array }): Promise<Uint8Array> {
+    const { crc32c, buffers, clock } = this.#options;
+    const turns = new Turns(clock);
+    const writer = new SegmentWriter(memory, crc32c);
+    for (const { stream, checkpoint, blocks } of sections) {
+      writer.beginStream(stream, checkpoint);
+      for (const block of blocks) {
+        moveBlock(typeof block === "number" ? this.#take(block) : block, writer, buffers);
+        if (turns.isOver) await turns.next();
+      }
+    }
+    return writer.finish();
+  }
+
+  close(): void {
+    for (const block of this.#blocks) if (block?.memory !== undefined) this.#options.buffers.give(block.memory);
+  }
+
+  #take(number: number): RepackedBlock {
+    const block = this.#blocks[number];
+    assert(block !== undefined, "a joined block is written once");
+    this.#blocks[number] = undefined;
+    return block;
+  }
+}
+
+/** Its input is the level of zstd. */
+export const MERGE_JOB: JobKind<number, MergeJob, MergeTools> = { name: "merge", begin: (level, tools) => new MergeJob(level, tools) };
