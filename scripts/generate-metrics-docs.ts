@@ -2,10 +2,12 @@
  * Writes docs/metrics.md from what a broker really declares: `bun scripts/generate-metrics-docs.ts`. A whole broker is built in memory on metrics that only
  * take note of declarations. A test checks that the document is up to date and that no name in the sources is missing from it.
  */
+
 import { join } from "node:path";
 import { SystemClock } from "../src/base/system/system-clock.ts";
 import { SystemRandom } from "../src/base/system/system-random.ts";
 import { Trouble } from "../src/base/trouble.ts";
+import { makeThreadJobs } from "../src/broker/jobs/system-jobs.ts";
 import { makeSystemWorld } from "../src/broker/system-world.ts";
 import { KAFKA_VERSION, VERSION } from "../src/broker/version.ts";
 import { buildBroker } from "../src/broker/wire-up.ts";
@@ -27,6 +29,7 @@ import { VolumeBudget } from "../src/storage/wal/volume/volume-budget.ts";
 import { declareTableMetrics } from "../src/table/commit/table-metrics.ts";
 import { declareHoldMetrics } from "../src/table/hold/table-hold.ts";
 import { declareJobMetrics } from "../src/table/jobs/job-metrics.ts";
+import { LoopPauses } from "../src/telemetry/loop-pauses.ts";
 import { OLDER_METRIC_NAMES } from "../src/telemetry/older-names.ts";
 import { declareProcessMetrics } from "../src/telemetry/process-metrics.ts";
 import type { Logger, Metrics } from "../src/telemetry/telemetry.ts";
@@ -105,13 +108,15 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
   declareProcessMetrics(recorder, clock, { version: VERSION, kafka: KAFKA_VERSION });
   const { crc32c } = loadAddon();
   const broker = await buildBroker(config, {
-    ...makeSystemWorld(config, silent, fail, undefined, { servesClients: true }),
+    ...makeSystemWorld(config, silent, fail),
     metrics: recorder,
     openObjectStore: () =>
       openObjectStore(config.objectStore, { clock, random: new SystemRandom(), logger: silent, metrics: recorder, crc32c }),
   });
   new CopyMetrics(recorder, clock, () => []);
   new BucketMeters(recorder);
+  new LoopPauses({ clock, logger: silent, metrics: recorder, readCpuMs: Number });
+  makeThreadJobs(config.uploadSizeBytes, recorder, fail);
   declareSideMetrics(
     recorder,
     () => ({ kind: "peer", nodeId: 1 }),

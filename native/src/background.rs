@@ -7,8 +7,8 @@ use std::io;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
 
-/// As many as there are uploads at a time.
-const MAX_THREADS: usize = 4;
+/// As many as there are objects in upload at a time.
+const MAX_THREADS: usize = 8;
 /// A thread without work ends, and frees its memory. Longer than the default interval of uploads.
 const IDLE: Duration = Duration::from_secs(15);
 /// About a quarter of a contested core. With less, a busy neighbour would delay the uploads that a move waits for.
@@ -16,28 +16,41 @@ const NICENESS: i32 = 5;
 /// From Linux 6.12 on, a thread that wakes up interrupts one with a longer time slice at once. Older kernels ignore it.
 const SLICE: Duration = Duration::from_millis(10);
 
+/// The event loop's. It waits no longer than that for a thread that has taken its core.
+const LOOP_SLICE: Duration = Duration::from_micros(500);
+
 type Work = Box<dyn FnOnce() + Send>;
 
 struct Pool {
     waiting: VecDeque<Work>,
     threads: usize,
     idle: usize,
+    max_threads: usize,
 }
 
-static POOL: Mutex<Pool> = Mutex::new(Pool { waiting: VecDeque::new(), threads: 0, idle: 0 });
+static POOL: Mutex<Pool> = Mutex::new(Pool { waiting: VecDeque::new(), threads: 0, idle: 0, max_threads: MAX_THREADS });
 static ARRIVED: Condvar = Condvar::new();
 
 /// Runs `work` on one of the threads. If the system allows no thread at all, it runs on the caller's.
 pub fn run(work: impl FnOnce() + Send + 'static) {
+    submit(Box::new(work), VecDeque::push_back);
+}
+
+/// As `run`, before all that waits.
+pub fn run_first(work: impl FnOnce() + Send + 'static) {
+    submit(Box::new(work), VecDeque::push_front);
+}
+
+fn submit(work: Work, enqueue: fn(&mut VecDeque<Work>, Work)) {
     let mut pool = POOL.lock().expect("a panic ends the process");
-    if pool.waiting.len() >= pool.idle && pool.threads < MAX_THREADS && spawn().is_ok() {
+    if pool.waiting.len() >= pool.idle && pool.threads < pool.max_threads && spawn().is_ok() {
         pool.threads += 1;
     }
     if pool.threads == 0 {
         drop(pool);
         return work();
     }
-    pool.waiting.push_back(Box::new(work));
+    enqueue(&mut pool.waiting, work);
     drop(pool);
     ARRIVED.notify_one();
 }
@@ -79,14 +92,30 @@ pub fn give_way() {
         libc::setpriority(libc::PRIO_PROCESS, 0, libc::getpriority(libc::PRIO_PROCESS, libc::getpid() as libc::id_t) + NICENESS);
         libc::getpriority(libc::PRIO_PROCESS, 0)
     };
+    // Such a thread interrupts nobody when it wakes up.
+    set_policy(libc::SCHED_BATCH, 0, niceness, SLICE);
+}
+
+/// For the thread that serves clients: the background threads leave it a core, and it gets a short time slice.
+pub fn favour_this_thread() {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    POOL.lock().expect("a panic ends the process").max_threads = (cores - 1).clamp(1, MAX_THREADS);
+    // SAFETY: these calls touch no memory.
+    let (policy, niceness) = unsafe { (libc::sched_getscheduler(0), libc::getpriority(libc::PRIO_PROCESS, 0)) };
+    // A policy that an operator has chosen stays. The flag keeps new threads from inheriting the slice, and would take a negative niceness from them.
+    if policy == libc::SCHED_OTHER {
+        set_policy(policy, if niceness < 0 { 0 } else { libc::SCHED_FLAG_RESET_ON_FORK as u64 }, niceness, LOOP_SLICE);
+    }
+}
+
+fn set_policy(policy: i32, flags: u64, niceness: i32, slice: Duration) {
     let attributes = libc::sched_attr {
         size: size_of::<libc::sched_attr>() as u32,
-        // Such a thread interrupts nobody when it wakes up.
-        sched_policy: libc::SCHED_BATCH as u32,
-        sched_flags: 0,
+        sched_policy: policy as u32,
+        sched_flags: flags,
         sched_nice: niceness,
         sched_priority: 0,
-        sched_runtime: SLICE.as_nanos() as u64,
+        sched_runtime: slice.as_nanos() as u64,
         sched_deadline: 0,
         sched_period: 0,
     };

@@ -65,6 +65,11 @@ pub fn give_way() {
     background::give_way();
 }
 
+#[napi(js_name = "favourThisThread")]
+pub fn favour_this_thread() {
+    background::favour_this_thread();
+}
+
 #[napi(js_name = "lz4FrameCompress")]
 pub fn lz4_frame_compress(bytes: Uint8ArraySlice) -> Result<Uint8Array> {
     to_bytes(codecs::lz4_frame_compress(&bytes))

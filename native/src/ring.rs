@@ -34,7 +34,7 @@ pub fn map(capacity: usize) -> io::Result<NonNull<u8>> {
 /// Makes the pages of a range resident on a background thread, so that whoever writes there next does not wait for the kernel to clear
 /// them. No byte changes. Kernels before 5.14 refuse, and the writer then has the page faults.
 pub fn populate_later(address: usize, length: usize) {
-    background::run(move || {
+    background::run_first(move || {
         // SAFETY: this advice neither reads nor changes content. For a range that is not mapped it fails.
         unsafe { libc::madvise(address as *mut libc::c_void, length, libc::MADV_POPULATE_WRITE) };
     });

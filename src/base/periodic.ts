@@ -4,7 +4,9 @@
  * A task never overlaps with itself: its next pause begins when its run has ended. A run handles the troubles that it expects.
  * Any other error is a bug, which goes to `onBug` and ends the task.
  */
+
 import type { Clock, TimerHandle } from "./clock.ts";
+import { noteWork } from "./loop-work.ts";
 
 export interface PeriodicOptions {
   readonly clock: Clock;
@@ -97,6 +99,7 @@ class Task implements PeriodicTask {
   run(): void {
     if (this.#signal.aborted) return;
     this.#state = "running";
+    noteWork("a periodic task");
     try {
       const running = this.#run(this.#signal);
       if (running instanceof Promise) running.then(() => this.#endRun()).catch((error: unknown) => this.#fail(error));

@@ -4,7 +4,9 @@
  * A request needs several turns of the event loop and waits for this work in each of them, so the turns are short. On a busy loop they
  * grow with the time that everybody else takes, so that the work still advances.
  */
+
 import type { Clock } from "./clock.ts";
+import { noteWork } from "./loop-work.ts";
 
 const MIN_TURN_MS = 0.2;
 const MAX_TURN_MS = 2;
@@ -23,10 +25,14 @@ export function findTurnBytes(othersMs: number): number {
 
 export class Turns {
   readonly #clock: Clock;
+  readonly #work: string;
   #endMs: number;
 
-  constructor(clock: Clock) {
+  /** `work` is as in `noteWork`. */
+  constructor(clock: Clock, work: string) {
     this.#clock = clock;
+    this.#work = work;
+    noteWork(work);
     this.#endMs = clock.monotonicMs() + MIN_TURN_MS;
   }
 
@@ -37,6 +43,7 @@ export class Turns {
   async next(): Promise<void> {
     const pausedMs = this.#clock.monotonicMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
+    noteWork(this.#work);
     const nowMs = this.#clock.monotonicMs();
     this.#endMs = nowMs + Math.min(Math.max(SHARE * (nowMs - pausedMs), MIN_TURN_MS), MAX_TURN_MS);
   }

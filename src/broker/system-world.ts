@@ -6,6 +6,7 @@ import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { askWeb, sendHttp } from "../base/system/system-web.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
+import { Turns } from "../base/turns.ts";
 import { tryFindCloud } from "../cloud/find-cloud.ts";
 import { connectMetadataService } from "../cloud/system-metadata-service.ts";
 import type { Config, WalConfig } from "../config/config.ts";
@@ -141,7 +142,7 @@ export function makeSystemWorld(
         transport: meter === undefined ? makePeerTransport() : meterTransport(makePeerTransport(), meter),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
-    renderMetrics: () => metrics.render(),
+    renderMetrics: () => metrics.render(new Turns(clock, "a scrape of /metrics")),
     metricsContentType: metrics.contentType,
     onBug,
   };

@@ -3,6 +3,8 @@
  * drain, 70 when fenced; start-up mistakes are thrown as Troubles with their own codes.
  */
 
+import { listenToWork } from "../base/loop-work.ts";
+import { readThreadCpuMs } from "../base/system/boot-clock.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
@@ -21,10 +23,12 @@ import { resumeCompiling } from "../machine/compiler.ts";
 import { whenDeleted } from "../machine/deleted-file.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
 import { type BrokerProcess, Supervisor } from "../machine/supervisor.ts";
+import { loadAddon } from "../native/load-addon.ts";
 import { makeFirstUser, readFirstUser } from "../security/first-users.ts";
 import { dieWithParent } from "../server/libc.ts";
 import { openAuditFile } from "../telemetry/audit-file.ts";
 import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
+import { LoopPauses } from "../telemetry/loop-pauses.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
 import { buildConfig, describeRestore, listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
@@ -92,6 +96,8 @@ export async function runStart(options: StartOptions): Promise<number> {
   const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true });
   const life = await beginLife(config, world, { startedMs: PROCESS_STARTED_MS, firstUsers, isAfterNotice, onNodeId, onDeviceJudged });
   resumeCompiling();
+  loadAddon().favourThisThread();
+  listenToWork(new LoopPauses({ ...world, readCpuMs: readThreadCpuMs }).noteWork);
   signals.onFirst((signal) => life.stop(signal));
   let isWalDeleted = false;
   const { filePath } = getWalKind(config.wal);

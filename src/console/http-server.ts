@@ -15,6 +15,7 @@
 
 import { formatRemote } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
+import { noteWork } from "../base/loop-work.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
@@ -115,6 +116,7 @@ function answer(request: Request, caller: HttpCaller, sources: HttpSources, name
 
 function makeServe(sources: HttpSources, name: HttpListenerName, prefix: string): ServeHttp {
   return async (asked, peer) => {
+    noteWork("an HTTP request");
     const request = removePrefix(asked, prefix);
     if (request instanceof Response) return request;
     const authorization = request.headers.get("authorization") ?? undefined;

@@ -9,6 +9,7 @@
 
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
+import { noteWork } from "../base/loop-work.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
@@ -117,6 +118,7 @@ export class Controller {
       this.#isRunning = true;
       // One turn of the event loop to gather in; while a PUT is in flight, its duration.
       this.#deps.clock.defer(() => {
+        noteWork("the controller");
         this.#idle = this.#run();
       });
     });

@@ -203,7 +203,7 @@ export class Merging {
   /** Merges the runs that `plan` finds, up to about `maxBytes`. There is no result if nothing was written. */
   async #mergeRuns(streams: readonly MergeStream[], plan: (stream: MergeStream) => readonly Run[], maxBytes: number) {
     const { merger, clock } = this.#options;
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "merging");
     const chosen: MergeStream[] = [];
     const inputs = new Set<string>();
     let bytes = 0;

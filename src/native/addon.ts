@@ -46,6 +46,9 @@ export interface Addon extends BlockJobs {
   /** Gives the calling thread the priority of the addon's background threads. It cannot be raised again. */
   giveWay(): void;
 
+  /** For the thread that serves clients. The background threads leave it a core, and the kernel gives it its core back sooner. */
+  favourThisThread(): void;
+
   /**
    * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0, 1, 2, ..., more
    * content than `maxContentBytes`, or a timestamp beyond 2^53. Else greatest timestamp (-1: none is set), least one that is set (Infinity:

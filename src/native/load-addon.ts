@@ -68,6 +68,7 @@ function makeAddon(raw: RawAddon): Addon {
         : raw.unpackBlock(stored, isZstd, target),
     copySpans: raw.copySpans,
     giveWay: raw.giveWay,
+    favourThisThread: raw.favourThisThread,
     scanRecords: (codec, bytes, count, baseTimestampMs, maxContentBytes) =>
       raw.scanRecords(codec, bytes, count, baseTimestampMs, maxContentBytes),
     noteKeys: raw.noteKeys,

@@ -20,6 +20,7 @@ export interface RawAddon extends KeyTables, BlockJobs {
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
   unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
   giveWay(): void;
+  favourThisThread(): void;
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
   /** Sets KRB5_CONFIG for the library. */
   setKerberosConfig(path: string): void;

@@ -1,5 +1,7 @@
 /** Counts and times every request to the store below it, by operation. Sits under the retries, so that each attempt is seen. */
+
 import type { Clock } from "../base/clock.ts";
+import { noteWork } from "../base/loop-work.ts";
 import { Trouble } from "../base/trouble.ts";
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import type { GetOptions, ObjectStore, ObjectTail, TailOptions } from "./object-store.ts";
@@ -80,6 +82,7 @@ export class MeteredStore extends StoreDecorator {
       if (options?.signal?.aborted !== true) this.#errorCounter(operation, error instanceof Trouble ? error.code : "other").add(1);
       throw error;
     } finally {
+      noteWork("a response of the object store");
       meters.seconds.observe((this.#clock.monotonicMs() - startMs) / 1_000);
     }
   }

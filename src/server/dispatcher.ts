@@ -7,6 +7,7 @@
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";
+import { noteWork } from "../base/loop-work.ts";
 import { messageOf } from "../base/trouble.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -107,6 +108,7 @@ export class Dispatcher {
     const { apiKey, apiVersion, correlationId } = prefix;
     const handler = this.#handlers.get(apiKey)?.handler;
     if (handler === undefined) return unserved(`API key ${apiKey} version ${apiVersion} is not served`, String(apiKey), frame);
+    noteWork(handler.api.name);
     const isServed = apiVersion >= handler.minVersion && apiVersion <= handler.maxVersion;
     if (!isServed && apiKey !== API_VERSIONS_KEY) {
       const range = `${handler.minVersion} to ${handler.maxVersion}`;

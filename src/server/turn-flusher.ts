@@ -1,5 +1,7 @@
 /** Lets the answers of one event-loop turn leave together: one write for each connection, and one deferred call for all of them. */
+
 import type { Clock } from "../base/clock.ts";
+import { noteWork } from "../base/loop-work.ts";
 
 export interface Flushable {
   flushTurn(): void;
@@ -19,6 +21,7 @@ export class TurnFlusher {
   }
 
   readonly #flushAll = (): void => {
+    noteWork("sending responses");
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const connection of waiting) connection.flushTurn();

@@ -17,6 +17,8 @@ export const EVENTS = {
   "broker.stays": "The notice was withdrawn before the drain began. The broker is ready again, and can receive partitions.",
   "broker.held":
     "The process has no broker and no Kafka listeners because of a notice. It starts one when the notice has been gone for 60 s.",
+  "loop.paused":
+    "The event loop was busy for 100 ms or more, and all requests have waited. `work` took `workMs` of it. `logger.level=debug` shows each pause from 5 ms on. If `cpuMs` is far below `pauseMs`, the machine did not let the broker run.",
   "decoder.limit-exceeded":
     "A schema or a record was refused, because it needs more than `schema.decoder.timeout.ms` or `schema.decoder.memory.bytes`. The decoder process is replaced.",
   "decoder.unconfined":

@@ -1,23 +1,38 @@
 /**
  * The body of Metrics on prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
  * same one.
+ *
+ * A scrape is rendered in short turns, so its metrics are not all of the same moment. The series of one metric are read together.
  */
 import type * as client from "prom-client";
 import { assert } from "../base/assert.ts";
+import type { Turns } from "../base/turns.ts";
 import { HistogramFamily } from "./histogram-family.ts";
 import { OLDER_METRIC_NAMES } from "./older-names.ts";
 import type { Counter, Gauge, Histogram, Metrics, ObservedFamily, Series } from "./telemetry.ts";
 
 /** The library's index would also load its push gateway, with the runtime's modules for HTTP, TLS and zlib. */
-const library: Pick<typeof client, "Counter" | "Gauge" | "Histogram" | "Registry"> = {
+const library: Pick<typeof client, "Counter" | "Gauge" | "Registry"> = {
   Counter: require("prom-client/lib/counter"),
   Gauge: require("prom-client/lib/gauge"),
-  Histogram: require("prom-client/lib/histogram"),
   Registry: require("prom-client/lib/registry"),
 };
 
 type Labels = Readonly<Record<string, string>>;
-type Family = client.Counter | client.Gauge | HistogramFamily;
+type Family = client.Counter | client.Gauge | HistogramFamily | (() => ObservedFamily);
+
+/** One metric, as the library formats it. */
+interface Samples {
+  readonly name: string;
+  readonly help: string;
+  readonly type: unknown;
+  readonly values: readonly unknown[];
+}
+
+/** Its declarations lack this method. */
+type Registry = client.Registry & { getMetricsAsString(metric: { get(): Samples }): Promise<string> };
+
+const SAMPLES_AT_ONCE = 64;
 
 /** Series of one metric at most: labels come from fixed sets, so more is a bug. */
 const SERIES_MAX = 2000;
@@ -43,7 +58,7 @@ class GatheringCounter implements Counter {
 }
 
 export class PrometheusMetrics implements Metrics {
-  readonly #registry = new library.Registry();
+  readonly #registry = new library.Registry() as Registry;
   readonly #families = new Map<string, { readonly family: Family; readonly labelNames: string; readonly series: Set<string> }>();
   readonly #readers = new Map<string, { readonly labels: Labels; readonly read: () => number }[]>();
   readonly #counters = new Map<string, GatheringCounter>();
@@ -51,34 +66,34 @@ export class PrometheusMetrics implements Metrics {
 
   readonly contentType = this.#registry.contentType;
 
-  /** The exposition text (Prometheus 0.0.4). */
-  async render(): Promise<string> {
+  /** The exposition text (Prometheus 0.0.4). Without `turns` it is made at once. */
+  async render(turns?: Turns): Promise<string> {
     for (const counter of this.#counters.values()) counter.flush();
-    const declared = `${await this.#registry.metrics()}${await this.#renderOlderNames()}`;
-    if (this.#familyReaders.length === 0) return declared;
-    const registry = new library.Registry();
-    for (const { name, type, help, labelNames, series } of this.#familyReaders.flatMap((read) => [...read()])) {
-      // Names may be the clients' own.
-      if (this.#families.has(name)) continue;
-      const options = { name, help, labelNames: [...labelNames], registers: [registry] };
-      if (type === "gauge") {
-        const gauge = new library.Gauge(options);
-        for (const { labels, value } of series) gauge.labels(labels).set(value);
-      } else {
-        const counter = new library.Counter(options);
-        for (const { labels, value } of series) counter.labels(labels).inc(value);
-      }
+    const texts = new Map<string, string>();
+    for (const [name, { family }] of this.#families) {
+      const samples = typeof family === "function" ? await listSamples(family(), turns) : await family.get();
+      texts.set(name, await this.#format(samples, turns));
     }
-    return `${declared}${await registry.metrics()}`;
+    for (const [name, olderName] of OLDER_METRIC_NAMES) {
+      const lines = texts.get(name);
+      if (lines !== undefined) texts.set(olderName, lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`));
+    }
+    for (const family of this.#familyReaders.flatMap((read) => [...read()])) {
+      // Names may be the clients' own.
+      if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
+    }
+    return `${[...texts.values()].join("\n\n")}\n`;
   }
 
-  /** Repeats the lines of each renamed metric under its older name. */
-  async #renderOlderNames(): Promise<string> {
+  async #format(samples: Samples, turns: Turns | undefined): Promise<string> {
     let text = "";
-    for (const [name, olderName] of OLDER_METRIC_NAMES) {
-      if (!this.#families.has(name)) continue;
-      const lines = await this.#registry.getSingleMetricAsString(name);
-      text += `\n${lines.replace(new RegExp(`^(# HELP |# TYPE )?${name}`, "gm"), `$1${olderName}`)}\n`;
+    for (let at = 0; at === 0 || at < samples.values.length; at += SAMPLES_AT_ONCE) {
+      const lines = await this.#registry.getMetricsAsString({
+        get: () => ({ ...samples, values: samples.values.slice(at, at + SAMPLES_AT_ONCE) }),
+      });
+      // The first two lines are the metric's help and type.
+      text += at === 0 ? lines : lines.slice(lines.indexOf("\n", lines.indexOf("\n") + 1));
+      if (turns?.isOver === true) await turns.next();
     }
     return text;
   }
@@ -88,7 +103,7 @@ export class PrometheusMetrics implements Metrics {
   }
 
   counter(name: string, help: string, labels: Labels = {}): Counter {
-    const family = this.#family(name, labels, (labelNames) => new library.Counter({ name, help, labelNames, registers: [this.#registry] }));
+    const family = this.#family(name, labels, (labelNames) => new library.Counter({ name, help, labelNames, registers: [] }));
     const series = (family as client.Counter).labels(labels);
     series.inc(0);
     const key = `${name}${JSON.stringify(labels)}`;
@@ -96,7 +111,7 @@ export class PrometheusMetrics implements Metrics {
   }
 
   gauge(name: string, help: string, labels: Labels = {}): Gauge {
-    const family = this.#family(name, labels, (labelNames) => new library.Gauge({ name, help, labelNames, registers: [this.#registry] }));
+    const family = this.#family(name, labels, (labelNames) => new library.Gauge({ name, help, labelNames, registers: [] }));
     const series = (family as client.Gauge).labels(labels);
     return { set: (value) => series.set(value) };
   }
@@ -112,7 +127,7 @@ export class PrometheusMetrics implements Metrics {
           name,
           help,
           labelNames,
-          registers: [this.#registry],
+          registers: [],
           collect() {
             for (const reader of readers) this.labels(reader.labels).set(reader.read());
           },
@@ -122,32 +137,12 @@ export class PrometheusMetrics implements Metrics {
 
   observedSeries(name: string, help: string, labelNames: readonly string[], read: () => Iterable<Series>): void {
     assert(!this.#families.has(name), `metric ${name} is declared twice`);
-    const options = {
-      name,
-      help,
-      labelNames: [...labelNames],
-      registers: [this.#registry],
-      collect(this: client.Counter | client.Gauge) {
-        // What is gone must not stay with its last value.
-        this.reset();
-        // Without labels, the library begins with a sample of 0.
-        if (labelNames.length === 0) this.remove({});
-        for (const { labels, value } of read()) {
-          if (this instanceof library.Gauge) this.labels(labels).set(value);
-          else this.labels(labels).inc(value);
-        }
-      },
-    };
-    const family = name.endsWith("_total") ? new library.Counter(options) : new library.Gauge(options);
+    const family = (): ObservedFamily => ({ name, type: name.endsWith("_total") ? "counter" : "gauge", help, labelNames, series: read() });
     this.#families.set(name, { family, labelNames: [...labelNames].sort().join(), series: new Set() });
   }
 
   histogram(name: string, help: string, buckets: readonly number[], labels: Labels = {}): Histogram {
-    const family = this.#family(name, labels, () => {
-      const made = new HistogramFamily(name, help, buckets);
-      this.#registry.registerMetric(made as unknown as client.Histogram);
-      return made;
-    });
+    const family = this.#family(name, labels, () => new HistogramFamily(name, help, buckets));
     return (family as HistogramFamily).seriesOf(labels);
   }
 
@@ -163,4 +158,15 @@ export class PrometheusMetrics implements Metrics {
     assert(known.series.size <= SERIES_MAX, `metric ${name} has more than ${SERIES_MAX} series`);
     return known.family;
   }
+}
+
+/** Of series with the same labels, a gauge has the last one and a counter their sum. */
+async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, turns: Turns | undefined): Promise<Samples> {
+  const values = new Map<string, Series>();
+  for (const [at, { labels, value }] of [...series].entries()) {
+    const key = JSON.stringify(labelNames.map((label) => labels[label]));
+    values.set(key, { labels, value: value + (type === "counter" ? (values.get(key)?.value ?? 0) : 0) });
+    if (at % SAMPLES_AT_ONCE === 0 && turns?.isOver === true) await turns.next();
+  }
+  return { name, help, type, values: [...values.values()] };
 }

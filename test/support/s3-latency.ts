@@ -9,8 +9,9 @@ export interface LatencyModel {
 
 const STANDARD: LatencyModel = { putMs: { p50: 30, p99: 150 }, otherMs: { p50: 25, p99: 120 }, bytesPerMs: 90_000 };
 
-/** Models, not measurements. "fast" stands for S3 Express One Zone, and "cluster" for S3 Standard. */
+/** Models, not measurements. "fast" stands for S3 Express One Zone, and the others for S3 Standard. */
 export const LATENCY_MODELS = {
+  standard: STANDARD,
   fast: { putMs: { p50: 4, p99: 9 }, otherMs: { p50: 3, p99: 8 }, bytesPerMs: 400_000 },
   cluster: { putMs: { p50: 30, p99: 150 }, otherMs: { p50: 15, p99: 120 }, bytesPerMs: 100_000 },
 } as const satisfies Record<string, LatencyModel>;

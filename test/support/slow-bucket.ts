@@ -1,9 +1,9 @@
 /**
  * `fake-s3.ts` in a process of its own, with the latency of a model of `s3-latency.ts`. It checks no signatures, and has one bucket.
  *
- *   bun test/support/slow-bucket.ts fast|cluster|instant [HOST] [PORT]
+ *   bun test/support/slow-bucket.ts fast|cluster|standard|instant [HOST] [PORT]
  *
- * It prints its endpoint. GET /?counts gives the number of requests by method.
+ * It prints its endpoint. GET /?counts gives the number of requests by method. With TEST_BUCKET_TLS, a certificate and its key as JSON, it has TLS.
  */
 import { FakeS3 } from "./fake-s3.ts";
 import { LineProgram } from "./line-program.ts";
@@ -18,9 +18,16 @@ export interface SlowBucket extends AsyncDisposable {
   readCounts(): Promise<Readonly<Record<string, number>>>;
 }
 
-export async function startSlowBucket(speed: BucketSpeed): Promise<SlowBucket> {
+export interface BucketPlace {
+  /** Put before its command. */
+  readonly wrapper?: readonly string[];
+  readonly tls?: { readonly cert: string; readonly key: string } | undefined;
+}
+
+export async function startSlowBucket(speed: BucketSpeed, { wrapper = [], tls }: BucketPlace = {}): Promise<SlowBucket> {
   const printed = Promise.withResolvers<string>();
-  const program = new LineProgram([process.execPath, import.meta.path, speed], printed.resolve);
+  const secure = tls === undefined ? [] : ["env", `TEST_BUCKET_TLS=${JSON.stringify(tls)}`];
+  const program = new LineProgram([...wrapper, ...secure, process.execPath, import.meta.path, speed], printed.resolve);
   void program.exited.then((code) => printed.reject(new Error(`the bucket exited with ${code}: ${program.errors}`)));
   const endpoint = await printed.promise;
   return {
@@ -33,9 +40,11 @@ export async function startSlowBucket(speed: BucketSpeed): Promise<SlowBucket> {
 
 if (import.meta.main) {
   const [speed = "", hostname = "127.0.0.1", port = "0"] = process.argv.slice(2);
-  if (speed !== "fast" && speed !== "cluster" && speed !== "instant") throw new Error("the speed is fast, cluster or instant");
+  if (speed !== "fast" && speed !== "cluster" && speed !== "standard" && speed !== "instant")
+    throw new Error("the speed is fast, cluster, standard or instant");
+  const tls = process.env.TEST_BUCKET_TLS;
   const counts: Record<string, number> = {};
-  const s3 = new FakeS3(undefined, { hostname, port: Number(port), latencyMs: 0 });
+  const s3 = new FakeS3(tls === undefined ? undefined : JSON.parse(tls), { hostname, port: Number(port), latencyMs: 0 });
   if (speed !== "instant") s3.delayMs = delayByModel(s3.objects, LATENCY_MODELS[speed]);
   s3.intercept = ({ method, query }) => {
     // The list of requests would keep every deleted object in memory.

@@ -4,6 +4,7 @@
  * the order of the request. What is announced is sent as soon as it has arrived, in whatever order the client lists its partitions.
  */
 import type { Clock } from "../../base/clock.ts";
+import { Turns } from "../../base/turns.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { ConnectionView } from "../handler.ts";
 
@@ -57,6 +58,7 @@ class ColdTurns {
   async read<Read extends ColdRead>(fetch: ColdFetch<Read>): Promise<void> {
     const { cold, shareBytes, hasEnough } = fetch;
     const unread = new Set(cold);
+    const turns = new Turns(this.#clock, "Fetch");
     const read = async (reads: readonly Read[]): Promise<void> => {
       const left = [...reads];
       await fetch.read(left);
@@ -64,6 +66,8 @@ class ColdTurns {
     };
     await read(cold.filter(isDue));
     for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
+      // It always waits, so that the requests of the last announcement count for this turn.
+      await (turns.isOver ? turns.next() : undefined);
       const maxBytes = Math.min(target.maxBytes, shareBytes);
       log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInTurn: cold.length });
     }
@@ -86,4 +90,24 @@ class ColdTurns {
 function isDue({ log, fromOffset }: ColdRead): boolean {
   const readiness = log?.getReadiness(fromOffset);
   return readiness === "ready" || readiness === "failed";
+}
+
+/**
+ * Reads whose records are at hand only compute, and ask for the next ones. So they run one after the other, in short turns. Once a read
+ * has to wait, the rest run side by side. `begin` never rejects.
+ */
+export async function beginInTurns<Read>(
+  reads: readonly Read[],
+  begin: (read: Read, index: number) => Promise<void>,
+  clock: Clock,
+): Promise<void> {
+  const turns = new Turns(clock, "Fetch");
+  const waiting: Promise<void>[] = [];
+  for (const [index, read] of reads.entries()) {
+    const reading = begin(read, index);
+    const turnEnd = waiting.length > 0 ? undefined : new Promise<boolean>((resolve) => clock.defer(() => resolve(false)));
+    if (turnEnd === undefined || !(await Promise.race([reading.then(() => true), turnEnd]))) waiting.push(reading);
+    else if (turns.isOver) await turns.next();
+  }
+  await Promise.all(waiting);
 }

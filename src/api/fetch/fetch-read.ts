@@ -23,7 +23,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, mayUseRecords, RIGHTS } from "../rights.ts";
 import { codeForEpoch, codeOfUnavailable, findServedLog } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { findColdTurns } from "./cold-turns.ts";
+import { beginInTurns, findColdTurns } from "./cold-turns.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
 const NONE_ABORTED: readonly AbortedStart[] = [];
@@ -397,7 +397,8 @@ async function readGroups(
     if (left <= 0 && !hasNothing) return;
     const now = cold.splice(0, MAX_COLD_READS);
     const share = Math.max(0, Math.floor(left / now.length));
-    await Promise.all(now.map((one, index) => readColdOne(services, read, one, share, hasNothing && index === 0, options)));
+    const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
+    await (options.streamsInTurn === undefined ? Promise.all(now.map(begin)) : beginInTurns(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
       // The permission to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));

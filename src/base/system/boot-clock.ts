@@ -4,6 +4,7 @@
  */
 import { dlopen, FFIType, ptr } from "bun:ffi";
 
+const CLOCK_THREAD_CPUTIME_ID = 3;
 const CLOCK_BOOTTIME = 7;
 
 const { clock_gettime: getTime } = dlopen("libc.so.6", {
@@ -17,5 +18,11 @@ const timeAddress = ptr(time);
 /** Milliseconds since the machine was started, with a fraction. */
 export function readBootMs(): number {
   getTime(CLOCK_BOOTTIME, timeAddress);
+  return time[0]! * 1_000 + time[2]! / 1_000_000;
+}
+
+/** Milliseconds of processor time that the calling thread has used. This one is a system call. */
+export function readThreadCpuMs(): number {
+  getTime(CLOCK_THREAD_CPUTIME_ID, timeAddress);
   return time[0]! * 1_000 + time[2]! / 1_000_000;
 }

@@ -1,5 +1,4 @@
 /** The program of the job thread. It is the executable's second entry point (`scripts/build.ts`). */
-import { workerData } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { serveJobs } from "../../machine/job-thread/serve-jobs.ts";
@@ -8,13 +7,15 @@ import { JOB_KINDS } from "./job-kinds.ts";
 import { makeJobTools } from "./job-tools.ts";
 import type { ThreadSettings } from "./system-jobs.ts";
 
-const { addonName, objectBytes } = workerData as ThreadSettings;
-const addon = joinAddon(addonName);
-addon.giveWay();
-const clock = new SystemClock();
-const tools = makeJobTools({ clock, jobs: addon, crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon, objectBytes });
-serveJobs((name, input) => {
-  const kind = JOB_KINDS.find((each) => each.name === name);
-  assert(kind !== undefined, "the job thread knows the kind", name);
-  return kind.begin(input as never, tools);
+serveJobs((settings) => {
+  const { addonName, objectBytes } = settings as ThreadSettings;
+  const addon = joinAddon(addonName);
+  addon.giveWay();
+  const clock = new SystemClock();
+  const tools = makeJobTools({ clock, jobs: addon, crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon, objectBytes });
+  return (name, input) => {
+    const kind = JOB_KINDS.find((each) => each.name === name);
+    assert(kind !== undefined, "the job thread knows the kind", name);
+    return kind.begin(input as never, tools);
+  };
 });

@@ -93,7 +93,7 @@ export class UncleanedExpiry {
   async #listExpired(): Promise<UncleanedRelease[]> {
     const { log, clock, replacedRetentionMs } = this.#deps;
     const sinceMs = clock.earliestWallMs() - replacedRetentionMs;
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "garbage collection of objects");
     const releases: UncleanedRelease[] = [];
     let keptBytes = 0;
     for (const { topicId, partitions } of log.image.topics()) {

@@ -8,7 +8,11 @@ import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { AssertionFailure } from "../../base/assert.ts";
 import { codeOf, messageOf, Trouble, type TroubleOptions } from "../../base/trouble.ts";
 
-export type Order = StepOrder | { readonly type: "abort"; readonly step: number } | { readonly type: "close"; readonly job: number };
+export type Order =
+  | { readonly type: "start"; readonly settings: unknown }
+  | StepOrder
+  | { readonly type: "abort"; readonly step: number }
+  | { readonly type: "close"; readonly job: number };
 
 export interface StepOrder {
   readonly type: "step";

@@ -4,15 +4,17 @@
  *
  * Invariant: a step settles only by the thread's report. So a thread that hangs keeps its lent arrays, and its requests count as stalled.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { JobKind, JobSteps, Jobs, RunningJob } from "../../base/jobs.ts";
 import { closedJob } from "../../base/local-job.ts";
+import { noteWork } from "../../base/loop-work.ts";
 import { lendArrays, listAddresses, type Order, type Report, receiveError, resolveArrays, type StepOrder } from "./job-messages.ts";
 
 export interface JobThreadOptions {
   /** Of the module that calls `serveJobs`. */
   readonly entry: string;
-  /** The module finds it in `workerData`. It is asked for when the thread starts. */
+  /** For `serveJobs`. It is asked for when the thread starts. */
   readonly getSettings: () => unknown;
   /** The thread has failed an assertion, has thrown outside of a step, or has ended. */
   readonly onBug: (error: unknown) => void;
@@ -26,12 +28,10 @@ interface OpenStep {
   readonly reject: (error: unknown) => void;
 }
 
-type Thread = import("node:worker_threads").Worker;
-
 export class JobThread implements Pick<Jobs, "start"> {
   readonly #options: JobThreadOptions;
   readonly #steps = new Map<number, OpenStep>();
-  #thread: Thread | undefined;
+  #thread: Worker | undefined;
   #jobCount = 0;
   #stepCount = 0;
 
@@ -80,17 +80,18 @@ export class JobThread implements Pick<Jobs, "start"> {
     this.#thread.postMessage(order);
   }
 
-  #startThread(): Thread {
+  #startThread(): Worker {
     const { entry, getSettings, onBug } = this.#options;
-    const { Worker }: typeof import("node:worker_threads") = require("node:worker_threads");
-    const thread = new Worker(entry, { name: "weir-jobs", workerData: getSettings() });
-    thread.on("message", (report: Report) => this.#take(report));
-    thread.on("error", onBug);
-    thread.on("exit", (code) => onBug(new Error(`the job thread has ended with code ${code}`)));
+    const thread = new Worker(entry, { name: "weir-jobs", smol: true });
+    thread.addEventListener("message", ({ data }) => this.#take(data as Report));
+    thread.addEventListener("error", ({ error, message }) => onBug(error ?? new Error(message)));
+    thread.addEventListener("close", () => onBug(new Error("the job thread has ended")));
+    thread.postMessage({ type: "start", settings: getSettings() } satisfies Order);
     return thread;
   }
 
   #take(report: Report): void {
+    noteWork("the result of a job");
     if (report.type === "bug") {
       this.#options.onBug(receiveError(report.error));
       return;

@@ -1,5 +1,4 @@
 /** The job thread's end: runs the steps that `job-thread.ts` orders, and reports each of them once. */
-import { parentPort } from "node:worker_threads";
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { JobSteps } from "../../base/jobs.ts";
 import { LocalJob } from "../../base/local-job.ts";
@@ -16,9 +15,11 @@ import {
 
 export type BeginJob = (kind: string, input: unknown) => JobSteps;
 
-export function serveJobs(beginJob: BeginJob): void {
-  assert(parentPort !== null, "jobs are served by a thread of their own");
-  const port = parentPort;
+/** `prepare` receives the settings of `JobThreadOptions`, before the first job. */
+export function serveJobs(prepare: (settings: unknown) => BeginJob): void {
+  assert(!Bun.isMainThread, "jobs are served by a thread of their own");
+  const port = globalThis as unknown as Worker;
+  let beginJob: BeginJob;
   const jobs = new Map<number, LocalJob>();
   const aborts = new Map<number, AbortController>();
   const reportBug = (error: unknown): void => port.postMessage({ type: "bug", error: sendError(error) } satisfies Report);
@@ -44,8 +45,10 @@ export function serveJobs(beginJob: BeginJob): void {
 
   process.on("uncaughtException", reportBug);
   process.on("unhandledRejection", reportBug);
-  port.on("message", (order: Order) => {
-    if (order.type === "step") runStep(order).catch(reportBug);
+  port.addEventListener("message", ({ data }) => {
+    const order = data as Order;
+    if (order.type === "start") beginJob = prepare(order.settings);
+    else if (order.type === "step") runStep(order).catch(reportBug);
     else if (order.type === "abort") aborts.get(order.step)?.abort();
     else {
       jobs.get(order.job)?.close();

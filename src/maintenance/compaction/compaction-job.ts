@@ -79,7 +79,7 @@ export class CompactionJob extends RewriteJob {
   }
 
   prepare(): Promise<void> {
-    return this.#map.prepare(new Turns(this.#tools.clock));
+    return this.#map.prepare(new Turns(this.#tools.clock, "log compaction"));
   }
 
   protected visit(bytes: Uint8Array): boolean {

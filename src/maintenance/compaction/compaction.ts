@@ -264,7 +264,7 @@ export class Compaction {
   async #listDue(): Promise<readonly Candidate[]> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const nowMs = clock.earliestWallMs();
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "log compaction");
     const due: Candidate[] = [];
     const allNotes = new Map<StreamKey, CompactionNotes>();
     let dirtyBytes = 0;

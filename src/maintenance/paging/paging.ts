@@ -92,7 +92,7 @@ export class Paging {
     const { metadata, ownership, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
     const due = new Set<string>();
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "paging");
     let pageCount = 0;
     await forEachAtOnce(ownership.list(), PAGES_AT_ONCE, async (stream) => {
       for (let page = this.#findDue(stream, due); page !== undefined; page = this.#findDue(stream, due)) {
@@ -187,7 +187,7 @@ export class Paging {
     for (const { topicId, partitions, hidden } of metadata.isController ? metadata.image.topicsAndHidden() : []) {
       if (hidden !== undefined) for (const partition of partitions.keys()) streams.push({ topicId, partition });
     }
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "paging");
     for (const stream of streams) {
       if (turns.isOver) await turns.next();
       const topic = this.#findKept(stream);

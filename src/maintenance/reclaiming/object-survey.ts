@@ -221,7 +221,7 @@ export class ObjectSurvey {
   }
 
   async #forEachPartition(image: ClusterImage, visit: (topic: TopicState, partition: number) => void): Promise<void> {
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "reclaiming");
     for (const topic of image.topicsAndHidden()) {
       for (let partition = 0; partition < topic.partitionCount; partition += 1) {
         visit(topic, partition);

@@ -6,9 +6,11 @@
  *
  * Only proposals and changes of the image take turns. Requests that read slots are made outside, so one that hangs holds up nobody else.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { noteWork } from "../../base/loop-work.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -255,6 +257,7 @@ export class MetadataLog {
   }
 
   #applyBatch(bytes: Uint8Array, key: string): void {
+    noteWork("the metadata log");
     const batch = decodeLogBatch(bytes, key, this.#deps.crc32c);
     const draft = new ImageDraft(this.#image);
     if (batch.clusterId !== this.#image.clusterId || batch.slot !== draft.slot) {

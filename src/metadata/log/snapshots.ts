@@ -91,7 +91,7 @@ export class Snapshots {
     const newest = await this.#findNewestOf(listing);
     const reusable = new Map(newest?.chunks.filter(({ key }) => listing.chunkKeys.has(key)).map((chunk) => [chunk.hash, chunk]));
     const chunks: SnapshotChunkRef[] = [];
-    const turns = new Turns(this.#deps.clock);
+    const turns = new Turns(this.#deps.clock, "a snapshot");
     for (const bytes of encodeChunks(image, crc32c)) {
       if (bytes === undefined) {
         if (turns.isOver) await turns.next();

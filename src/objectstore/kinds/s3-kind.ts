@@ -6,8 +6,6 @@ import { storeTrouble } from "../troubles.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { AMAZON } from "./vendors.ts";
 
-const SIDE_OPTIONS = { isForSides: true, isDirect: true };
-
 const SESSION_PERMISSION = "s3express:CreateSession";
 
 export const S3_KIND: StoreKind = {
@@ -71,7 +69,7 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         checksum,
         limitsKeyWrites: isR2,
       };
-      return new S3Store({ ...named, ...parts, ...(isForSides ? SIDE_OPTIONS : {}) });
+      return new S3Store({ ...named, ...parts, isForSides, isDirect: isForSides || transferJobs !== undefined });
     },
     loanTerms: {
       roles: /^arn:[\w-]+:iam:[\w-]*:\w*:role\/\S+$/,

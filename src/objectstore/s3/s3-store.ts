@@ -6,7 +6,7 @@
  * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
  * - Credentials of the default chain are renewed without a restart (`http/renewed-credentials.ts`), and so is the session of a directory
  *   bucket (`s3-sessions.ts`).
- * - Bulk requests, and the creates and reads of a WAL's side, are sent without the SDK where that works (`direct/s3-direct.ts`).
+ * - A broker's creates and reads are sent without the SDK where that works (`direct/s3-direct.ts`).
  * - Errors become troubles in `s3-errors.ts`, nowhere else.
  * - Limits, deadlines and the reading of bodies are in `http/store-calls.ts`.
  */
@@ -41,6 +41,7 @@ import type {
   TailOptions,
 } from "../object-store.ts";
 import { storeTrouble } from "../troubles.ts";
+import type { HttpAnswer } from "./direct/answer-parser.ts";
 import { type DirectRead, S3Direct } from "./direct/s3-direct.ts";
 import { isDirectoryBucket } from "./s3-bucket.ts";
 import { type ObjectMarks, S3Checksums } from "./s3-checksums.ts";
@@ -69,13 +70,13 @@ export interface S3StoreOptions extends S3Place, StoreCallsOptions {
   readonly checksum?: "crc32c" | "md5" | undefined;
   /** As in `ObjectStore`. */
   readonly limitsKeyWrites?: boolean;
-  /** Default false. True: creates and reads go through `direct/s3-direct.ts` also if they are not bulk requests. */
+  /** Default false. True: creates and reads go through `direct/s3-direct.ts` where that works. */
   readonly isDirect?: boolean;
 }
 
 interface Found {
   readonly bytes: Uint8Array;
-  readonly marks: ObjectMarks & { readonly contentRange: string | undefined };
+  readonly marks: ObjectMarks & Pick<HttpAnswer, "contentRange" | "lastModified">;
 }
 
 const FIRST_BYTE: DirectRead = { range: "bytes=0-0", lengthBytes: 1, isBulk: false };
@@ -95,6 +96,7 @@ export class S3Store implements ObjectStore {
   readonly #checksums: S3Checksums;
   readonly #direct: S3Direct;
   readonly #isDirect: boolean;
+  readonly #isForSides: boolean;
   readonly #warmth: KeepWarm;
   #deletesSingly = false;
   #isVersioned = false;
@@ -120,6 +122,7 @@ export class S3Store implements ObjectStore {
     const access = options.access ?? {};
     this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
     this.#isDirect = options.isDirect === true;
+    this.#isForSides = options.isForSides === true;
     const warmUp = () => (this.#isDirect ? this.#direct.warmUp(WARM_EVERY_MS) : undefined);
     this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), warmUp()]));
     const place = { client: this.#client, bucket: options.bucket, keyPrefix: this.#keyPrefix, ca: access.authorities };
@@ -150,7 +153,7 @@ export class S3Store implements ObjectStore {
     return this.#call("createOnce", key, options, async (abortSignal) => {
       try {
         const create = { body: bytes, checksum: sum, isBulk: this.#calls.isBulkWrite(bytes) };
-        const direct = this.#isDirect || create.isBulk ? await this.#direct.tryCreate(key, create, abortSignal) : undefined;
+        const direct = this.#isDirect ? await this.#direct.tryCreate(key, create, abortSignal) : undefined;
         if (direct === undefined) await this.#putObject(key, bytes, sum, true, abortSignal);
         else this.#noteWritten(sum, direct.etag, direct.versionId);
         return { outcome: "created" };
@@ -212,13 +215,10 @@ export class S3Store implements ObjectStore {
   async head(key: string, options?: StoreCallOptions): Promise<ObjectInfo | undefined> {
     assertKey(key);
     return this.#call("head", key, options, async (abortSignal) => {
-      const answer = await this.#getFirstByte(key, abortSignal);
-      if (answer === undefined) return undefined;
-      return {
-        key,
-        sizeBytes: findObjectSize(answer.output.ContentRange, answer.bytes.length),
-        lastModifiedMs: answer.output.LastModified?.getTime() ?? 0,
-      };
+      const found = await this.#getFirstByte(key, abortSignal);
+      if (found === undefined) return undefined;
+      const { contentRange, lastModified = "" } = found.marks;
+      return { key, sizeBytes: findObjectSize(contentRange, found.bytes.length), lastModifiedMs: Date.parse(lastModified) || 0 };
     });
   }
 
@@ -330,8 +330,8 @@ export class S3Store implements ObjectStore {
 
   /** By the cheapest way that does not decline. */
   async #getCheaply(key: string, read: DirectRead, abortSignal: AbortSignal): Promise<Found | undefined> {
-    // A table's whole file may be longer than a direct answer.
-    const isDirect = this.#isDirect || (read.isBulk && read.range !== undefined);
+    // Except at a side, a whole object may be longer than a direct answer.
+    const isDirect = this.#isDirect && (read.range !== undefined || this.#isForSides);
     try {
       const direct = isDirect ? await this.#direct.tryGet(key, read, abortSignal) : undefined;
       if (direct !== undefined) return { bytes: direct.body, marks: direct };
@@ -342,7 +342,8 @@ export class S3Store implements ObjectStore {
     const answer = await this.#getObject(key, read, abortSignal);
     if (answer === undefined) return undefined;
     const { ChecksumCRC32C: checksum, ETag: etag, ContentRange: contentRange, ServerSideEncryption, SSECustomerAlgorithm } = answer.output;
-    return { bytes: answer.bytes, marks: { checksum, etag, contentRange, encryption: ServerSideEncryption ?? SSECustomerAlgorithm } };
+    const [encryption, lastModified] = [ServerSideEncryption ?? SSECustomerAlgorithm, answer.output.LastModified?.toISOString()];
+    return { bytes: answer.bytes, marks: { checksum, etag, contentRange, encryption, lastModified } };
   }
 
   async #getObject(
@@ -361,8 +362,8 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  #getFirstByte(key: string, abortSignal: AbortSignal): Promise<{ output: GetObjectCommandOutput; bytes: Uint8Array } | undefined> {
-    return orEmpty(FIRST_BYTE, (read) => this.#getObject(key, read, abortSignal));
+  #getFirstByte(key: string, abortSignal: AbortSignal): Promise<Found | undefined> {
+    return orEmpty(FIRST_BYTE, (read) => this.#getCheaply(key, read, abortSignal));
   }
 
   /** One request. Its answer tells whether the credentials hold. */

@@ -149,7 +149,7 @@ export class RegistryShard implements LogShard {
     const records: DecodedRecord[] = [];
     const options = { fromOffset, decompress, replay: (record: DecodedRecord) => records.push(record), setAside: this.#setAside };
     const view = viewOf(bytes);
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "the schema registry");
     for (let at = 0; at < bytes.length; ) {
       const batch = readStoredBatch(view, at);
       at = batch.end;

@@ -115,7 +115,7 @@ export async function writeList<Item>(
 ): Promise<Written> {
   const limit = getCount(request, "limit") ?? Number.POSITIVE_INFINITY;
   let skipped = getCount(request, "offset") ?? 0;
-  const turns = new Turns(request.clock);
+  const turns = new Turns(request.clock, "the schema registry");
   const texts: string[] = [];
   let sizeBytes = 2;
   for (const item of items.slice()) {

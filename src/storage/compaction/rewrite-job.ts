@@ -74,7 +74,7 @@ export abstract class RewriteJob implements JobSteps {
   /** False: `visit` has ended the scan. Rejects with the Trouble "segment-damaged". */
   scan(stored: RangeBlock): Promise<boolean> {
     return this.#withBlock(stored, async (block, batchCount) => {
-      const turns = new Turns(this.#options.clock);
+      const turns = new Turns(this.#options.clock, "log compaction");
       for (let batch = 0; batch < batchCount; batch += 1) {
         if (!this.visit(block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1)))) return false;
         if (turns.isOver) await turns.next();
@@ -150,7 +150,7 @@ class NewObject {
   async add({ objectKey, entry }: RangeBlock, block: DataBlock, batchCount: number, rules: BatchRules): Promise<void> {
     const { term } = entry;
     const hasYielded = isYieldedKey(objectKey) && this.#options.zstdLevel > 0;
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "log compaction");
     if (term !== this.#term) await this.#closeBlock();
     this.#term = term;
     for (let batch = 0; batch < batchCount; batch += 1) {
@@ -181,7 +181,7 @@ class NewObject {
 
   async write(memory: Uint8Array): Promise<RewrittenObject> {
     const { stream, crc32c, buffers, clock } = this.#options;
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "log compaction");
     const writer = new SegmentWriter(memory, crc32c);
     writer.beginStream(stream, undefined);
     for (const block of this.#blocks.splice(0)) {

@@ -55,7 +55,7 @@ export class MergeJob implements JobSteps {
   /** Returns the object, at the start of `memory`. */
   async write({ sections, memory }: { readonly sections: readonly WrittenSection[]; readonly memory: Uint8Array }): Promise<Uint8Array> {
     const { crc32c, buffers, clock } = this.#options;
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "merging");
     const writer = new SegmentWriter(memory, crc32c);
     for (const { stream, checkpoint, blocks } of sections) {
       writer.beginStream(stream, checkpoint);

@@ -215,7 +215,7 @@ export class Merger {
    */
   async findInputs(streams: readonly MergeStream[]): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "merging");
     this.#forgetOldDamage();
     for (const { stream } of streams) {
       for (const key of this.#getUnmergedKeys(stream)) if (this.canCopy(stream, key)) keys.add(key);
@@ -240,7 +240,7 @@ export class Merger {
   /** Keys of the objects in which these streams have blocks that wait for their compression. */
   async findYielded(streams: readonly MergeStream[]): Promise<readonly string[]> {
     const keys = new Set<string>();
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "merging");
     for (const { stream, keepFrom = 0 } of streams) {
       for (const { objectKey, endOffset } of this.#options.ranges.getRanges(stream)) {
         if (isYieldedKey(objectKey) && endOffset > keepFrom && this.canCopy(stream, objectKey)) keys.add(objectKey);
@@ -382,7 +382,7 @@ export class Merger {
   }
 
   async *#plan(streams: readonly MergeStream[], pass: Pass): AsyncGenerator<PlannedRun> {
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "merging");
     for (const stream of [...streams].sort((left, right) => compareStreams(left.stream, right.stream))) {
       if (turns.isOver) await turns.next();
       yield* this.#planStream(stream, pass);

@@ -95,7 +95,7 @@ export class SegmentIndex {
     if (expected !== this.#bytes.length) throw damaged("its counts and length disagree");
     let block = 0;
     for (let i = 0; i < this.streamCount; i += 1) {
-      const stream = this.getStream(i);
+      const stream = this.#readStream(format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * i, "");
       if (stream.firstBlock !== block) throw damaged(`stream entry ${i} is out of place`);
       block += stream.blockCount;
       if (block > this.blockCount) throw damaged(`stream entry ${i} names blocks that are not there`);
@@ -117,8 +117,11 @@ export class SegmentIndex {
   getStream(i: number): StreamEntry {
     assert(i >= 0 && i < this.streamCount, "a stream entry's number is in range");
     const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * i;
+    return this.#readStream(at, Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + at, 16).toString("base64url"));
+  }
+
+  #readStream(at: number, topicId: string): StreamEntry {
     const view = this.#view;
-    const topicId = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + at, 16).toString("base64url");
     return {
       stream: { topicId, partition: view.getInt32(at + 16) },
       firstBlock: view.getUint32(at + 20),
@@ -144,15 +147,18 @@ export class SegmentIndex {
     return this.position;
   }
 
+  /** A fetch of many cold partitions calls it hundreds of times, so it makes no view. */
   findStream(id: StreamId): StreamEntry | undefined {
-    const wanted = format.topicIdBytes(id.topicId);
+    const wanted = toWords(id.topicId);
     let low = 0;
     let high = this.streamCount;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const at = format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * middle;
-      const order = Buffer.compare(this.#bytes.subarray(at, at + 16), wanted) || this.#view.getInt32(at + 16) - id.partition;
-      if (order === 0) return this.getStream(middle);
+      let order = 0;
+      for (let word = 0; word < wanted.length && order === 0; word += 1) order = this.#view.getUint32(at + 4 * word) - wanted[word]!;
+      order ||= this.#view.getInt32(at + 16) - id.partition;
+      if (order === 0) return this.#readStream(at, id.topicId);
       if (order < 0) low = middle + 1;
       else high = middle;
     }
@@ -204,10 +210,21 @@ export class SegmentIndex {
     }
     return entries;
   }
-
-  /** "block 3 of AAAA-0 [17, 42)": how errors name it. */
 }
 
+let lastTopic = { topicId: "", words: [0, 0, 0, 0] };
+
+/** The 16 bytes of a topic id, as four big-endian numbers. */
+function toWords(topicId: string): readonly number[] {
+  if (topicId !== lastTopic.topicId) {
+    const bytes = format.topicIdBytes(topicId);
+    assert(bytes.length === 16, "a topic id has 16 bytes", topicId);
+    lastTopic = { topicId, words: [0, 4, 8, 12].map((at) => bytes.readUInt32BE(at)) };
+  }
+  return lastTopic.words;
+}
+
+/** "block 3 of AAAA-0 [17, 42)": how errors name it. */
 export function describeBlock(stream: StreamId, entry: BlockEntry): string {
   return `block ${entry.number} of ${streamKey(stream)} [${entry.baseOffset}, ${entry.endOffset})`;
 }

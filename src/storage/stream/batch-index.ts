@@ -76,10 +76,12 @@ export class BatchIndex {
   #resize(capacity: number): void {
     const rows = new Float64Array(capacity * ROW);
     const mask = capacity - 1;
-    for (let sequence = this.#head; sequence < this.#end; sequence += 1) {
-      const source = (sequence & this.#mask) * ROW;
-      const target = (sequence & mask) * ROW;
-      for (let field = 0; field < ROW; field += 1) rows[target + field] = this.#rows[source + field]!;
+    // In pieces that wrap in neither array.
+    for (let sequence = this.#head; sequence < this.#end; ) {
+      const [source, target] = [sequence & this.#mask, sequence & mask];
+      const count = Math.min(this.#end - sequence, this.#capacity - source, capacity - target);
+      rows.set(this.#rows.subarray(source * ROW, (source + count) * ROW), target * ROW);
+      sequence += count;
     }
     this.#rows = rows;
     this.#mask = mask;

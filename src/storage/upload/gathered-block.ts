@@ -7,6 +7,9 @@ import type { SegmentWriter } from "../segment/segment-writer.ts";
 import type { PayloadPlace, Wal } from "../wal/wal.ts";
 import type { PartRun, PlannedBlock } from "./upload-plan.ts";
 
+/** Each look at a batch misses the processor's cache. */
+const SAMPLES = 8;
+
 export class GatheredBlock {
   readonly run: PartRun;
   readonly planned: PlannedBlock;
@@ -16,7 +19,8 @@ export class GatheredBlock {
   storedBytes: number;
   /** In the object's memory, until the block is moved to its final place. */
   start = 0;
-  #compressedBytes = 0;
+  /** Where the batches begin that hold `SAMPLES` evenly spaced bytes of the payload. */
+  readonly #samples: number[] = [];
   #newestSequence: number;
   /** What the ring has no more, and where it belongs in the object's memory. */
   #unread: { readonly places: PayloadPlace[]; readonly starts: number[] } | undefined;
@@ -35,8 +39,9 @@ export class GatheredBlock {
     return this.#unread === undefined;
   }
 
-  get isCompressedByProducer(): boolean {
-    return this.#compressedBytes * 2 >= this.planned.payloadBytes;
+  /** Whether that is true of about half of its bytes or more. The block is whole. */
+  isCompressedByProducer(object: Uint8Array, isBatchCompressed: IsBatchCompressed): boolean {
+    return 2 * this.#samples.filter((start) => isBatchCompressed(object, start)).length >= this.#samples.length;
   }
 
   /** Adds the batches that the ring has to the `spans` of `BlockJobs.copySpans`, from `spans[first]` on. Returns the next free index. */
@@ -58,10 +63,12 @@ export class GatheredBlock {
   }
 
   /** After the copy of the spans. A batch that has left the ring by now may have been overwritten before it was copied, so it is unread. */
-  writeDirectory(object: Uint8Array, view: DataView, wal: Wal, isBatchCompressed: IsBatchCompressed): void {
+  writeDirectory(view: DataView, wal: Wal): void {
     const { batchCount, start } = this;
     const { index, id } = this.run.log;
     let position = start + rawBlockBytes(batchCount, 0);
+    const sampleStep = this.planned.payloadBytes / SAMPLES;
+    let sampleAt = position + sampleStep / 2;
     let newestMs = Number.NEGATIVE_INFINITY;
     writeBatchCount(view, start, batchCount);
     for (let at = 0; at < batchCount; at += 1) {
@@ -74,7 +81,8 @@ export class GatheredBlock {
         this.#unread ??= { places: [], starts: [] };
         this.#unread.places.push({ location, stream: id, term: index.term(sequence), baseOffset });
         this.#unread.starts.push(position);
-      } else if (isBatchCompressed(object, position)) this.#compressedBytes += location.length;
+      }
+      for (; sampleAt < position + location.length; sampleAt += sampleStep) this.#samples.push(position);
       position += location.length;
       if (timestampMs <= newestMs) continue;
       newestMs = timestampMs;
@@ -84,16 +92,11 @@ export class GatheredBlock {
   }
 
   /** Rejects with a Trouble of the device. */
-  async readRest(object: Uint8Array, wal: Wal, isBatchCompressed: IsBatchCompressed): Promise<void> {
+  async readRest(object: Uint8Array, wal: Wal): Promise<void> {
     if (this.#unread === undefined) return;
     const { places, starts } = this.#unread;
-    await wal.readAll(places, (at, bytes) => this.#copy(bytes, object, starts[at]!, isBatchCompressed), "upload");
+    await wal.readAll(places, (at, bytes) => object.set(bytes, starts[at]), "upload");
     this.#unread = undefined;
-  }
-
-  #copy(batch: Uint8Array, object: Uint8Array, position: number, isBatchCompressed: IsBatchCompressed): void {
-    object.set(batch, position);
-    if (isBatchCompressed(object, position)) this.#compressedBytes += batch.length;
   }
 
   /** The block has been moved to the writer's position. */

@@ -3,10 +3,12 @@
  * move the bytes: one copies the batches from the ring to the end of the object, one compresses the blocks where they lie, and one moves
  * them together and sums them. Batches that have left the ring are read from the device.
  */
+
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type BlockJobs, SPAN_FIELDS } from "../../base/jobs.ts";
+import { noteWork } from "../../base/loop-work.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";
@@ -52,7 +54,7 @@ interface Pace {
   readonly jobs: number;
 }
 
-const USUAL: Pace = { groupBytes: 2 * 1024 * 1024, groupBatches: 1024, reads: 2, jobs: 1 };
+const USUAL: Pace = { groupBytes: 2 * 1024 * 1024, groupBatches: 512, reads: 2, jobs: 1 };
 /** While somebody waits for the upload. */
 const URGENT: Pace = { groupBytes: 4 * 1024 * 1024, groupBatches: 8192, reads: 128, jobs: 4 };
 const MAX_GROUP_BYTES = 16 * 1024 * 1024;
@@ -101,7 +103,7 @@ export class PartBuilder {
 
   /** `isUrgent`: somebody waits for the upload now. After a rejection jobs may still use the memory, so it is not used again. */
   async build(part: PlannedPart, isUrgent: () => boolean = () => false): Promise<BuiltObject> {
-    const { wal, crc32c, compression, isBatchCompressed } = this.#options;
+    const { wal, crc32c, compression } = this.#options;
     const object = this.#buffers.take(objectBytesAtMost(part));
     const view = new DataView(object.buffer, object.byteOffset, object.length);
     const writer = new SegmentWriter(object, crc32c);
@@ -118,11 +120,12 @@ export class PartBuilder {
       const group = takeGroup(blocks, next, groupBytes, groupBatches);
       next += group.length;
       await this.#copyFromRing(object, writer.position, group);
-      for (const block of group) block.writeDirectory(object, view, wal, isBatchCompressed);
+      noteWork("an upload");
+      for (const block of group) block.writeDirectory(view, wal);
       const unread = group.filter((block) => !block.isWhole);
-      for (const some of divide(unread, pace.reads)) await Promise.all(some.map((block) => block.readRest(object, wal, isBatchCompressed)));
+      for (const some of divide(unread, pace.reads)) await Promise.all(some.map((block) => block.readRest(object, wal)));
 
-      const wanted = compression.level === 0 ? [] : group.filter((block) => this.#shouldTry(block));
+      const wanted = compression.level === 0 ? [] : group.filter((block) => this.#shouldTry(block, object));
       const level = wanted.length === 0 ? 0 : compression.chooseLevel();
       if (level > 0)
         await Promise.all(divide(wanted, Math.ceil(wanted.length / pace.jobs)).map((some) => this.#compress(object, some, level)));
@@ -163,8 +166,9 @@ export class PartBuilder {
   }
 
   /** Not what producers have mostly compressed. After a block that zstd could not make much smaller, only one now and then. */
-  #shouldTry({ run, isCompressedByProducer }: GatheredBlock): boolean {
-    if (isCompressedByProducer) return false;
+  #shouldTry(block: GatheredBlock, object: Uint8Array): boolean {
+    if (block.isCompressedByProducer(object, this.#options.isBatchCompressed)) return false;
+    const { run } = block;
     const untried = this.#untriedBlocks.get(run.log) ?? 0;
     if (untried > 0) this.#untriedBlocks.set(run.log, untried - 1);
     return untried === 0;

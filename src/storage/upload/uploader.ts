@@ -12,8 +12,10 @@
  * Invariant: `walCommitted` of a commit covers only appends that are in this commit or in one that was answered, or whose stream was
  * deleted. It does not advance while recovered entries wait for their streams to be opened.
  */
+
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { noteWork } from "../../base/loop-work.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
@@ -269,6 +271,7 @@ export class Uploader {
 
   /** `movesPosition`: also when there is nothing to upload. */
   #cut(isForced: boolean, partial?: PartialFlush, movesPosition = false): void {
+    noteWork("an upload");
     const options = this.#options;
     const logs = partial === undefined ? this.#dirty : this.#dirty.filter((log) => partial.logs.has(log));
     const totalBytes = partial === undefined ? this.#dirtyBytes : logs.reduce((sum, log) => sum + log.dirtyBytes, 0);

@@ -99,7 +99,7 @@ export class SnapshotWriter {
   }
 
   async #add(files: readonly DataFile[]): Promise<void> {
-    const turns = new Turns(this.#work.clock);
+    const turns = new Turns(this.#work.clock, "a table");
     for (const file of files.toSorted((a, b) => (a.partition ?? 0) - (b.partition ?? 0))) {
       checkAddedFile(this.#work.state, file);
       const entry = { status: Status.added, snapshot_id: this.#ids.id, sequence_number: this.#ids.sequenceNumber };

@@ -83,7 +83,7 @@ export class ConvertAttempt {
     const { history, clock } = this.#context;
     const isNext = ({ partition }: PartitionReader): number => Number(partition > history.lastPartition);
     let active = this.#readers.toSorted((left, right) => isNext(right) - isNext(left) || left.partition - right.partition);
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "a table");
     while (!signal.aborted) {
       active = active.filter(({ isEnded }) => !isEnded);
       if (active.length === 0) return;

@@ -220,7 +220,7 @@ export class PartitionReader {
     const slice = await log.read(from, limits, signal);
     const { sizeBytes, nextOffset: to } = slice;
     if (this.#waitLeftMs >= 0) this.#waitLeftMs += sizeBytes * TOLERATED_WAIT.msPerByte - (clock.monotonicMs() - askedMs);
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "a table");
     const memory = buffers.take(sizeBytes);
     const aborted = log.listAborted(from, to);
     try {

@@ -181,7 +181,7 @@ export class WorkerProcess {
   }
 
   async #send(kind: ParentKind, body: Uint8Array): Promise<void> {
-    const turns = new Turns(this.#parts.clock);
+    const turns = new Turns(this.#parts.clock, "a table");
     this.#aliveMs = this.#parts.clock.monotonicMs();
     await this.#wait(this.#process.send(encodeHeading(PARENT_KINDS, kind, body.length)));
     for (let at = 0; at < body.length; at += SEND_BYTES) {

@@ -34,7 +34,7 @@ describe.skipIf(whyNoS3Server("versitygw") !== undefined)("checksum=md5 on versi
   describeStore(() => store);
 
   test("a side's requests are accepted without the SDK", async () => {
-    const side = open({ endpoint: proxy.endpoint, isDirect: true });
+    const side = open({ endpoint: proxy.endpoint, isDirect: true, isForSides: true });
     expect(await side.createOnce("side", Buffer.from("one"))).toEqual({ outcome: "created" });
     expect(Buffer.from((await side.get("side"))!).toString()).toBe("one");
     expect((await proxy.requests()).map(({ url }) => url.includes("x-id"))).toEqual([false, false]);

@@ -11,7 +11,7 @@ test("a turn is short on an idle event loop, grows with the others' time, and ha
     nowMs += othersMs;
     callback();
   };
-  const turns = new Turns({ monotonicMs: () => nowMs, defer } as Clock);
+  const turns = new Turns({ monotonicMs: () => nowMs, defer } as Clock, "a test");
   const lengthsMs: number[] = [];
   for (othersMs of [0, 2, 50, 0]) {
     await turns.next();

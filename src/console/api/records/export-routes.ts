@@ -143,7 +143,7 @@ function expectWhole({ skipped, scanned }: RawPage, isWanted: (partition: number
 
 async function render({ services, topic, decoding }: Reading, { format, decode }: Selection, records: readonly ConsumedRecord[]) {
   const decoded = format === "csv" && decode === "true" ? await decoding.decode(records) : [];
-  const turns = new Turns(services.clock);
+  const turns = new Turns(services.clock, "an export");
   const lines: Buffer[] = [];
   for (const [at, record] of records.entries()) {
     if (turns.isOver) await turns.next();

@@ -84,7 +84,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
     const encoded = (["key", "value"] as const).filter((part) => query[`${part}Subject`] !== undefined);
     const given = isMany
-      ? await parseRecords(body, { type, turns: new Turns(clock), encoded, firstLine: query.firstLine })
+      ? await parseRecords(body, { type, turns: new Turns(clock, "an import"), encoded, firstLine: query.firstLine })
       : [{ value: isTombstone ? null : body }];
     const records = place(await encodeRecords(context.var, query, given, shared.key), shared, topic, services);
     if (sequence !== undefined) {

@@ -107,7 +107,7 @@ class RecordRead {
       filter: reading.filter,
       decode: query.decode === "true" && reading.filter !== undefined ? this.#decode : undefined,
       isInternal: hasInternalFormat(reading.topic),
-      turns: new Turns(clock),
+      turns: new Turns(clock, "a search"),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
       expand: (codec, payload) => {

@@ -56,7 +56,7 @@ export class RecordWriter {
 
   constructor(order: WriteOrder) {
     this.#order = order;
-    this.#turns = new Turns(order.services.clock);
+    this.#turns = new Turns(order.services.clock, "an import");
   }
 
   async write(records: readonly PlacedRecord[]): Promise<void> {

@@ -24,7 +24,7 @@ async function listNames(visit: Visit, { topic, deleted }: SubjectQuery): Promis
 export async function listSubjects(visit: Visit, query: SubjectQuery): Promise<{ items: SubjectRow[]; total: number }> {
   const { topic, skip, limit } = query;
   const wanted = query.search?.toLowerCase() ?? "";
-  const turns = new Turns(visit.services.clock);
+  const turns = new Turns(visit.services.clock, "the schema registry");
   const items: SubjectRow[] = [];
   let total = 0;
   for (const subject of await listNames(visit, query)) {

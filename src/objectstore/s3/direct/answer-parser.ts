@@ -15,6 +15,7 @@ export interface HttpAnswer extends ObjectMarks {
   readonly date: string | undefined;
   readonly contentRange: string | undefined;
   readonly versionId: string | undefined;
+  readonly lastModified: string | undefined;
   readonly body: Uint8Array;
   /** The connection may carry another request. */
   readonly isReusable: boolean;
@@ -52,6 +53,7 @@ export class AnswerParser {
   #encryption: string | undefined;
   #contentRange: string | undefined;
   #versionId: string | undefined;
+  #lastModified: string | undefined;
   #body: Uint8Array = NO_BYTES;
   #filledBytes = 0;
   /** Of the body or of the present chunk. */
@@ -89,6 +91,7 @@ export class AnswerParser {
       encryption: this.#encryption,
       contentRange: this.#contentRange,
       versionId: this.#versionId,
+      lastModified: this.#lastModified,
       body,
       isReusable,
     };
@@ -142,6 +145,7 @@ export class AnswerParser {
     else if (beginsWith(line, "x-amz-server-side-encryption")) this.#encryption = addValue(undefined, line, colon);
     else if (beginsWith(line, "content-range:")) this.#contentRange = addValue(this.#contentRange, line, colon);
     else if (beginsWith(line, "x-amz-version-id:")) this.#versionId = addValue(this.#versionId, line, colon);
+    else if (beginsWith(line, "last-modified:")) this.#lastModified = addValue(undefined, line, colon);
     else if (beginsWith(line, "connection:") && /\bclose\b/i.test(line)) this.#isReusable = false;
   }
 

@@ -120,7 +120,7 @@ export async function readAvroFile<Item>(bytes: Uint8Array, shape: RecordShape, 
   const records = new ShapeReader(tryParseJson(schema.toString()), shape);
   const codec = header.get("avro.codec")?.toString() ?? "null";
 
-  const turns = new Turns(clock);
+  const turns = new Turns(clock, "a table");
   let [recordCount, contentBytes] = [0, 0];
   while (file.bytesLeft > 0) {
     const count = file.readInt();

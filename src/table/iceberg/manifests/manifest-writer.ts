@@ -175,7 +175,7 @@ export class ManifestWriter {
   async buildList(manifests: readonly Manifest[], clock: Clock): Promise<BuiltFile> {
     const { id, parentId, sequenceNumber } = this.#snapshot;
     const writer = new AvroFileWriter<Manifest>(MANIFEST_SHAPE, this.#random);
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "a table");
     for (const manifest of manifests) {
       writer.add(manifest);
       if (turns.isOver) await turns.next();

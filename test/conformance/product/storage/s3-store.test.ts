@@ -53,7 +53,7 @@ for (const kind of S3_SERVERS) {
     });
 
     test("accepts the bulk requests of the job thread, which need no request of the SDK", async () => {
-      const bulk = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a_b", transferJobs: startJobThread() });
+      const bulk = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a_b", isDirect: true, transferJobs: startJobThread() });
       const bytes = new SystemRandom().fillBytes(new Uint8Array(3_000_000));
       expect(await bulk.createOnce("bulk/a-1", bytes)).toEqual({ outcome: "created" });
       const into = new Uint8Array(2_000_000);
@@ -67,13 +67,13 @@ for (const kind of S3_SERVERS) {
     describe("with the job thread", () => {
       let bulk: S3Store;
       beforeAll(() => {
-        bulk = open({ prefix: "jobs", transferJobs: startJobThread() });
+        bulk = open({ prefix: "jobs", isDirect: true, transferJobs: startJobThread() });
       });
       describeStore(() => bulk, 120_000);
     });
 
     test("accepts creates and reads that are signed without the SDK, and an applied one is not repeated", async () => {
-      const direct = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a=b", isDirect: true });
+      const direct = open({ endpoint: proxy.endpoint, prefix: "odd.prefix/a=b", isDirect: true, isForSides: true });
       expect(await direct.createOnce("direct/a", Buffer.from("one"))).toEqual({ outcome: "created" });
       expect(await direct.createOnce("direct/a", Buffer.from("two"))).toEqual({ outcome: "exists" });
       const found = [await direct.get("direct/a"), await direct.get("direct/a", { start: 1, end: 3 }), await direct.get("direct/b")];

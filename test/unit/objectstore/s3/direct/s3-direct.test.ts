@@ -25,7 +25,7 @@ let store: S3Store;
 function open(options: Partial<S3StoreOptions> = {}): S3Store {
   const place = { bucket: "bucket", prefix: "p", region: "us-east-1", endpoint: s3.endpoint, pathStyle: true };
   const credentials = { accessKeyId: "a", secretAccessKey: "b" };
-  return new S3Store({ ...place, credentials, clock, crc32c: tableCrc32c, isDirect: true, ...options });
+  return new S3Store({ ...place, credentials, clock, crc32c: tableCrc32c, isDirect: true, isForSides: true, ...options });
 }
 
 function openWriter(): BucketWriter {

@@ -1,0 +1,92 @@
+/**
+ * Measures the pauses of the event loop: how late a timer is that repeats while the loop has work. A long pause is logged with the work
+ * that took the largest part of it. An idle broker runs no timer.
+ *
+ * A garbage collection counts for the work that it interrupts.
+ */
+import type { Clock } from "../base/clock.ts";
+import type { Histogram, Logger, Metrics } from "./telemetry.ts";
+
+export interface LoopPausesOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** Processor time of the event loop's thread. */
+  readonly readCpuMs: () => number;
+}
+
+const SAMPLE_MS = 5;
+const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
+const DEBUG_FROM_MS = 5;
+/** Of processor time. A pause without it is the machine's doing, and only its length is of interest. */
+const LOGGED_FROM_MS = 100;
+
+export class LoopPauses {
+  readonly #options: LoopPausesOptions;
+  readonly #pauses: Histogram;
+  /** Undefined: no timer runs. */
+  #dueMs: number | undefined;
+  #cpuMs = 0;
+  /** Work was named since the timer was set. */
+  #isBusy = false;
+  #work = "";
+  #workSinceMs = 0;
+  /** Since the timer was set. */
+  #longestWork = "";
+  #longestMs = 0;
+
+  constructor(options: LoopPausesOptions) {
+    this.#options = options;
+    this.#pauses = options.metrics.histogram(
+      "weir_event_loop_pause_seconds",
+      "How long the event loop has kept a timer waiting, and so a request. It is sampled every 5 ms while the broker has work.",
+      BUCKETS_SECONDS,
+    );
+  }
+
+  /** For `listenToWork`. */
+  readonly noteWork = (work: string): void => {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#dueMs === undefined) this.#setTimer(nowMs, this.#options.readCpuMs());
+    else {
+      this.#endWork(nowMs);
+      this.#isBusy = true;
+    }
+    this.#work = work;
+  };
+
+  #endWork(nowMs: number): void {
+    if (nowMs - this.#workSinceMs > this.#longestMs) {
+      this.#longestMs = nowMs - this.#workSinceMs;
+      this.#longestWork = this.#work;
+    }
+    this.#workSinceMs = nowMs;
+  }
+
+  #setTimer(nowMs: number, cpuMs: number): void {
+    this.#dueMs = nowMs + SAMPLE_MS;
+    this.#cpuMs = cpuMs;
+    this.#isBusy = false;
+    this.#work = "other";
+    this.#workSinceMs = nowMs;
+    this.#longestMs = 0;
+    this.#options.clock.schedule(SAMPLE_MS, this.#sample);
+  }
+
+  readonly #sample = (): void => {
+    const { clock, logger, readCpuMs } = this.#options;
+    const [nowMs, cpuMs] = [clock.monotonicMs(), readCpuMs()];
+    const pauseMs = Math.max(0, nowMs - this.#dueMs!);
+    this.#endWork(nowMs);
+    this.#pauses.observe(pauseMs / 1_000);
+    if (pauseMs >= DEBUG_FROM_MS) {
+      const usedMs = cpuMs - this.#cpuMs;
+      const [work, workMs] = [this.#longestWork, Math.round(this.#longestMs)];
+      const fields = { pauseMs: Math.round(pauseMs), cpuMs: Math.round(usedMs), work, workMs };
+      if (usedMs >= LOGGED_FROM_MS) logger.info("loop.paused", `requests have waited for the event loop, mostly for ${work}`, fields);
+      else logger.debug("loop.paused", `requests have waited ${fields.pauseMs} ms for the event loop, mostly for ${work}`, fields);
+    }
+    if (this.#isBusy) this.#setTimer(nowMs, cpuMs);
+    else this.#dueMs = undefined;
+  };
+}
