@@ -9,6 +9,7 @@ mod codecs;
 mod device;
 pub mod gssapi;
 mod key_table;
+mod lz4_block;
 mod lz4_high;
 pub mod record_bindings;
 mod records;

@@ -12,6 +12,7 @@ use lz4_flex::frame::FrameDecoder;
 use zstd_safe::{DCtx, DParameter, InBuffer, OutBuffer, ResetDirective};
 
 use crate::codecs::{lz4_frame_length, snappy_decompress};
+use crate::lz4_block;
 use crate::lz4_high::{BLOCK_BYTES, FRAME_HEADER};
 
 const GZIP: u32 = 1;
@@ -277,7 +278,7 @@ impl<'a> Lz4Blocks<'a> {
     fn new(frame: &'a [u8]) -> Option<Self> {
         let input = frame.strip_prefix(&FRAME_HEADER)?;
         let mut block = LZ4_BLOCK.take();
-        block.resize(BLOCK_BYTES, 0);
+        block.resize(size_of::<lz4_block::Content>(), 0);
         Some(Self { input, block, at: 0, end: 0 })
     }
 }
@@ -314,10 +315,10 @@ impl BufRead for Lz4Blocks<'_> {
                 break;
             }
             self.end = if field & STORED != 0 {
-                self.block.get_mut(..packed.len()).ok_or_else(cut)?.copy_from_slice(packed);
+                self.block[..BLOCK_BYTES].get_mut(..packed.len()).ok_or_else(cut)?.copy_from_slice(packed);
                 packed.len()
             } else {
-                lz4_flex::block::decompress_into(packed, &mut self.block).map_err(io::Error::other)?
+                lz4_block::decode(packed, self.block.first_chunk_mut().ok_or_else(cut)?).ok_or_else(cut)?
             };
             self.at = 0;
             self.input = rest;

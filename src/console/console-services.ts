@@ -1,6 +1,8 @@
 /** What the console and its API know of their broker. Whatever ACLs protect comes through `visits`, never from `metadata` alone. */
+
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import type { Jobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
 import type { SendHttp } from "../base/web.ts";
 import type { Config } from "../config/config.ts";
@@ -22,6 +24,7 @@ export interface ConsoleServices extends Pick<VisitsOptions, "version" | "peers"
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly blockCodecs: BlockCodecs;
+  readonly jobs: Jobs;
   readonly metadata: ClusterMetadata;
   readonly authorizer: Authorizer;
   readonly registry: RegistryPort;

@@ -92,6 +92,11 @@ export class Controller {
     metrics.observedGauge("weir_controller_reigning", "1 while this broker is the controller.", () => (this.isReigning ? 1 : 0));
     metrics.observedGauge("weir_metadata_slot", "Newest applied slot of the metadata log.", () => log.image.slot);
     metrics.observedGauge(
+      "weir_metadata_snapshot_slot",
+      "Slot of the newest metadata snapshot that this broker knows. A broker that starts reads the slots after it.",
+      () => log.snapshots.newestSlot,
+    );
+    metrics.observedGauge(
       "weir_metadata_ranges",
       "Ranges of the whole cluster, with those that are kept for weir topic restore-uncleaned. Every broker has all of them in memory.",
       () => log.image.countRanges(),

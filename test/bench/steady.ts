@@ -20,7 +20,7 @@ import { BULK, createTopic, listWork, MEASURED, OLD, runLoad, toCommand, type Wo
 const { values } = parseArgs({
   options: {
     server: { type: "string", default: weirExecutable },
-    rows: { type: "string", default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,merging" },
+    rows: { type: "string", default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,search,merging,table,100000-partitions,snapshot" },
     runs: { type: "string", default: "3" },
     windows: { type: "string", default: "2" },
     seconds: { type: "string", default: "12" },
@@ -93,6 +93,7 @@ async function serveRows(server: Server, served: typeof rows): Promise<void> {
       results.get(name)!.push(figures);
       printRow(name, figures);
     }
+    await work.end?.(server);
   }
 }
 

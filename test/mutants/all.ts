@@ -21,6 +21,7 @@ import { BUCKET_SIDE_RULES } from "./unit/bucket-sides.ts";
 import { CLUSTER_RULES } from "./unit/cluster.ts";
 import { COPY_RULES } from "./unit/copies.ts";
 import { DRAFT_RULES } from "./unit/drafts.ts";
+import { JOB_RULES } from "./unit/jobs.ts";
 import { JSON_SCHEMA_RULES } from "./unit/json-schema.ts";
 import { PAGE_RULES } from "./unit/pages.ts";
 import { PAGING_RULES } from "./unit/paging.ts";
@@ -44,6 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JSON_SCHEMA_RULES,
   ...PAGE_RULES,
   ...DRAFT_RULES,
+  ...JOB_RULES,
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,

@@ -24,6 +24,7 @@ const TUNED = [
   "pageWidth",
   "tableKeptMs",
   "tableSweepMs",
+  "poisonReleased",
 ];
 /** What the simulator asks its own world. */
 const OWN = ["getDevice", "getUsedWalBlocks", "readGauge"];

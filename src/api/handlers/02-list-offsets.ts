@@ -7,7 +7,9 @@
  * -1 without an error, never 0 (case B2).
  */
 
+import type { Clock } from "../../base/clock.ts";
 import { messageOf } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { type FoundRecord, findByTimestamp, findMaxTimestamp } from "../../partition/record-search.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -43,6 +45,8 @@ const KNOWN_FROM: ReadonlyMap<bigint, number> = new Map([
 
 /** The answer has no leader epoch below it. */
 const LEADER_EPOCH_FROM = 4;
+/** Opening a partition takes about 20 µs. */
+const PARTITIONS_IN_A_TURN = 64;
 
 export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffsetsResponse> {
   readonly api = listOffsetsApi;
@@ -58,13 +62,11 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, ListOffs
         response.topics.push(newListOffsetsTopicResponse({ name, partitions: refused }));
         continue;
       }
-      const answers = await Promise.all(
-        keepFirstOfEach(partitions).map((partition) => {
-          const { partitionIndex } = partition;
-          if (repeated.has(`${name}:${partitionIndex}`)) return describeError(partitionIndex, ErrorCodes.INVALID_REQUEST);
-          return this.#findOffset(name, partition, request.isolationLevel === 1, context);
-        }),
-      );
+      const answers = await mapInTurns(keepFirstOfEach(partitions), this.services.clock, async (partition) => {
+        const { partitionIndex } = partition;
+        if (repeated.has(`${name}:${partitionIndex}`)) return describeError(partitionIndex, ErrorCodes.INVALID_REQUEST);
+        return await this.#findOffset(name, partition, request.isolationLevel === 1, context);
+      });
       if (context.apiVersion < LEADER_EPOCH_FROM) for (const answer of answers) answer.leaderEpoch = -1;
       response.topics.push(newListOffsetsTopicResponse({ name, partitions: answers }));
     }
@@ -175,4 +177,16 @@ function describeRecord(partitionIndex: number, record: FoundRecord | undefined)
 
 function describeError(partitionIndex: number, errorCode: number): ListOffsetsPartitionResponse {
   return newListOffsetsPartitionResponse({ partitionIndex, errorCode, offset: -1n, timestamp: -1n, leaderEpoch: -1 });
+}
+
+/** All calls run side by side, but only a few begin in one turn of the event loop. */
+async function mapInTurns<Item, Result>(items: readonly Item[], clock: Clock, find: (item: Item) => Promise<Result>): Promise<Result[]> {
+  const groups: Promise<Result[]>[] = [];
+  for (let at = 0; at < items.length; at += PARTITIONS_IN_A_TURN) {
+    if (at > 0) await new Turns(clock, "ListOffsets").next();
+    groups.push(Promise.all(items.slice(at, at + PARTITIONS_IN_A_TURN).map(find)));
+    // A failure is passed on below.
+    groups.at(-1)!.catch(() => {});
+  }
+  return (await Promise.all(groups)).flat();
 }

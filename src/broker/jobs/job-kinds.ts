@@ -1,10 +1,13 @@
 /** All kinds of jobs. The job thread finds them here by their names. */
+
 import type { JobKind, JobSteps } from "../../base/jobs.ts";
+import { SEARCH_JOB } from "../../console/api/records/search-job.ts";
 import { COMPACTION_JOB } from "../../maintenance/compaction/compaction-job.ts";
 import { HORIZON_JOB } from "../../maintenance/compaction/horizon-job.ts";
 import { TRANSFER_JOB } from "../../objectstore/http/transfer-job.ts";
 import { CONNECTIONS_JOB } from "../../objectstore/s3/direct/connection-pool.ts";
 import { MERGE_JOB } from "../../storage/merge/merge-job.ts";
+import { JSON_JOB } from "../../table/iceberg/json-job.ts";
 import type { JobTools } from "./job-tools.ts";
 
 export const JOB_KINDS: readonly JobKind<never, JobSteps, JobTools>[] = [
@@ -13,4 +16,6 @@ export const JOB_KINDS: readonly JobKind<never, JobSteps, JobTools>[] = [
   MERGE_JOB,
   COMPACTION_JOB,
   HORIZON_JOB,
+  SEARCH_JOB,
+  JSON_JOB,
 ];

@@ -1,8 +1,10 @@
 /** What jobs work with. Each thread that runs jobs has one set. */
+
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
+import type { SearchTools } from "../../console/api/records/search-job.ts";
 import type { CompactionTools } from "../../maintenance/compaction/compaction-job.ts";
 import { trimBatch } from "../../maintenance/reclaiming/batch-trimming.ts";
 import type { KeyTables } from "../../native/addon.ts";
@@ -12,7 +14,7 @@ import * as compression from "../../protocol/compression.ts";
 import type { MergeTools } from "../../storage/merge/merge-job.ts";
 import { REWRITE_MEMORY_IDLE_MS } from "../../storage/segment/repack-block.ts";
 
-export type JobTools = MergeTools & CompactionTools;
+export type JobTools = MergeTools & CompactionTools & SearchTools;
 
 export interface JobToolParts {
   readonly clock: Clock;
@@ -35,6 +37,7 @@ export function makeJobTools({ clock, jobs, crc32c, blockCodecs, keyTables, obje
     jobs,
     crc32c,
     keyTables,
+    blockCodecs,
     compress,
     decompress,
     isBatchCompressed,

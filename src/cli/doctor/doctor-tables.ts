@@ -9,7 +9,7 @@ import { RequestSlots } from "../../table/files/request-slots.ts";
 import { checkPermissions } from "./doctor-checks.ts";
 import { type Check, failedBy, ok } from "./doctor-rows.ts";
 
-type TableWorld = Pick<World, "openTableStore" | "sendHttp" | "s3Access" | "clock" | "random">;
+type TableWorld = Pick<World, "openTableStore" | "sendHttp" | "s3Access" | "clock" | "random" | "jobs">;
 
 /** No table's folder has this name, and a table with it is only read. */
 const PROBE_NAME = "doctor_probe";

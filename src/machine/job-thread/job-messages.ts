@@ -43,7 +43,9 @@ export interface SentError {
 
 /** Stands for a part of a lent array. */
 interface LentPart {
-  readonly $lent: number;
+  /** No JSON has this value, so no document of another program can pass for a part. */
+  readonly $lent: undefined;
+  readonly index: number;
   readonly start: number;
   readonly end: number;
 }
@@ -54,7 +56,7 @@ const MAX_CAUSES = 4;
 export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
   return mapArrays(input, (bytes): LentPart => {
     const { length } = bytes as Uint8Array;
-    return { $lent: arrays.push(bytes as Uint8Array) - 1, start: 0, end: length };
+    return { $lent: undefined, index: arrays.push(bytes as Uint8Array) - 1, start: 0, end: length };
   });
 }
 
@@ -81,7 +83,7 @@ export function returnArrays(borrowed: readonly Uint8Array[]): void {
 export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unknown {
   return mapArrays(sent, (part) => {
     if (part instanceof Uint8Array) return part;
-    const bytes = arrays[part.$lent]!;
+    const bytes = arrays[part.index]!;
     return part.end - part.start === bytes.length ? bytes : bytes.subarray(part.start, part.end);
   });
 }
@@ -90,8 +92,8 @@ export function resolveArrays(sent: unknown, arrays: readonly Uint8Array[]): unk
 export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], transfers: ArrayBuffer[]): unknown {
   return mapArrays(result, (found) => {
     const bytes = found as Uint8Array;
-    const $lent = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
-    if ($lent >= 0) return { $lent, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
+    const index = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
+    if (index >= 0) return { $lent: undefined, index, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
     // An empty array may be a constant, and a part would take all of its memory along.
     const own = bytes.length > 0 && bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
     transfers.push(own.buffer as ArrayBuffer);
@@ -102,7 +104,7 @@ export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], tra
 /** Copies only the objects that hold an array. */
 function mapArrays(value: unknown, replace: (found: Uint8Array | LentPart) => unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array || "$lent" in value) return replace(value as Uint8Array | LentPart);
+  if (value instanceof Uint8Array || ("$lent" in value && value.$lent === undefined)) return replace(value as Uint8Array | LentPart);
   if (Array.isArray(value)) return value.map((item) => mapArrays(item, replace));
   if (Object.getPrototypeOf(value) !== Object.prototype) throw new AssertionFailure(`a job gets plain data, not a ${value.constructor}`);
   const fields = value as Record<string, unknown>;

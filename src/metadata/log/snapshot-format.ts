@@ -43,7 +43,7 @@ const MAX_TOPIC_CHUNKS = 256;
 /** Above it, the topics of a group go on in another chunk. A topic may have 100,000 partitions. */
 const TOPIC_CHUNK_BYTES = 2 * 1024 * 1024;
 /** About so many entities are written in one step. */
-const STEP_ENTITIES = 512;
+const STEP_ENTITIES = 128;
 
 /** A whole chunk, or undefined after a step of work on one. */
 type Steps = Generator<Uint8Array | undefined>;

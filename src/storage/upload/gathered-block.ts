@@ -39,9 +39,9 @@ export class GatheredBlock {
     return this.#unread === undefined;
   }
 
-  /** Whether that is true of about half of its bytes or more. The block is whole. */
+  /** Whether that is true of most of its bytes, about. The block is whole. */
   isCompressedByProducer(object: Uint8Array, isBatchCompressed: IsBatchCompressed): boolean {
-    return 2 * this.#samples.filter((start) => isBatchCompressed(object, start)).length >= this.#samples.length;
+    return 2 * this.#samples.filter((start) => isBatchCompressed(object, start)).length > this.#samples.length;
   }
 
   /** Adds the batches that the ring has to the `spans` of `BlockJobs.copySpans`, from `spans[first]` on. Returns the next free index. */

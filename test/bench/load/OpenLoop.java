@@ -2,7 +2,6 @@
 // stall counts against each record that was due while it lasted. Neighbours: LoadProgram.java.
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -101,23 +100,26 @@ final class OpenLoop {
     }
 
     private void consume(LoadProgram.Command command, CountDownLatch ready) {
-        var partition = List.of(new TopicPartition(topic, 0));
         try (var consumer = new KafkaConsumer<>(LoadProgram.consumerSettings(command), new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-            consumer.assign(partition);
-            consumer.seekToEnd(partition);
-            consumer.position(partition.get(0), Duration.ofSeconds(60));
+            var partitions = consumer.partitionsFor(topic).stream().map(each -> new TopicPartition(topic, each.partition())).toList();
+            consumer.assign(partitions);
+            consumer.seekToEnd(partitions);
+            for (var partition : partitions) consumer.position(partition, Duration.ofSeconds(60));
             consumer.poll(Duration.ofMillis(50));
             ready.countDown();
-            long due = 0;
+            var nextNumbers = new long[partitions.size()];
             while (!isOver) {
                 for (ConsumerRecord<byte[], byte[]> each : consumer.poll(Duration.ofMillis(100))) {
                     long now = System.nanoTime();
                     var stamp = ByteBuffer.wrap(each.value());
                     if (stamp.getLong() != runId) continue;
                     long number = stamp.getLong();
-                    if (number != due) throw new IllegalStateException("record " + number + " arrived where " + due + " was due");
-                    due++;
-                    received = due;
+                    long due = nextNumbers[each.partition()];
+                    // Another partition may have the numbers in between.
+                    if (number < due || (number > due && partitions.size() == 1))
+                        throw new IllegalStateException("record " + number + " arrived where " + due + " was due");
+                    nextNumbers[each.partition()] = number + 1;
+                    received++;
                     if (number >= uncounted) arrivals.recordValue(microsSince(stamp.getLong(), now));
                 }
             }

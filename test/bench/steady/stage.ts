@@ -1,7 +1,7 @@
 /** A server for `steady.ts`, and its buckets. All processes share one session, because Linux weighs sessions before it looks at priorities. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { kafkaPeerHome } from "../../conformance/support/clients.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { LimitedVolume } from "../../support/limited-volume.ts";
@@ -50,7 +50,8 @@ export async function openStage(options: StageOptions): Promise<Stage> {
 }
 
 async function prepareWeir(folder: string, options: StageOptions, parts: AsyncDisposableStack): Promise<Stage["start"]> {
-  const { server: executable, speed, isTls, isExpress, overrides, logFile } = options;
+  const executable = resolve(options.server);
+  const { speed, isTls, isExpress, overrides, logFile } = options;
   const authority = isTls ? new TestAuthority() : undefined;
   const place = { wrapper: ON_IDLE_CORES, tls: authority?.issue("bucket") };
   const bucket = parts.use(await startSlowBucket(speed, place));
@@ -93,6 +94,7 @@ async function prepareKafka(folder: string): Promise<Stage["start"]> {
     "controller.listener.names=CONTROLLER",
     `log.dirs=${join(folder, "kafka")}`,
     "log.cleaner.backoff.ms=500",
+    "log.retention.check.interval.ms=5000",
     "offsets.topic.replication.factor=1",
   ];
   writeFileSync(file, settings.join("\n"));
@@ -113,7 +115,7 @@ async function prepareKafka(folder: string): Promise<Stage["start"]> {
 
 function stopChild(child: ChildProcess): Promise<void> {
   child.kill();
-  return new Promise((resolve) => child.once("close", () => resolve()));
+  return new Promise((done) => child.once("close", () => done()));
 }
 
 /** Processor time in seconds, of the first thread and of all. */

@@ -1,10 +1,14 @@
 /** The work that `steady.ts` runs beside its producer. */
+
 import { setConfigs } from "../../conformance/kafka/admin/config-requests.ts";
+import { HttpRecords } from "../../support/http-records.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
+import { runVerb } from "../../support/lake/table-rig.ts";
 import { produceBatch } from "../../support/raw-client.ts";
 import { mustRunTool } from "../../support/tools.ts";
 import { KeyedBatches } from "../keyed-batches.ts";
 import { buildRawLoad, type RawFlags, type RawResult, rawArguments } from "../raw-load.ts";
+import { fillOrders, PARTITIONS as ORDER_PARTITIONS, turnOn } from "../tables/stage.ts";
 import { ON_IDLE_CORES, type Server } from "./stage.ts";
 
 export interface Work {
@@ -16,6 +20,8 @@ export interface Work {
   readonly prepare?: (server: Server) => Promise<unknown>;
   /** Within one window. Resolves to the MB/s of a load. */
   readonly run?: (server: Server, seconds: number, window: number) => Promise<number | undefined>;
+  /** After its last window. */
+  readonly end?: (server: Server) => Promise<unknown>;
   /** It must rise in each window. */
   readonly proof?: string;
 }
@@ -26,6 +32,9 @@ export const OLD = { topic: "old", partitions: 100 };
 export const BULK = { topic: "bulk", partitions: 12 };
 const KEYED_PARTITIONS = 4;
 const KEYED_MEGABYTES = 150;
+/** With the default pause between two looks of log compaction at all partitions. */
+const LARGE_CLUSTER = { "log.cleaner.backoff.ms": "15000" };
+const CONVERTED_BYTES = "weir_table_converted_bytes_total";
 const READ_BYTES = "weir_store_received_bytes_total";
 
 const program = await buildRawLoad();
@@ -80,6 +89,44 @@ async function scrape(server: Server, seconds: number): Promise<undefined> {
   }
 }
 
+/** For a text that no record has, in the old records. */
+async function search({ weir }: Server, seconds: number): Promise<number | undefined> {
+  if (weir === undefined) return undefined;
+  let [cursor, bytes] = ["", 0];
+  for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; ) {
+    const page = await new HttpRecords(weir).read(
+      OLD.topic,
+      `order=newest&decode=true&scanMs=500&scanBytes=33554432&filter=refunded${cursor}`,
+    );
+    cursor = page.remaining === "0" ? "" : `&cursor=${page.cursor}`;
+    bytes += page.scanned.bytes;
+  }
+  return bytes / 1e6 / seconds;
+}
+
+async function fillOrderTopic(server: Server, windows: number): Promise<void> {
+  await createTopic(server, "orders", ORDER_PARTITIONS);
+  await fillOrders(server.weir!, "orders", "JSON", 300 + 400 * windows);
+}
+
+async function turnTableOn({ weir }: Server): Promise<void> {
+  await turnOn(weir!, "orders");
+  // The broker loads the code of tables, and starts a worker.
+  while (!(await weir!.readMetric(CONVERTED_BYTES))) await Bun.sleep(500);
+}
+
+async function createManyPartitions(server: Server): Promise<void> {
+  if ((await runVerb(server.weir!, "topic", "list")).includes("many-99")) return;
+  for (let topic = 0; topic < 100; topic++) await createTopic(server, `many-${topic}`, 1_000);
+}
+
+/** A snapshot is due when the metadata log since the last one has as many bytes as that. */
+async function causeSnapshots(server: Server, seconds: number): Promise<undefined> {
+  const replicas = Array.from({ length: 1_400 }, (_, at) => `${1e9 + at}:${1e9}`).join();
+  for (let slot = 0, endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; slot++)
+    await configure(server, "many-0", { "leader.replication.throttled.replicas": `${replicas},${slot}:1` });
+}
+
 const PRODUCER = { ...BULK, conns: 2, records: 100, rate: 500 };
 const READER = { ...OLD, mode: "catch-up" };
 
@@ -97,11 +144,21 @@ export function listWork(windows: number): Readonly<Record<string, Work>> {
         configure(server, `keyed-${window}`, { "cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01" }),
       proof: READ_BYTES,
     },
+    search: { fill: fillOld, run: search, proof: READ_BYTES },
     // A producer of 20 MB/s on 100 partitions keeps it supplied with small ranges.
     merging: {
       settings: { "merge.interval.ms": "5000", "upload.interval.ms": "1000" },
       run: beside({ ...OLD, conns: 2, records: 16, "per-request": 5, rate: 250 }),
       proof: "weir_merge_objects_total",
     },
+    table: {
+      fill: (server) => fillOrderTopic(server, windows),
+      settings: {},
+      prepare: turnTableOn,
+      end: ({ weir }) => turnOn(weir!, "orders", "off"),
+      proof: CONVERTED_BYTES,
+    },
+    "100000-partitions": { settings: LARGE_CLUSTER, prepare: createManyPartitions },
+    snapshot: { settings: LARGE_CLUSTER, prepare: createManyPartitions, run: causeSnapshots, proof: "weir_metadata_snapshot_slot" },
   };
 }

@@ -140,9 +140,9 @@ test("streams that were uploaded one by one leave nothing for the next start to 
 });
 
 test.each([
-  ["nobody waits for it", false, 12],
-  ["somebody waits", true, 1],
-])("an upload that compresses nothing lets others run meanwhile; often when %s", async (_, isWaitedFor, turns) => {
+  ["nobody waits for it", false, 3],
+  ["somebody waits", true, 2],
+])("an upload is copied in groups, which are larger when somebody waits: %s", async (_, isWaitedFor, groups) => {
   const storage = { uploadIntervalMs: 1_000_000, uploadSizeBytes: 8 << 20 };
   const world = await openWorld({ deviceBlocks: 4096, ringBlocks: 2048, storage });
   world.metadata.add(STREAM_A);
@@ -154,14 +154,14 @@ test.each([
     await settleTurns(world.clock, 1);
   }
   await drive(world.clock, world.storage.whenDurable());
-  const defer = spyOn(world.clock, "defer");
+  const copy = spyOn(world.jobs, "copySpans");
   if (isWaitedFor) await drive(world.clock, world.storage.flushToObjects());
   else {
     await world.clock.advance(1_000_000);
     await settleTurns(world.clock, 100);
   }
   expect(world.storage.isAllCommitted([STREAM_A])).toBe(true);
-  expect(defer.mock.calls.length).toBe(turns);
+  expect(copy.mock.calls.filter(([source]) => source === world.wal.ringMemory)).toHaveLength(groups);
 });
 
 test("the checkpoints of all streams of an object come with its index", async () => {

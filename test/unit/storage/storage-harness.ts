@@ -204,6 +204,7 @@ export interface World {
 
 export interface WorldOptions {
   readonly blockJobs?: BlockJobs;
+  readonly wrapJobs?: (jobs: Jobs) => Jobs;
   readonly seed?: number;
   readonly device?: WalDevice;
   readonly deviceBlocks?: number;
@@ -236,7 +237,8 @@ export async function openWorld(options: WorldOptions = {}): Promise<World> {
   for (const id of options.streams ?? []) metadata.add(id);
   // The batches of these tests have no records in them.
   const tools = { isBatchCompressed: options.storage?.isBatchCompressed ?? isBatchCompressed, trimBatch: (batch: Uint8Array) => batch };
-  const jobs = makeTestJobs({ clock, crc32c, blocks: options.blockJobs ?? syncJobs, tools });
+  const plainJobs = makeTestJobs({ clock, crc32c, blocks: options.blockJobs ?? syncJobs, tools });
+  const jobs = options.wrapJobs?.(plainJobs) ?? plainJobs;
   const storage = new LocalStorage({
     wal: opened.wal,
     recovered: opened.recovered,

@@ -5,18 +5,20 @@
  * Kafka's protocol reads only forwards. To go backwards, it fetches a window of offsets that ends at `scanned`. A window that one answer
  * does not cover is discarded, and a smaller one is fetched. A window of one offset always fits.
  */
+import type { RunningJob } from "../../../base/jobs.ts";
 import type { Turns } from "../../../base/turns.ts";
 import { earlierOf, laterOf } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ConsumedRecord, FetchedBatch } from "../../../client/consumer.ts";
-import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter, Verdict } from "../../../client/records/record-filter.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import type { Decompress, RecordBody } from "../../../protocol/records.ts";
-import { readSchemaId, SCHEMA_ID_HEADERS, splitSchemaId } from "../../../schema/wire-format.ts";
+import { SCHEMA_ID_HEADERS } from "../../../schema/wire-format.ts";
 import { type DecodedParts, RECORDS_AT_ONCE } from "./decode-records.ts";
 import { IndexedBatch } from "./indexed-batch.ts";
 import type { RecordPage } from "./record-schemas.ts";
+import { makeKeyTest, needsDecoder } from "./record-tests.ts";
+import type { SearchJob } from "./search-job.ts";
 
 const WINDOW_GROWTH = 16;
 /** Of the room in a fetch. Records differ in size. */
@@ -25,6 +27,8 @@ const MAX_PIECES_WHEN_LATE = 1000;
 const KEYS_IN_A_RUN = 1000;
 /** Of decompressed batches whose records wait for the decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
+/** Less is not worth a step of the job. */
+const MIN_SKIMMED_BYTES = 64 * 1024;
 const HEADER_OBJECT_BYTES = 100;
 const RECORD_OBJECT_BYTES = 300;
 
@@ -37,6 +41,8 @@ export interface ScanRules {
   readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
   /** The records of the coordinators' topics name no schema, and are decoded all the same. */
   readonly isInternal: boolean;
+  /** Undefined: every record is looked at here. */
+  readonly job: RunningJob<SearchJob> | undefined;
   readonly turns: Turns;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
@@ -135,7 +141,10 @@ export class PartitionScan {
     const { isBackwards, skipped, scanned, turns, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
-    for (const batch of batches) {
+    // Where matches are close together, the job would look at everything twice.
+    let skimsFrom = 0;
+    for (let at = 0; at < batches.length; at++) {
+      const batch = batches[at]!;
       if (turns.isOver) await turns.next();
       if (scanned.bytes - bytesBefore > MAX_WAITING_BYTES) {
         if (!(await this.#scanWaiting())) return false;
@@ -144,6 +153,15 @@ export class PartitionScan {
       if (isSpent() || (!batch.isHidden && !this.#mayGoOn)) {
         await this.#scanWaiting();
         return false;
+      }
+      if (at >= skimsFrom && this.#waiting.length === 0 && this.#rules.job !== undefined && this.#isUnseen(batch)) {
+        const count = await this.#skim(this.#rules.job, batches, at);
+        if (count > 0) {
+          at += count - 1;
+          this.#moveTo(getFarEnd(batches[at]!));
+          continue;
+        }
+        skimsFrom = 2 * at + 2;
       }
       try {
         if (!batch.isHidden && !(await this.#scanRecords(new IndexedBatch(batch.bytes, expand)))) return false;
@@ -159,16 +177,39 @@ export class PartitionScan {
     return true;
   }
 
+  /** The read wants all records of the batch, and has seen none. */
+  #isUnseen({ isHidden, baseOffset, nextOffset }: FetchedBatch): boolean {
+    return !isHidden && (this.#rules.isBackwards ? nextOffset <= this.#scanned && baseOffset >= this.start : baseOffset >= this.#scanned);
+  }
+
+  /** Returns how many batches from `first` on have no match. */
+  async #skim(job: RunningJob<SearchJob>, batches: readonly FetchedBatch[], first: number): Promise<number> {
+    const { buffer } = batches[first]!.bytes;
+    const spans: number[] = [];
+    let sizeBytes = 0;
+    for (const batch of batches.values().drop(first)) {
+      if (!this.#isUnseen(batch) || batch.bytes.buffer !== buffer) break;
+      spans.push(batch.bytes.byteOffset, batch.bytes.byteOffset + batch.bytes.length);
+      sizeBytes += batch.bytes.length;
+    }
+    if (sizeBytes < MIN_SKIMMED_BYTES) return 0;
+    const skimmed = await job.step("skim", { bytes: new Uint8Array(buffer), spans });
+    this.#rules.scanned.records += skimmed.records;
+    this.#rules.scanned.bytes += skimmed.contentBytes;
+    return skimmed.batches;
+  }
+
   /** The hot loop of a search. It awaits only at the end of a turn, and for a record that is long or has a schema. */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
     const { isBackwards, isInternal, turns, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
     const isByKey = filter?.keyForms !== undefined && (decode === undefined || !(isInternal || batch.contains(SCHEMA_ID_HEADERS.key)));
+    const mayBeKey = isByKey ? makeKeyTest(filter, decode !== undefined) : undefined;
     for (let index = first; index !== end; index += step) {
-      if (isByKey && this.#waiting.length === 0) {
+      if (mayBeKey !== undefined && this.#waiting.length === 0) {
         // The last record of a run takes the usual way, which ends turns and moves the position.
-        const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), this.#mayBeKey);
+        const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), mayBeKey);
         scanned.records += Math.abs(found - index);
         index = found;
       }
@@ -189,20 +230,9 @@ export class PartitionScan {
     return true;
   }
 
-  readonly #mayBeKey = (bytes: Uint8Array, start: number, end: number): boolean =>
-    isOneOf(this.#rules.filter!.keyForms!, bytes, start, end) ||
-    (this.#rules.decode !== undefined && Boolean(readSchemaId(bytes, start, end)));
-
-  /** No schema has the id 0, and a small 64-bit number begins like that. */
   #needsDecoder(body: RecordBody): boolean {
-    for (const part of this.#rules.filter!.parts) {
-      const bytes = body[part];
-      if (this.#rules.isInternal) return true;
-      if (bytes === null || (bytes[0]! > 1 && body.headers.length === 0)) continue;
-      const split = splitSchemaId(part, bytes, body.headers);
-      if (typeof split === "object" && split.id !== 0) return true;
-    }
-    return false;
+    const { filter, isInternal } = this.#rules;
+    return isInternal ? filter!.parts.length > 0 : needsDecoder(filter!, body);
   }
 
   async #scanWaiting(): Promise<boolean> {

@@ -12,7 +12,7 @@ import { byLeader, type ConsumedRecord, type Fetched, fetchFrom, listBatches } f
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { reading } from "../../../client/plain-errors.ts";
 import { hasInternalFormat } from "../../../client/records/internal-decoders.ts";
-import type { RecordFilter } from "../../../client/records/record-filter.ts";
+import type { RecordFilter, RecordSearch } from "../../../client/records/record-filter.ts";
 import { decompress } from "../../../protocol/compression.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import type { RecordBody } from "../../../protocol/records.ts";
@@ -23,6 +23,7 @@ import { findStart, type ReadStart } from "./find-start.ts";
 import { PartitionScan, type ScanRules } from "./partition-scan.ts";
 import { Claim, type RecordLimits, throttled } from "./record-limits.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
+import { SEARCH_JOB } from "./search-job.ts";
 import { measureShown, showRecord } from "./show-record.ts";
 
 const MEBIBYTE = 1024 * 1024;
@@ -35,6 +36,11 @@ const FETCH_WAIT_MS = 500;
 /** Beyond its budget, for a read that has not moved yet. */
 const GRACE_MS = 10_000;
 
+export interface SearchFilter extends RecordFilter {
+  /** What it was compiled from. */
+  readonly search: RecordSearch;
+}
+
 export interface Reading {
   readonly services: ConsoleServices;
   readonly limits: RecordLimits;
@@ -43,7 +49,7 @@ export interface Reading {
   /** Aborts when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
   readonly topic: string;
-  readonly filter: RecordFilter | undefined;
+  readonly filter: SearchFilter | undefined;
   readonly decoding: RecordDecoding;
 }
 
@@ -68,7 +74,8 @@ export async function readRecords(reading: Reading, query: ReadQuery, maxAnswerB
     const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
     start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
     using claim = new Claim(reading.limits.reads);
-    return await new RecordRead(reading, query, start, claim, maxAnswerBytes).run(waitEndMs);
+    using read = new RecordRead(reading, query, start, claim, maxAnswerBytes);
+    return await read.run(waitEndMs);
   });
 }
 
@@ -95,7 +102,8 @@ class RecordRead {
   #hasMemory = true;
 
   constructor(reading: Reading, query: ReadQuery, start: ReadStart, claim: Claim, maxAnswerBytes: number) {
-    const { clock, blockCodecs } = reading.services;
+    const { clock, blockCodecs, jobs } = reading.services;
+    const [search, decodes, isInternal] = [reading.filter?.search, query.decode === "true", hasInternalFormat(reading.topic)];
     this.#reading = reading;
     this.#query = query;
     this.#start = start;
@@ -105,8 +113,9 @@ class RecordRead {
       isBackwards: query.order === "newest",
       limit: query.limit,
       filter: reading.filter,
-      decode: query.decode === "true" && reading.filter !== undefined ? this.#decode : undefined,
-      isInternal: hasInternalFormat(reading.topic),
+      decode: decodes && reading.filter !== undefined ? this.#decode : undefined,
+      isInternal,
+      job: search === undefined || (decodes && isInternal) ? undefined : jobs.start(SEARCH_JOB, { search, decodes }),
       turns: new Turns(clock, "a search"),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
@@ -151,6 +160,10 @@ class RecordRead {
       return end < logEnd ? [{ partition, start: `${end}`, end: `${logEnd}` }] : [];
     });
     return { records: this.#records, cursor: cursorAt(this.#start, scans), remaining: `${remaining}`, scanned, skipped, uncommitted };
+  }
+
+  [Symbol.dispose](): void {
+    this.#rules.job?.close();
   }
 
   get #mayFetch(): boolean {

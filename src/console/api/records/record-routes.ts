@@ -1,8 +1,8 @@
 /** The routes that read records. */
+
 import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
-import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS, StreamEvent } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
@@ -10,7 +10,7 @@ import { RecordDecoding } from "./decode-records.ts";
 import { addExportRoutes } from "./export-routes.ts";
 import { GoneProblem } from "./find-start.ts";
 import { addProduceRoutes } from "./produce-routes.ts";
-import { type Reading, readRecords } from "./read-records.ts";
+import { type Reading, readRecords, type SearchFilter } from "./read-records.ts";
 import { busy, RecordLimits } from "./record-limits.ts";
 import { Cursor, CursorGone, OneRecordQuery, ReadQuery, RecordPage, RecordPath, TopicPath, TopicRecord } from "./record-schemas.ts";
 import { streamRecords } from "./record-stream.ts";
@@ -67,7 +67,7 @@ export function addRecordRoutes(api: ApiRouter, services: ConsoleServices): void
   const limits = new RecordLimits(services.clock, services.config.requestMemoryBytes);
   addProduceRoutes(api, services, limits);
 
-  const beginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, filter?: RecordFilter): Reading => {
+  const beginReading = (context: Context<ApiEnv>, topic: string, ended: AbortController, filter?: SearchFilter): Reading => {
     const { signal } = ended;
     const { openKafka } = context.var;
     if (context.req.raw.signal.aborted) ended.abort();

@@ -1,13 +1,13 @@
 /** What a search adds to a read: its filter, and for a key the partitions that are worth reading. */
 import { placeKey } from "../../../client/records/key-partitions.ts";
-import { compileFilter, type RecordFilter } from "../../../client/records/record-filter.ts";
+import { compileFilter } from "../../../client/records/record-filter.ts";
 import { ApiProblem } from "../problems.ts";
-import { type Reading, readPage, readRecords } from "./read-records.ts";
+import { type Reading, readPage, readRecords, type SearchFilter } from "./read-records.ts";
 import { type KeySearch, ReadQuery, type RecordPage } from "./record-schemas.ts";
 
 const SAMPLE = { limit: 300, scanBytes: 1024 * 1024, scanMs: 500 };
 
-export function makeFilter(query: ReadQuery): RecordFilter | undefined {
+export function makeFilter(query: ReadQuery): SearchFilter | undefined {
   const { filter: text = "", filterType: type, filterName: name, filterIn: place, filterDecoder: decoder } = query;
   const hasName = type === "field" || type === "header";
   const refuse = (message: string) => new ApiProblem(400, "invalid-filter", message);
@@ -17,9 +17,10 @@ export function makeFilter(query: ReadQuery): RecordFilter | undefined {
     throw refuse(`filterIn=${place} does not go with filterType=${type}`);
   if (type === "key" && query.filter === undefined) throw refuse("filterType=key needs the key as filter");
   if (text === "" && !hasName && type !== "key") return undefined;
-  const filter = compileFilter({ type, text, name, place, decoder });
+  const search = { type, text, name, place, decoder };
+  const filter = compileFilter(search);
   if ("problem" in filter) throw refuse(filter.problem);
-  return filter;
+  return { ...filter, search };
 }
 
 /** The cursor of its answer lists the key's partitions, so later pages stay within them. */

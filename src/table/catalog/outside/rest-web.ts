@@ -2,16 +2,18 @@
  * One HTTP request to an outside catalog or to its issuer of tokens, and the troubles about it. All are retryable, because a table must
  * continue when an operator has corrected a login or a permission. Answers may repeat the request, so messages are cleared of its secrets.
  */
+import type { Jobs } from "../../../base/jobs.ts";
 import { isObject, type JsonObject } from "../../../base/text/json.ts";
 import { isUntrustedCertificate } from "../../../base/tls-options.ts";
 import { escapeControls, messageOf, Trouble } from "../../../base/trouble.ts";
 import type { HttpRequest, SendHttp } from "../../../base/web.ts";
 import type { RequestSlots } from "../../files/request-slots.ts";
-import { parseLongJson } from "../../iceberg/metadata-file.ts";
+import { parseLongAnswer } from "../../iceberg/json-job.ts";
 
 export interface WebParts {
   readonly sendHttp: SendHttp;
   readonly slots: RequestSlots;
+  readonly jobs: Pick<Jobs, "start">;
 }
 
 export type RestRequest = Pick<HttpRequest, "url" | "method" | "headers" | "body">;
@@ -53,7 +55,7 @@ export async function sendRest(web: WebParts, request: SignedRequest, setting: s
       throw catalogTrouble("unavailable", `${subject} has failed: ${quote(messageOf(error), secrets)}`, remedy);
     }),
   );
-  const parsed = parseLongJson(new TextDecoder().decode(bytes));
+  const parsed = await parseLongAnswer(bytes, web.jobs);
   const body = isObject(parsed) ? parsed : undefined;
   // The forms of Iceberg, of OAuth and of AWS.
   const { type, message } = isObject(body?.error) ? body.error : { type: body?.error, message: body?.error_description ?? body?.message };

@@ -6,6 +6,8 @@ import { loadConfig } from "../../../../src/config/load-config.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
+import { makeTestJobs } from "../../support/test-jobs.ts";
 import { fail, StandInCatalog } from "../../table/catalog/outside-stand-in.ts";
 
 const clock = new ManualClock();
@@ -13,7 +15,7 @@ const clock = new ManualClock();
 function check(overrides: readonly string[], store = new MemoryStore(clock)) {
   const { config } = loadConfig({ environment: {}, overrides, inMemory: false, memoryLimitBytes: 1024 ** 3, hostName: "host" });
   const openTableStore = async () => Object.assign(store, { close: async () => {} });
-  return checkTables(config, { clock, random: new SeededRandom(1), sendHttp, openTableStore });
+  return checkTables(config, { clock, random: new SeededRandom(1), sendHttp, openTableStore, jobs: makeTestJobs({ clock, crc32c: tableCrc32c }) });
 }
 
 test("a store of its own is tried, and nothing stays in it", async () => {

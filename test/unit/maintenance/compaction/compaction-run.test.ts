@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
+import type { RunningJob } from "../../../../src/base/jobs.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { Compaction, type CompactionOptions } from "../../../../src/maintenance/compaction/compaction.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
@@ -126,12 +127,12 @@ test("neither a partition that never catches up nor one that fails keeps the oth
   const turns: number[] = [];
   let nowMs = 0;
   const rewriter = {
-    scan: async ({ partition }: StreamId, _ranges: unknown, visit: (batch: Uint8Array) => boolean) => {
+    scan: async ({ partition }: StreamId, _ranges: unknown, job: RunningJob<{ visit(batch: Uint8Array): boolean }>) => {
       turns.push(partition);
       nowMs += 1_000;
       if (turns.length === 30) compaction.close();
       if (partition === DAMAGED) throw new Trouble({ code: "segment-damaged", message: "wrong CRC32C", retryable: true });
-      if (partition === BEHIND) visit(buildBatch({ records }, tableCrc32c));
+      if (partition === BEHIND) await job.step("visit", buildBatch({ records }, tableCrc32c));
     },
     rewrite: async () => ({ isComplete: true, readBytes: 0, writtenBytes: 0, objectCount: 1, bufferBytes: 0 }),
   } as unknown as Rewriter;
@@ -159,7 +160,7 @@ async function runHeld(compactedEnd: number, limit: number | undefined, coversLa
   const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
   const hold = { covers: () => limit !== undefined, findLimit: async () => limit! };
   let run: readonly [endOffset: number, isWanted: boolean] | undefined;
-  const rewrite = async (_stream: StreamId, ranges: readonly CommittedRange[], rules: RewriteRules) => {
+  const rewrite = async (_stream: StreamId, ranges: readonly CommittedRange[], _job: unknown, rules: RewriteRules) => {
     hold.covers = () => coversLater;
     run = [ranges.at(-1)!.endOffset, rules.isWanted()];
     return { isComplete: false, readBytes: 0, writtenBytes: 0 };

@@ -1,0 +1,21 @@
+/** What a search asks about a record before its filter does. */
+import { isOneOf } from "../../../client/records/key-filter.ts";
+import type { RecordFilter } from "../../../client/records/record-filter.ts";
+import type { RecordBody } from "../../../protocol/records.ts";
+import { readSchemaId, splitSchemaId } from "../../../schema/wire-format.ts";
+
+/** For `IndexedBatch.findKey`, in a search by key. `decodes`: a key with a schema may be the wanted one. */
+export function makeKeyTest({ keyForms }: RecordFilter, decodes: boolean): (bytes: Uint8Array, start: number, end: number) => boolean {
+  return (bytes, start, end) => isOneOf(keyForms!, bytes, start, end) || (decodes && Boolean(readSchemaId(bytes, start, end)));
+}
+
+/** No schema has the id 0, and a small 64-bit number begins like that. */
+export function needsDecoder(filter: RecordFilter, body: RecordBody): boolean {
+  for (const part of filter.parts) {
+    const bytes = body[part];
+    if (bytes === null || (bytes[0]! > 1 && body.headers.length === 0)) continue;
+    const split = splitSchemaId(part, bytes, body.headers);
+    if (typeof split === "object" && split.id !== 0) return true;
+  }
+  return false;
+}

@@ -1,0 +1,105 @@
+/**
+ * The job that passes over the batches in which a search finds nothing. These are nearly all. Whatever needs more than that stays with
+ * `partition-scan.ts`: a match, a record with a schema, and damage.
+ */
+import { assert } from "../../../base/assert.ts";
+import type { Clock } from "../../../base/clock.ts";
+import type { JobKind, JobSteps } from "../../../base/jobs.ts";
+import { Turns } from "../../../base/turns.ts";
+import { compileFilter, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
+import { DecodeError } from "../../../protocol/codec-error.ts";
+import { type BlockCodecs, decompress } from "../../../protocol/compression.ts";
+import { SCHEMA_ID_HEADERS } from "../../../schema/wire-format.ts";
+import { IndexedBatch } from "./indexed-batch.ts";
+import { makeKeyTest, needsDecoder } from "./record-tests.ts";
+
+export interface SearchInput {
+  readonly search: RecordSearch;
+  /** Records with a schema are decoded before the filter sees them. */
+  readonly decodes: boolean;
+}
+
+export interface SearchTools {
+  readonly clock: Clock;
+  readonly blockCodecs: BlockCodecs;
+}
+
+/** The first batches of a step, in which nothing matches. */
+export interface Skimmed {
+  readonly batches: number;
+  readonly records: number;
+  /** What decompression has produced. */
+  readonly contentBytes: number;
+}
+
+/** A step ends soon after one of these, so that the read keeps to its budgets. */
+const STEP = { ms: 50, contentBytes: 2 * 1024 * 1024 };
+const MAX_CONTENT_BYTES = 16 * 1024 * 1024;
+
+export class SearchJob implements JobSteps {
+  readonly #filter: RecordFilter;
+  readonly #decodes: boolean;
+  readonly #tools: SearchTools;
+
+  constructor({ search, decodes }: SearchInput, tools: SearchTools) {
+    const filter = compileFilter(search);
+    assert(!("problem" in filter), "the search has been checked");
+    this.#filter = filter;
+    this.#decodes = decodes;
+    this.#tools = tools;
+  }
+
+  /** Each batch is `bytes[start, end)`, and `spans` has those two numbers in turn. */
+  async skim({ bytes, spans }: { readonly bytes: Uint8Array; readonly spans: readonly number[] }): Promise<Skimmed> {
+    const { clock, blockCodecs } = this.#tools;
+    const [turns, endMs] = [new Turns(clock, "a search"), clock.monotonicMs() + STEP.ms];
+    const done = { batches: 0, records: 0, contentBytes: 0 };
+    for (let at = 0; at < spans.length && done.contentBytes < STEP.contentBytes; at += 2) {
+      let contentBytes = 0;
+      try {
+        const batch = new IndexedBatch(bytes.subarray(spans[at], spans[at + 1]), (codec, payload) => {
+          const content = decompress(codec, payload, MAX_CONTENT_BYTES, blockCodecs);
+          contentBytes = content.length;
+          return content;
+        });
+        if (!(await this.#hasNothing(batch, turns, endMs))) break;
+        done.records += batch.count;
+      } catch (error) {
+        if (error instanceof DecodeError) break;
+        throw error;
+      }
+      done.batches += 1;
+      done.contentBytes += contentBytes;
+      if (clock.monotonicMs() >= endMs - STEP.ms / 2) break;
+    }
+    return done;
+  }
+
+  close(): void {}
+
+  /** False also if that is not known at `endMs`. */
+  async #hasNothing(batch: IndexedBatch, turns: Turns, endMs: number): Promise<boolean> {
+    const filter = this.#filter;
+    const isByKey = filter.keyForms !== undefined && !(this.#decodes && batch.contains(SCHEMA_ID_HEADERS.key));
+    if (isByKey) return batch.findKey(0, batch.count, makeKeyTest(filter, this.#decodes)) === batch.count;
+    for (let index = 0; index < batch.count; index++) {
+      const body = batch.getBody(index);
+      if (this.#decodes && needsDecoder(filter, body)) return false;
+      const look = filter.look(body);
+      for (let step = look.next(); ; step = look.next()) {
+        if (turns.isOver) {
+          await turns.next();
+          if (this.#tools.clock.monotonicMs() >= endMs) return false;
+        }
+        if (step.done && step.value !== "none") return false;
+        if (step.done) break;
+      }
+    }
+    return true;
+  }
+}
+
+export const SEARCH_JOB: JobKind<SearchInput, SearchJob, SearchTools> = {
+  name: "search",
+  begin: (input, tools) => new SearchJob(input, tools),
+};

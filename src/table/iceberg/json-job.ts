@@ -1,0 +1,64 @@
+/** Parses a long answer of a catalog in a job. The event loop receives the value in pieces, because a whole one would hold it as long. */
+import type { JobKind, JobSteps, Jobs } from "../../base/jobs.ts";
+import { isObject } from "../../base/text/json.ts";
+import { parseLongJson } from "./long-json.ts";
+
+/** The items of an array, which `path` leads to from the top. */
+interface Piece {
+  readonly path: readonly string[];
+  readonly items: readonly unknown[];
+}
+
+/** The event loop parses a shorter text in about a millisecond. */
+const JOB_FROM_BYTES = 64 * 1024;
+/** A snapshot has about 600 bytes. */
+const PIECE_ITEMS = 100;
+/** The long arrays are members of the answer's `metadata`. */
+const MAX_DEPTH = 2;
+
+class JsonJob implements JobSteps {
+  readonly #pieces: Piece[] = [];
+
+  /** The value with its long arrays empty, and the number of their pieces. */
+  parse(bytes: Uint8Array): { readonly value: unknown; readonly pieceCount: number } {
+    const value = parseLongJson(new TextDecoder().decode(bytes));
+    this.#takeArrays(value, []);
+    return { value, pieceCount: this.#pieces.length };
+  }
+
+  getPiece(number: number): Piece {
+    return this.#pieces[number]!;
+  }
+
+  close(): void {}
+
+  #takeArrays(value: unknown, path: readonly string[]): void {
+    if (Array.isArray(value)) while (value.length > 0) this.#pieces.push({ path, items: value.splice(0, PIECE_ITEMS) });
+    if (!isObject(value) || path.length === MAX_DEPTH) return;
+    for (const [name, member] of Object.entries(value)) {
+      if (isObject(member) || (Array.isArray(member) && member.length > PIECE_ITEMS)) this.#takeArrays(member, [...path, name]);
+    }
+  }
+}
+
+export const JSON_JOB: JobKind<undefined, JsonJob, unknown> = { name: "json", begin: () => new JsonJob() };
+
+/** As `parseLongJson`. */
+export async function parseLongAnswer(bytes: Uint8Array, jobs: Pick<Jobs, "start">): Promise<unknown> {
+  if (bytes.length < JOB_FROM_BYTES) return parseLongJson(new TextDecoder().decode(bytes));
+  const job = jobs.start(JSON_JOB, undefined);
+  try {
+    const { value, pieceCount } = await job.step("parse", bytes);
+    for (let number = 0; number < pieceCount; number++) {
+      const { path, items } = await job.step("getPiece", number);
+      (path.reduce((parent, name) => (parent as Record<string, unknown>)[name], value) as unknown[]).push(...items);
+    }
+    return value;
+  } catch (error) {
+    // It is nested too deeply to be sent.
+    if ((error as Error).name === "RangeError") return undefined;
+    throw error;
+  } finally {
+    job.close();
+  }
+}
