@@ -34,7 +34,6 @@ const KEYED_PARTITIONS = 4;
 const KEYED_MEGABYTES = 150;
 /** With the default pause between two looks of log compaction at all partitions. */
 const LARGE_CLUSTER = { "log.cleaner.backoff.ms": "15000" };
-const CONVERTED_BYTES = "weir_table_converted_bytes_total";
 const READ_BYTES = "weir_store_received_bytes_total";
 
 const program = await buildRawLoad();
@@ -106,13 +105,13 @@ async function search({ weir }: Server, seconds: number): Promise<number | undef
 
 async function fillOrderTopic(server: Server, windows: number): Promise<void> {
   await createTopic(server, "orders", ORDER_PARTITIONS);
-  await fillOrders(server.weir!, "orders", "JSON", 300 + 400 * windows);
+  await fillOrders(server.weir!, "orders", "JSON", 200 + 500 * windows);
 }
 
 async function turnTableOn({ weir }: Server): Promise<void> {
   await turnOn(weir!, "orders");
   // The broker loads the code of tables, and starts a worker.
-  while (!(await weir!.readMetric(CONVERTED_BYTES))) await Bun.sleep(500);
+  while ((await weir!.readMetric(READ_BYTES))! < 25e6) await Bun.sleep(500);
 }
 
 async function createManyPartitions(server: Server): Promise<void> {
@@ -122,9 +121,10 @@ async function createManyPartitions(server: Server): Promise<void> {
 
 /** A snapshot is due when the metadata log since the last one has as many bytes as that. */
 async function causeSnapshots(server: Server, seconds: number): Promise<undefined> {
+  const name = "leader.replication.throttled.replicas";
   const replicas = Array.from({ length: 1_400 }, (_, at) => `${1e9 + at}:${1e9}`).join();
   for (let slot = 0, endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; slot++)
-    await configure(server, "many-0", { "leader.replication.throttled.replicas": `${replicas},${slot}:1` });
+    await Promise.all([0, 1].map((topic) => configure(server, `many-${topic}`, { [name]: `${replicas},${slot}:1` })));
 }
 
 const PRODUCER = { ...BULK, conns: 2, records: 100, rate: 500 };
@@ -156,7 +156,7 @@ export function listWork(windows: number): Readonly<Record<string, Work>> {
       settings: {},
       prepare: turnTableOn,
       end: ({ weir }) => turnOn(weir!, "orders", "off"),
-      proof: CONVERTED_BYTES,
+      proof: READ_BYTES,
     },
     "100000-partitions": { settings: LARGE_CLUSTER, prepare: createManyPartitions },
     snapshot: { settings: LARGE_CLUSTER, prepare: createManyPartitions, run: causeSnapshots, proof: "weir_metadata_snapshot_slot" },
