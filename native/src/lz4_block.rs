@@ -1,5 +1,5 @@
 //! Decodes the lz4 blocks of producers, which takes most of the event loop's time for such batches. Copies have fixed lengths and may run
-//! past their end, into a margin. Whatever this declines is left to `lz4_flex`, which has the last word.
+//! past their end, into a margin. A batch that this declines is not clean, so validation decompresses it again with `lz4_flex`.
 
 use crate::lz4_high::BLOCK_BYTES;
 

@@ -47,6 +47,8 @@ export interface Balance {
 
 /** The work in bytes a second that one core does. */
 const CORE_CAPACITY = 250_000_000;
+/** With more, the event loop is the limit. A cold read costs it the most for its work (docs/performance.md#throughput-and-cpu-time). */
+const USABLE_CORES = 2;
 
 export function wireBalance({ config, world, metadata, peers, owned, traffic, moves, admin, getDoubt }: BalanceInputs): Balance {
   const { clock, logger, metrics, processor, onBug } = world;
@@ -61,7 +63,7 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, mo
   const watch = new HealthWatch({
     statedCapacity: config.isSet("broker.capacity")
       ? config.getNumber("broker.capacity")
-      : Math.round(CORE_CAPACITY * Math.min(1, processor.readCores())),
+      : Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, processor.readCores())),
     wal,
     getWalKind: () => `${config.wal.kind} ${wal.sides?.listed.side.listing.place.kind ?? "alone"}`,
     isUploadFailing: () => storage.storeTrouble !== undefined,

@@ -55,6 +55,8 @@ export interface StoreCallOptions {
    * says nothing of whether the store honours the condition.
    */
   readonly waitsForKey?: boolean;
+  /** True: an acknowledgement or the metadata log waits for it. Like the requests of a side's store, it then waits for no job. */
+  readonly isAwaited?: boolean;
   /** For `weir doctor`. True: a write carries the checksum of other bytes. Only a body with a server sends one. */
   readonly hasWrongChecksum?: boolean;
 }

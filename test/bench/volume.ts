@@ -6,16 +6,20 @@
  * Every run has a new broker with default settings, which knows nothing of its volume. It first warms up under the same load, so that its code is
  * compiled. With --against, the two executables alternate. Run it on a quiet machine.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { BUCKET_ENVIRONMENT } from "../chaos/hosts/bucket.ts";
 import { GP3, LimitedVolume, UNLIMITED, type VolumeLimits } from "../support/limited-volume.ts";
+import { startSlowBucket } from "../support/slow-bucket.ts";
 import { mustRunTool } from "../support/tools.ts";
 import { WeirProcess, weirExecutable } from "../support/weir-process.ts";
 import { buildRawLoad } from "./raw-load.ts";
 import { alternate } from "./row.ts";
 import { formatSpread, summarize } from "./statistics.ts";
+import { ON_IDLE_CORES } from "./steady/stage.ts";
 
 const SMALL = "-conns 4 -rate 10000";
 const BATCHES = "-conns 4 -records 16 -rate 3125";
@@ -60,7 +64,6 @@ const { values } = parseArgs({
 const rawload = await buildRawLoad();
 
 async function measure(executable: string, limits: VolumeLimits | undefined, load: string): Promise<Figures> {
-  // Beside a volume in memory the bucket is in memory too, so that the machine's disk has no part in the figures.
   const folder = mkdtempSync(join(limits === undefined ? tmpdir() : "/dev/shm", "weir-bench-"));
   using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) };
   using volume = limits === undefined ? undefined : new LimitedVolume(2 ** 29);
@@ -71,7 +74,9 @@ async function measure(executable: string, limits: VolumeLimits | undefined, loa
     volume === undefined
       ? { settings: { wal: "file:wal?size=4GiB" } }
       : { settings: { wal: `block:${volume.path}` }, wrapper: volume.wrapper };
-  await using weir = await WeirProcess.start({ folder, executable, args, ...place });
+  await using bucket = await startSlowBucket("standard", { wrapper: ON_IDLE_CORES });
+  const settings = { ...place.settings, "object.store": bucket.urlOf("weir") };
+  await using weir = await WeirProcess.start({ folder, executable, args, ...place, settings, environment: BUCKET_ENVIRONMENT });
   await mustRunTool([executable, "topic", "create", "load", "--partitions", "6", "--bootstrap-server", weir.bootstrap]);
   const run = (seconds: string): Promise<string> =>
     mustRunTool([rawload, "-addr", weir.bootstrap, "-pid", String(weir.pid), "-partitions", "6", "-seconds", seconds, ...load.split(" ")]);

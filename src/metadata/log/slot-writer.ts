@@ -84,7 +84,7 @@ export class SlotWriter {
     const { store, clock } = this.#deps;
     const decided = new AbortController();
     const signal = AbortSignal.any([outer, decided.signal]);
-    const options = { signal, deadlineMs: ATTEMPT_DEADLINE_MS };
+    const options = { signal, deadlineMs: ATTEMPT_DEADLINE_MS, isAwaited: true };
     const { promise, resolve, reject } = Promise.withResolvers<boolean>();
     let isOverdue = false;
     const watch = async (): Promise<boolean> => {

@@ -10,7 +10,7 @@ import { ArrivedBody } from "./read-body.ts";
 import type { Send } from "./send-request.ts";
 import { TRANSFER_JOB, type TransferJob } from "./transfer-job.ts";
 
-/** A shorter body costs the event loop less than the request itself. So the slots of the metadata log do not pass through a job. */
+/** A shorter body costs the event loop less than the request itself. */
 export const BULK_BYTES = 256 * 1024;
 
 export class BulkRequests {

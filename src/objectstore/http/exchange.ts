@@ -132,7 +132,8 @@ export class Exchange<Held extends Expiring> {
     const request = dialect.authorize(unsigned, held, clock.wallMs() + (calls.clockSkewMs ?? 0));
     const onAnswer = calls.onSent();
     this.#mayBeApplied = operation === "createOnce";
-    const isBulk = content === undefined ? read !== undefined && calls.isBulkRead(read.lengthBytes) : calls.isBulkWrite(content);
+    const isBulk =
+      content === undefined ? read !== undefined && calls.isBulkRead(read.lengthBytes, signal) : calls.isBulkWrite(content, signal);
     const { status, headers, body } = await calls.getSend(isBulk, read?.into)(request, content, signal, { ca });
     const dateMs = Date.parse(headers.get("date") ?? "");
     onAnswer({ serverUrl: /^\w+:\/\/[^/?]*/.exec(request.url)?.[0] ?? "", dateMs: Number.isNaN(dateMs) ? undefined : dateMs });

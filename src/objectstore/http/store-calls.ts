@@ -36,8 +36,8 @@ export interface AnswerFacts {
 
 /** The runtime allows a process 256 fetches. The first store and that of the sides stay below it. Tables have `table/files/request-slots.ts`. */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
-/** An acknowledgement or a relay waits for the requests of a side's store. Up to here, its reads never wait for a job. */
-const SIDE_READ_BYTES = 1024 * 1024;
+/** Up to here, an awaited read stays on the event loop. */
+const AWAITED_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;
 const SINGLE_DELETES_AT_ONCE = 16;
 /** A little more than the second that some stores want between two writes to a key. */
@@ -54,6 +54,8 @@ export class StoreCalls {
   serverUrl: string | undefined;
   readonly #options: StoreCallsOptions;
   readonly #slots: Slots;
+  /** The signals of the calls that are awaited. */
+  readonly #awaited = new WeakSet<AbortSignal>();
 
   /** `describe` gets the checked prefix. Throws the Trouble "store-bad-prefix". */
   constructor(options: StoreCallsOptions, describe: (prefix: string) => string) {
@@ -87,6 +89,7 @@ export class StoreCalls {
   ): Promise<Answer> {
     options?.signal?.throwIfAborted();
     const timeout = new CallTimeout(this.#options.clock, this.getDeadlineMs(options), options?.signal);
+    if (this.#isAwaited(options)) this.#awaited.add(timeout.signal);
     let sent = false;
     try {
       if (!this.#slots.tryTake()) await this.#slots.take(timeout.signal);
@@ -105,18 +108,27 @@ export class StoreCalls {
     }
   }
 
-  isBulkWrite(bytes: Uint8Array): boolean {
-    return this.bulk !== undefined && this.#options.isForSides !== true && bytes.length > BULK_BYTES;
+  /** `signal` is that of the call. */
+  isBulkWrite(bytes: Uint8Array, signal: AbortSignal): boolean {
+    return this.#isLong(bytes) && !this.#awaited.has(signal);
   }
 
   /**
    * `lengthBytes`: of a range or a tail. Only segment objects are read in such parts, and by the hundred. Undefined: a whole object, which
    * is metadata unless it is a table's.
    */
-  isBulkRead(lengthBytes: number | undefined): boolean {
-    const { isForSides = false, isForTables = false } = this.#options;
+  isBulkRead(lengthBytes: number | undefined, signal: AbortSignal): boolean {
     if (this.bulk === undefined) return false;
-    return lengthBytes === undefined ? isForTables : !isForSides || lengthBytes > SIDE_READ_BYTES;
+    if (lengthBytes === undefined) return this.#options.isForTables === true;
+    return !this.#awaited.has(signal) || lengthBytes > AWAITED_READ_BYTES;
+  }
+
+  #isLong(bytes: Uint8Array): boolean {
+    return this.bulk !== undefined && bytes.length > BULK_BYTES;
+  }
+
+  #isAwaited(options: StoreCallOptions | undefined): boolean {
+    return this.#options.isForSides === true || options?.isAwaited === true;
   }
 
   /** `into` is as in `GetOptions`. */
@@ -169,7 +181,7 @@ export class StoreCalls {
   /** The checksum that a write of `bytes` carries. */
   sum(bytes: Uint8Array, checksum: Checksum, options?: StoreCallOptions): string | Promise<string> {
     if (options?.hasWrongChecksum === true) return sumWhole(Buffer.concat([bytes, Uint8Array.of(1)]), checksum);
-    if (this.isBulkWrite(bytes)) return this.bulk!.sum(bytes, checksum);
+    if (this.#isLong(bytes) && !this.#isAwaited(options)) return this.bulk!.sum(bytes, checksum);
     const isLong = bytes.length > PIECE_BYTES && checksum.isSlow === true;
     return isLong ? sumInPieces(bytes, checksum, this.#options.clock) : sumWhole(bytes, checksum);
   }

@@ -152,7 +152,7 @@ export class S3Store implements ObjectStore {
     const sum = typeof summing === "string" ? summing : await summing;
     return this.#call("createOnce", key, options, async (abortSignal) => {
       try {
-        const create = { body: bytes, checksum: sum, isBulk: this.#calls.isBulkWrite(bytes) };
+        const create = { body: bytes, checksum: sum, isBulk: this.#calls.isBulkWrite(bytes, abortSignal) };
         const direct = this.#isDirect ? await this.#direct.tryCreate(key, create, abortSignal) : undefined;
         if (direct === undefined) await this.#putObject(key, bytes, sum, true, abortSignal);
         else this.#noteWritten(sum, direct.etag, direct.versionId);
@@ -178,7 +178,7 @@ export class S3Store implements ObjectStore {
     assert(range === undefined || (range.start >= 0 && range.start < range.end), `empty range of ${key}`);
     return this.#call("get", key, options, async (abortSignal) => {
       const [wanted, lengthBytes] = range === undefined ? [] : [`bytes=${range.start}-${range.end - 1}`, range.end - range.start];
-      const read = { range: wanted, lengthBytes, into: options?.into, isBulk: this.#calls.isBulkRead(lengthBytes) };
+      const read = { range: wanted, lengthBytes, into: options?.into, isBulk: this.#calls.isBulkRead(lengthBytes, abortSignal) };
       const found = await this.#getCheaply(key, read, abortSignal);
       if (found === undefined) return undefined;
       if (range === undefined)
@@ -195,7 +195,7 @@ export class S3Store implements ObjectStore {
     assertKey(key);
     assert(lengthBytes > 0, `empty tail of ${key}`);
     return this.#call("getTail", key, options, async (abortSignal) => {
-      const read = { range: `bytes=-${lengthBytes}`, lengthBytes, isBulk: this.#calls.isBulkRead(lengthBytes) };
+      const read = { range: `bytes=-${lengthBytes}`, lengthBytes, isBulk: this.#calls.isBulkRead(lengthBytes, abortSignal) };
       const found = await orEmpty(read, (each) => this.#getCheaply(key, each, abortSignal));
       if (found === undefined) return undefined;
       const {
@@ -318,7 +318,7 @@ export class S3Store implements ObjectStore {
   async #putObject(key: string, bytes: Uint8Array, sum: string, isCreate: boolean, abortSignal: AbortSignal): Promise<void> {
     const object = { Bucket: this.#bucket, Key: this.#keyPrefix + key, Body: bytes, ContentLength: bytes.length };
     const command = new PutObjectCommand({ ...object, ...this.#checksums.toInput(sum), ...(isCreate ? { IfNoneMatch: "*" } : {}) });
-    const sending: SdkCallOptions = { abortSignal, send: this.#calls.getSend(this.#calls.isBulkWrite(bytes)) };
+    const sending: SdkCallOptions = { abortSignal, send: this.#calls.getSend(this.#calls.isBulkWrite(bytes, abortSignal)) };
     const { ETag, VersionId } = await this.#client.send(command, sending);
     this.#noteWritten(sum, ETag, VersionId);
   }

@@ -54,7 +54,7 @@ export class ParcelBucket {
     const isProbe = this.#isFailing;
     this.#sentMs = sentMs;
     this.bin.add(key);
-    const { answer, settled } = await this.#calls.call(bytes.length, (signal) => this.#store.put(key, bytes, { signal }));
+    const { answer, settled } = await this.#calls.call(bytes.length, (signal) => this.#store.put(key, bytes, { signal, isAwaited: true }));
     if (this.#store.keepsNoBytes === true) void settled.then(giveBack);
     if (answer instanceof Trouble) this.#fail(`a parcel could not be stored: ${answer.message}`);
     else if (this.#clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();

@@ -88,7 +88,7 @@ export class ParcelReader {
     const range = { start: sectionAt, end: sectionAt + sectionBytes };
     const get = async (signal: AbortSignal, isSecond: boolean): Promise<Uint8Array | undefined> => {
       const bucket = isInZoneBucket ? await zoneStores.openOfEpoch(brokerEpoch, signal) : store;
-      return bucket.get(key, range, isSecond ? { signal } : { signal, into });
+      return bucket.get(key, range, { signal, isAwaited: true, ...(isSecond ? {} : { into }) });
     };
     const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
     // The first request may write to `into` until then.

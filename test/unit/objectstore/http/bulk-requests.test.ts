@@ -170,13 +170,15 @@ describe.each([
     expect([signers(), asked, jobs.sends]).toEqual([["key2", "key2"], 2, 2]);
   });
 
-  test("way 9: the metadata log and a WAL's side wait for no job", async () => {
+  test("way 9: the metadata log, parcels and a WAL's side wait for no job", async () => {
     jobs.hold();
     const [store, side] = [open(), open({ isForSides: true })];
     const upload = watch(store.createOnce("object", LARGE));
     await jobs.ordered.promise;
     expect(await store.createOnce("slot", Uint8Array.of(1))).toEqual({ outcome: "created" });
     expect(await store.get("slot")).toEqual(Uint8Array.of(1));
+    expect(await store.createOnce("parcel", LARGE, { isAwaited: true })).toEqual({ outcome: "created" });
+    expect(await store.get("parcel", WHOLE, { isAwaited: true })).toEqual(LARGE);
     expect(await side.createOnce("wal", LARGE)).toEqual({ outcome: "created" });
     expect(await side.get("wal", WHOLE)).toEqual(LARGE);
     expect(jobs.sends).toBe(1);
