@@ -6,7 +6,7 @@
  */
 
 import type { Clock, TimerHandle } from "./clock.ts";
-import { noteWork } from "./loop-work.ts";
+import { noteWork } from "./work/loop-work.ts";
 
 export interface PeriodicOptions {
   readonly clock: Clock;

@@ -6,7 +6,7 @@
  */
 
 import type { Clock } from "./clock.ts";
-import { noteWork } from "./loop-work.ts";
+import { noteWork } from "./work/loop-work.ts";
 
 const MIN_TURN_MS = 0.2;
 const MAX_TURN_MS = 2;

@@ -3,12 +3,12 @@
  * drain, 70 when fenced; start-up mistakes are thrown as Troubles with their own codes.
  */
 
-import { listenToWork } from "../base/loop-work.ts";
 import { readThreadCpuMs } from "../base/system/boot-clock.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemRandom } from "../base/system/system-random.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { stackOf } from "../base/trouble.ts";
+import { listenToWork } from "../base/work/loop-work.ts";
 import { beginLife } from "../broker/life/life.ts";
 import { readDeviceOwners } from "../broker/search/wal-search.ts";
 import { makeSystemWorld } from "../broker/system-world.ts";

@@ -15,9 +15,9 @@
 
 import { formatRemote } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
-import { noteWork } from "../base/loop-work.ts";
 import type { TlsSettings } from "../base/transport.ts";
 import { Trouble } from "../base/trouble.ts";
+import { noteWork } from "../base/work/loop-work.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
 import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, type Refusal } from "./access/refusal.ts";
 import type { Access, HttpCaller } from "./http-authenticator.ts";

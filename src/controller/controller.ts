@@ -9,9 +9,9 @@
 
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
-import { noteWork } from "../base/loop-work.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
+import { noteWork } from "../base/work/loop-work.ts";
 import { hasLeft } from "../metadata/broker-status.ts";
 import { FIRST_FORMAT } from "../metadata/cluster-format.ts";
 import { SUPPORTED_FEATURES } from "../metadata/features.ts";

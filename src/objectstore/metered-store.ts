@@ -1,8 +1,8 @@
 /** Counts and times every request to the store below it, by operation. Sits under the retries, so that each attempt is seen. */
 
 import type { Clock } from "../base/clock.ts";
-import { noteWork } from "../base/loop-work.ts";
 import { Trouble } from "../base/trouble.ts";
+import { noteWork } from "../base/work/loop-work.ts";
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import type { GetOptions, ObjectStore, ObjectTail, TailOptions } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";

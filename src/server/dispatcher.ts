@@ -7,8 +7,8 @@
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";
-import { noteWork } from "../base/loop-work.ts";
 import { messageOf } from "../base/trouble.ts";
+import { noteWork } from "../base/work/loop-work.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";

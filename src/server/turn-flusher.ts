@@ -1,7 +1,7 @@
 /** Lets the answers of one event-loop turn leave together: one write for each connection, and one deferred call for all of them. */
 
 import type { Clock } from "../base/clock.ts";
-import { noteWork } from "../base/loop-work.ts";
+import { noteWork } from "../base/work/loop-work.ts";
 
 export interface Flushable {
   flushTurn(): void;

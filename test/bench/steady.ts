@@ -20,7 +20,10 @@ import { BULK, createTopic, listWork, MEASURED, OLD, runLoad, toCommand, type Wo
 const { values } = parseArgs({
   options: {
     server: { type: "string", default: weirExecutable },
-    rows: { type: "string", default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,search,merging,table,100000-partitions,snapshot" },
+    rows: {
+      type: "string",
+      default: "first,alone,scrapes,json,lz4,reader,fast-reader,compaction,search,merging,table,100000-partitions,snapshot",
+    },
     runs: { type: "string", default: "3" },
     windows: { type: "string", default: "2" },
     seconds: { type: "string", default: "12" },

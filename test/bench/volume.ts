@@ -3,7 +3,7 @@
  *
  *   bun test/bench/volume.ts [--rows REGEX] [--runs 3] [--seconds 10] [--warm-up 10] [--against EXECUTABLE] [--override KEY=VALUE]...
  *
- * Every run has a new broker with default settings, which knows nothing of its volume. It first warms up under the same load, so that its code is
+ * Every run has a new broker with default settings, which knows nothing of its volume. Its bucket has S3's latency. It first warms up under the same load, so that its code is
  * compiled. With --against, the two executables alternate. Run it on a quiet machine.
  */
 
@@ -24,7 +24,7 @@ import { ON_IDLE_CORES } from "./steady/stage.ts";
 const SMALL = "-conns 4 -rate 10000";
 const BATCHES = "-conns 4 -records 16 -rate 3125";
 
-/** Undefined limits: the default WAL file and the default directory store, on the disk of the temporary folder. */
+/** Undefined limits: the default WAL file, on the disk of the temporary folder. */
 const ROWS: readonly (readonly [name: string, limits: VolumeLimits | undefined, load: string])[] = [
   ["gp3, 10,000 requests/s of 1 kB", GP3, SMALL],
   ["gp3, 50 MB/s in batches of 16 kB", GP3, BATCHES],

@@ -1,3 +1,4 @@
+/** The real job thread, for tests. */
 import type { Jobs } from "../../src/base/jobs.ts";
 import { makeThreadJobs } from "../../src/broker/jobs/system-jobs.ts";
 import { onBug } from "../unit/support/on-bug.ts";

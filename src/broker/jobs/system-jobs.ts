@@ -1,7 +1,7 @@
 /** The jobs of a real process. */
 import type { Clock } from "../../base/clock.ts";
 import type { Jobs } from "../../base/jobs.ts";
-import { makeLocalJobs, pickBlockJobs } from "../../base/local-job.ts";
+import { makeLocalJobs, pickBlockJobs } from "../../base/work/local-job.ts";
 import { JobThread } from "../../machine/job-thread/job-thread.ts";
 import { getAddonName, loadAddon } from "../../native/load-addon.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";

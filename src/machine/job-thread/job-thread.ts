@@ -7,8 +7,8 @@
 
 import { assert } from "../../base/assert.ts";
 import type { JobKind, JobSteps, Jobs, RunningJob } from "../../base/jobs.ts";
-import { closedJob } from "../../base/local-job.ts";
-import { noteWork } from "../../base/loop-work.ts";
+import { closedJob } from "../../base/work/local-job.ts";
+import { noteWork } from "../../base/work/loop-work.ts";
 import { lendArrays, listAddresses, type Order, type Report, receiveError, resolveArrays, type StepOrder } from "./job-messages.ts";
 
 export interface JobThreadOptions {

@@ -1,7 +1,7 @@
 /** The job thread's end: runs the steps that `job-thread.ts` orders, and reports each of them once. */
 import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { JobSteps } from "../../base/jobs.ts";
-import { LocalJob } from "../../base/local-job.ts";
+import { LocalJob } from "../../base/work/local-job.ts";
 import {
   borrowArrays,
   giveArrays,

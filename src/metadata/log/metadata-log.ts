@@ -10,9 +10,9 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import { noteWork } from "../../base/loop-work.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { noteWork } from "../../base/work/loop-work.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { ClusterImage, emptyParts } from "../image.ts";

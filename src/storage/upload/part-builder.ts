@@ -8,7 +8,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type BlockJobs, SPAN_FIELDS } from "../../base/jobs.ts";
-import { noteWork } from "../../base/loop-work.ts";
+import { noteWork } from "../../base/work/loop-work.ts";
 import { LARGE_BATCH_BYTES } from "../../config/limits.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { CompressionBudget } from "../segment/compression-budget.ts";

@@ -21,14 +21,11 @@ export interface HollowRange extends StreamId {
 export class HollowObjects {
   readonly #memory = new Uint8Array(OBJECT_BYTES);
   readonly #crc32c: Crc32c;
+  /** By the length of a block, which is all zeros. */
+  readonly #checksums = new Map<number, number>();
 
   constructor(crc32c: Crc32c) {
-    // Only blocks are so long, and they are all zeros.
-    const ofZeros = new Map<number, number>();
-    this.#crc32c = (bytes, start, end) =>
-      end - start < OBJECT_BYTES / BLOCK_COUNT / 2
-        ? crc32c(bytes, start, end)
-        : ofZeros.getOrInsertComputed(end - start, (length) => crc32c(new Uint8Array(length), 0, length));
+    this.#crc32c = crc32c;
   }
 
   /** The next call overwrites it. */
@@ -41,7 +38,8 @@ export class HollowObjects {
       const rawBytes = Math.floor(leftBytes / (BLOCK_COUNT - block));
       const baseOffset = range.baseOffset + block * RECORDS_PER_BLOCK;
       const offsets = { baseOffset, endOffset: baseOffset + RECORDS_PER_BLOCK, maxTimestampBaseOffset: baseOffset };
-      writer.takeBlock(writer.position, rawBytes, { ...offsets, codec: CODEC_NONE, rawBytes, term, maxTimestampMs, batchCount: 1 });
+      const checksum = this.#checksums.getOrInsertComputed(rawBytes, () => this.#crc32c(new Uint8Array(rawBytes), 0, rawBytes));
+      writer.takeBlock(rawBytes, checksum, { ...offsets, codec: CODEC_NONE, rawBytes, term, maxTimestampMs, batchCount: 1 });
       leftBytes -= rawBytes;
     }
     return writer.finish();

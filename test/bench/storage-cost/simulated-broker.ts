@@ -1,8 +1,8 @@
 /** A whole broker whose clock, object store, WAL device and network are simulated, so that days pass in minutes. All that decides what is stored is its own. */
 
 import { drainMicrotasks } from "bun:jsc";
-import { makeLocalJobs } from "../../../src/base/local-job.ts";
 import type { ConnectionEvents, Transport, TransportConnection } from "../../../src/base/transport.ts";
+import { makeLocalJobs } from "../../../src/base/work/local-job.ts";
 import type { Broker, BrokerParts } from "../../../src/broker/broker.ts";
 import { makeJobTools } from "../../../src/broker/jobs/job-tools.ts";
 import { buildBroker } from "../../../src/broker/wire-up.ts";

@@ -73,7 +73,8 @@ describe.each([...CLOUD_KINDS])("%s", (kind) => {
     await run("audit", "--scrub");
     const rows = await run("doctor", "--override", "listeners=PLAINTEXT://127.0.0.1:0", "--override", "http.listener=127.0.0.1:0");
     expect(rows).toContain("WAL bucket conditional writes");
-    expect(rows).not.toMatch(/\b(?:S3|AWS|EBS|gp3|s3:)/);
+    // The folder has a random name.
+    expect(rows.replaceAll(folder, "")).not.toMatch(/\b(?:S3|AWS|EBS|gp3|s3:)/);
   });
 
   check("relayed records travel in parcels through zone.buckets", async () => {

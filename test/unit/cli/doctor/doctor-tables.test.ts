@@ -15,7 +15,13 @@ const clock = new ManualClock();
 function check(overrides: readonly string[], store = new MemoryStore(clock)) {
   const { config } = loadConfig({ environment: {}, overrides, inMemory: false, memoryLimitBytes: 1024 ** 3, hostName: "host" });
   const openTableStore = async () => Object.assign(store, { close: async () => {} });
-  return checkTables(config, { clock, random: new SeededRandom(1), sendHttp, openTableStore, jobs: makeTestJobs({ clock, crc32c: tableCrc32c }) });
+  return checkTables(config, {
+    clock,
+    random: new SeededRandom(1),
+    sendHttp,
+    openTableStore,
+    jobs: makeTestJobs({ clock, crc32c: tableCrc32c }),
+  });
 }
 
 test("a store of its own is tried, and nothing stays in it", async () => {

@@ -1,3 +1,4 @@
+/** A job for the tests of the rewriter. */
 import type { JobKind, Jobs, RunningJob } from "../../../../src/base/jobs.ts";
 import { type BatchRules, RewriteJob, type RewriteTools } from "../../../../src/storage/compaction/rewrite-job.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";

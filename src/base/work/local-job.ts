@@ -1,6 +1,6 @@
 /** A job on the thread that runs its steps: the job thread, or the only one of a process that serves no clients. */
-import { assert } from "./assert.ts";
-import type { BlockJobs, JobKind, JobSteps, Jobs, RunningJob } from "./jobs.ts";
+import { assert } from "../assert.ts";
+import type { BlockJobs, JobKind, JobSteps, Jobs, RunningJob } from "../jobs.ts";
 
 type Step = (input: unknown, signal: AbortSignal) => unknown;
 
