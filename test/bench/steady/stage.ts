@@ -68,7 +68,7 @@ async function prepareWeir(folder: string, options: StageOptions, parts: AsyncDi
   const wal =
     fast === undefined
       ? { wal: device }
-      : { wal: `mirror:${device},express:`, "broker.rack": "a", "zone.buckets": `b=${fast.urlOf("weir")}` };
+      : { wal: `mirror:${device},express:`, "broker.rack": "a", "zone.buckets": `b=${fast.urlOf("fast")}` };
   const args = overrides.flatMap((setting) => ["--override", setting]);
   return async (own = {}) => {
     // The cache is too small for the old records, so their reader stays cold.
