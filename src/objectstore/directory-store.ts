@@ -34,7 +34,6 @@ const TEMPORARY_FOLDER = ".tmp";
 
 export class DirectoryStore implements ObjectStore {
   readonly description: string;
-  readonly keepsNoBytes: boolean = true;
   readonly clockSkewMs = undefined;
   readonly #clock: Clock;
   readonly #root: string;

@@ -26,7 +26,6 @@ interface StoredObject {
 
 export class MemoryStore implements ObjectStore {
   readonly description = "memory:";
-  readonly keepsNoBytes: boolean = true;
   readonly clockSkewMs = undefined;
   readonly #clock: Clock;
   readonly #objects = new Map<string, StoredObject>();

@@ -90,6 +90,8 @@ export interface ObjectStore {
    *
    * The runtime may repeat the request once (`http/send-request.ts`). So "exists" may be this call's own object, and no rejection proves
    * that the key is free. A caller that must know whose object it is compares the bytes.
+   *
+   * Once this or `put` has settled, however it ended, nothing reads `bytes`. The caller may use their memory again.
    */
   createOnce(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<PutResult>;
 
@@ -121,12 +123,6 @@ export interface ObjectStore {
 
   /** The server's wall clock (Date header of the newest answer) minus ours, in ms; undefined when the body has no clock of its own. */
   readonly clockSkewMs: number | undefined;
-
-  /**
-   * True: once `createOnce` or `put` has settled, however it ended, nothing reads the bytes that it was given, and the caller may write
-   * others there. Otherwise they are left to the garbage collector.
-   */
-  readonly keepsNoBytes?: boolean;
 
   /** True: the store refused the newest request to delete several keys, and each was deleted by a request of its own. */
   readonly deletesSingly?: boolean;

@@ -41,10 +41,6 @@ export abstract class StoreDecorator implements EveryMember {
     return this.inner.description;
   }
 
-  get keepsNoBytes(): boolean {
-    return this.inner.keepsNoBytes === true;
-  }
-
   get clockSkewMs(): number | undefined {
     return this.inner.clockSkewMs;
   }

@@ -66,7 +66,7 @@ class ColdTurns {
     };
     await read(cold.filter(isDue));
     for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
-      // It always waits, so that the requests of the last announcement count for this turn.
+      // An announcement sends its requests in microtasks. The await lets them run, so that their time counts for this turn.
       await (turns.isOver ? turns.next() : undefined);
       const maxBytes = Math.min(target.maxBytes, shareBytes);
       log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInTurn: cold.length });

@@ -20,7 +20,7 @@ export function makeThreadJobs(objectBytes: number, metrics: Metrics, onBug: (er
   const thread = new JobThread({ entry, getSettings, onBug });
   metrics.observedGauge(
     "weir_job_steps",
-    "Requests to the object store, and steps of merging and log compaction, that the job thread has not finished.",
+    "Unfinished steps on the job thread: requests to the object store, merging, log compaction, searches and parsing for tables.",
     () => thread.openSteps,
   );
   return { ...pickBlockJobs(loadAddon()), start: (kind, input) => thread.start(kind, input) };

@@ -1,22 +1,23 @@
 /** A job that only scans, for the earliest delete horizon of the tombstones below `keptOffset`. */
-import { AssertionFailure } from "../../base/assert.ts";
 import type { JobKind } from "../../base/jobs.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
-import { type RewriteInput, RewriteJob } from "../../storage/compaction/rewrite-job.ts";
+import { ScanJob } from "../../storage/compaction/scan-job.ts";
+import type { StreamId } from "../../storage/types.ts";
 import { findHorizon } from "./batch-compaction.ts";
 import type { CompactionTools } from "./compaction-job.ts";
 
-interface HorizonInput extends RewriteInput {
+interface HorizonInput {
+  readonly stream: StreamId;
   readonly keptOffset: number;
 }
 
-class HorizonJob extends RewriteJob {
+class HorizonJob extends ScanJob {
   readonly #keptOffset: number;
   readonly #decompress: Decompress;
   #horizonMs = Number.POSITIVE_INFINITY;
 
   constructor(input: HorizonInput, tools: CompactionTools) {
-    super(input, tools);
+    super(input.stream, tools);
     this.#keptOffset = input.keptOffset;
     this.#decompress = tools.decompress;
   }
@@ -24,10 +25,6 @@ class HorizonJob extends RewriteJob {
   protected visit(bytes: Uint8Array): boolean {
     this.#horizonMs = Math.min(this.#horizonMs, findHorizon(bytes, this.#keptOffset, this.#decompress));
     return true;
-  }
-
-  protected getRules(): never {
-    throw new AssertionFailure("a search for horizons rewrites nothing");
   }
 
   /** Infinity: there is none. */

@@ -80,7 +80,7 @@ export async function scanHorizons(
   { rewriter, jobs }: PartitionCompactionOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  const job = jobs.start(HORIZON_JOB, { stream, zstdLevel: rewriter.zstdLevel, keptOffset });
+  const job = jobs.start(HORIZON_JOB, { stream, keptOffset });
   try {
     await rewriter.scan(stream, ranges, job, signal);
     return await job.step("getHorizonMs", undefined);

@@ -48,8 +48,6 @@ interface Call {
 
 export class HttpStore<Held extends Expiring> implements ObjectStore {
   readonly description: string;
-  /** On the ground that `send-request.ts` and `bulk-requests.ts` give. */
-  readonly keepsNoBytes = true;
   readonly limitsKeyWrites: boolean;
   readonly #parts: ExchangeParts<Held>;
   readonly #dialect: Dialect<Held>;

@@ -83,8 +83,6 @@ const FIRST_BYTE: DirectRead = { range: "bytes=0-0", lengthBytes: 1, isBulk: fal
 
 export class S3Store implements ObjectStore {
   readonly description: string;
-  /** On the ground that `http/send-request.ts`, `http/bulk-requests.ts` and `direct/http-connection.ts` give. */
-  readonly keepsNoBytes = true;
   readonly limitsKeyWrites: boolean;
   readonly #client: S3Client;
   readonly #credentials: RenewedCredentials<Credentials>;

@@ -1,23 +1,17 @@
 /** The part of a rewrite that looks at batches. It runs as a job, and a subclass says what becomes of each batch. */
-import type { BufferPool } from "../../base/buffer-pool.ts";
-import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { BlockJobs, JobSteps } from "../../base/jobs.ts";
 import { Turns } from "../../base/turns.ts";
 import type { DataBlock, IsBatchCompressed } from "../segment/data-block.ts";
-import { openBlock } from "../segment/open-block.ts";
 import { moveBlock, type RepackedBatch, type RepackedBlock, type RepackOptions, repackBlock } from "../segment/repack-block.ts";
 import { BLOCK_TARGET_BYTES, CODEC_ZSTD } from "../segment/segment-format.ts";
 import { SegmentWriter, segmentBytes } from "../segment/segment-writer.ts";
 import type { StreamId } from "../types.ts";
 import { isYieldedKey } from "../upload/object-keys.ts";
 import type { RangeBlock } from "./block-scanner.ts";
+import { ScanJob, type ScanTools } from "./scan-job.ts";
 
-export interface RewriteTools {
-  readonly clock: Clock;
-  readonly jobs: BlockJobs;
+export interface RewriteTools extends ScanTools {
   readonly crc32c: Crc32c;
-  readonly buffers: BufferPool;
   readonly isBatchCompressed: IsBatchCompressed;
 }
 
@@ -56,36 +50,22 @@ export interface RewrittenObject {
 
 type ObjectOptions = RewriteTools & RepackOptions & RewriteInput;
 
-export abstract class RewriteJob implements JobSteps {
+export abstract class RewriteJob extends ScanJob {
   readonly #options: ObjectOptions;
   #object: NewObject;
 
   constructor({ stream, zstdLevel }: RewriteInput, tools: RewriteTools) {
+    super(stream, tools);
     this.#options = { ...tools, stream, zstdLevel };
     this.#object = new NewObject(this.#options);
   }
 
-  /** For `scan`. False: no more batches are wanted. The bytes are valid during the call. */
-  protected abstract visit(batch: Uint8Array): boolean;
-
   /** For `add`. */
   protected abstract getRules(): BatchRules;
 
-  /** False: `visit` has ended the scan. Rejects with the Trouble "segment-damaged". */
-  scan(stored: RangeBlock): Promise<boolean> {
-    return this.#withBlock(stored, async (block, batchCount) => {
-      const turns = new Turns(this.#options.clock, "log compaction");
-      for (let batch = 0; batch < batchCount; batch += 1) {
-        if (!this.visit(block.bytes.subarray(block.batchStart(batch), block.batchStart(batch + 1)))) return false;
-        if (turns.isOver) await turns.next();
-      }
-      return true;
-    });
-  }
-
   /** Adds what is left of the block to the object. Rejects as `scan` does. */
   async add(stored: RangeBlock): Promise<RewriteProgress> {
-    await this.#withBlock(stored, (block, batchCount) => this.#object.add(stored, block, batchCount, this.getRules()));
+    await this.withBlock(stored, (block, batchCount) => this.#object.add(stored, block, batchCount, this.getRules()));
     return this.#object.progress;
   }
 
@@ -107,19 +87,8 @@ export abstract class RewriteJob implements JobSteps {
     this.#object = new NewObject(this.#options);
   }
 
-  close(): void {
+  override close(): void {
     this.#object.free();
-  }
-
-  /** `batchCount`: the first batches of the block. The others lie behind its range. */
-  async #withBlock<Result>(stored: RangeBlock, use: (block: DataBlock, batchCount: number) => Promise<Result>): Promise<Result> {
-    const { stream, jobs, buffers } = this.#options;
-    const { entry, endOffset } = stored;
-    const raw = buffers.take(entry.rawBytes);
-    const block = await openBlock(stream, stored, jobs, raw);
-    const result = await use(block, entry.endOffset <= endOffset ? block.batchCount : block.findBatch(endOffset));
-    buffers.give(raw);
-    return result;
   }
 }
 

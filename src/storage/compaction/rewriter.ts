@@ -17,6 +17,7 @@ import { findLargeBytes } from "../upload/large-ranges.ts";
 import type { ObjectWriter } from "../upload/object-writer.ts";
 import { BlockScanner, type BlockScannerOptions, SCAN_BYTES } from "./block-scanner.ts";
 import type { RewriteJob, RewriteProgress } from "./rewrite-job.ts";
+import type { ScanJob } from "./scan-job.ts";
 
 /** Blocks are read ahead, so they arrive in bursts. */
 const CREDIT_MS = 1_000;
@@ -73,7 +74,7 @@ export class Rewriter {
   }
 
   /** Has the job visit every batch of the ranges, in order, until it wants no more. Answers how many ranges it has visited whole. */
-  async scan(stream: StreamId, ranges: readonly CommittedRange[], job: RunningJob<RewriteJob>, signal: AbortSignal): Promise<number> {
+  async scan(stream: StreamId, ranges: readonly CommittedRange[], job: RunningJob<ScanJob>, signal: AbortSignal): Promise<number> {
     const lease = await this.#options.budget.acquire(SCAN_BYTES, signal);
     let whole = 0;
     try {
@@ -97,7 +98,7 @@ export class Rewriter {
     compaction: RangeCompaction,
     signal: AbortSignal,
   ): Promise<RewriteResult> {
-    const { budget, objectBytes, store, buffers } = this.#options;
+    const { budget, objectBytes, buffers } = this.#options;
     // Small partitions leave the memory to uploads.
     const logBytes = ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
     const bufferBytes = SCAN_BYTES + COPIES * Math.min(objectBytes, logBytes);
@@ -128,7 +129,7 @@ export class Rewriter {
         const { bytes, sizeBytes, maxTimestampMs } = await job.step("write", memory);
         const objectKey = await this.#options.writer.write(bytes, signal);
         const objectSizeBytes = bytes.length;
-        if (store.keepsNoBytes === true) buffers.give(memory);
+        buffers.give(memory);
         total.writtenBytes += objectSizeBytes;
         total.objectCount += 1;
         // Writing may have waited for the store for long. The object may hold the records of a topic that was deleted meanwhile.

@@ -460,7 +460,7 @@ export class Merger {
   async #write({ bytes, memory, replacements, hasYielded }: Output, signal: AbortSignal): Promise<ObjectReplacement> {
     const objectKey = await this.#options.writer.write(bytes, signal, (key) => mergedKey(hasYielded ? yieldedKey(key) : key));
     const objectSizeBytes = bytes.length;
-    if (this.#options.store.keepsNoBytes === true) this.#options.buffers.give(memory);
+    this.#options.buffers.give(memory);
     return { objectKey, objectSizeBytes, replacements };
   }
 

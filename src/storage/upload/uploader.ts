@@ -371,7 +371,7 @@ export class Uploader {
         builder.build(part.plan, () => this.#flushWaiters.length > 0),
       );
       const object = { key: await this.#options.writer.write(bytes, signal, hasYielded ? yieldedKey : undefined), sizeBytes: bytes.length };
-      if (this.#options.store.keepsNoBytes === true) reuse();
+      reuse();
       return object;
     } finally {
       lease.release();

@@ -55,7 +55,7 @@ export class ParcelBucket {
     this.#sentMs = sentMs;
     this.bin.add(key);
     const { answer, settled } = await this.#calls.call(bytes.length, (signal) => this.#store.put(key, bytes, { signal, isAwaited: true }));
-    if (this.#store.keepsNoBytes === true) void settled.then(giveBack);
+    void settled.then(giveBack);
     if (answer instanceof Trouble) this.#fail(`a parcel could not be stored: ${answer.message}`);
     else if (this.#clock.monotonicMs() - sentMs > this.pace.slowMs + getTransferMs(bytes.length)) this.#noteSlow();
     else this.#noteInTime(isProbe);

@@ -49,8 +49,6 @@ export class SimStore implements ObjectStore {
   clockSkewMs: number | undefined;
   /** As in `S3StoreOptions`. */
   onStoreTime: ((dateMs: number, sentMs: number) => void) | undefined;
-  /** What is on its way is the network's. */
-  readonly keepsNoBytes = true;
   private readonly bucket: MemoryStore;
   private readonly process: SimProcess;
   private readonly faults: Faults;

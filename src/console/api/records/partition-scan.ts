@@ -13,11 +13,10 @@ import type { RecordFilter, Verdict } from "../../../client/records/record-filte
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import type { Decompress, RecordBody } from "../../../protocol/records.ts";
-import { SCHEMA_ID_HEADERS } from "../../../schema/wire-format.ts";
 import { type DecodedParts, RECORDS_AT_ONCE } from "./decode-records.ts";
 import { IndexedBatch } from "./indexed-batch.ts";
 import type { RecordPage } from "./record-schemas.ts";
-import { makeKeyTest, needsDecoder } from "./record-tests.ts";
+import { needsDecoder, tryMakeKeyTest } from "./record-tests.ts";
 import type { SearchJob } from "./search-job.ts";
 
 const WINDOW_GROWTH = 16;
@@ -204,8 +203,8 @@ export class PartitionScan {
     const { isBackwards, isInternal, turns, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
     const [first, end, step] = isBackwards ? [next - 1, Math.min(next, batch.findIndex(this.start)) - 1, -1] : [next, batch.count, 1];
-    const isByKey = filter?.keyForms !== undefined && (decode === undefined || !(isInternal || batch.contains(SCHEMA_ID_HEADERS.key)));
-    const mayBeKey = isByKey ? makeKeyTest(filter, decode !== undefined) : undefined;
+    const decodes = decode !== undefined;
+    const mayBeKey = filter === undefined || (decodes && isInternal) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
         // The last record of a run takes the usual way, which ends turns and moves the position.

@@ -116,7 +116,7 @@ class RecordRead {
       decode: decodes && reading.filter !== undefined ? this.#decode : undefined,
       isInternal,
       job: search === undefined || (decodes && isInternal) ? undefined : jobs.start(SEARCH_JOB, { search, decodes }),
-      turns: new Turns(clock, "a search"),
+      turns: new Turns(clock, search === undefined ? "a read of records over HTTP" : "a search"),
       scanned: { records: 0, bytes: 0, partly: 0 },
       skipped: [],
       expand: (codec, payload) => {

@@ -2,11 +2,15 @@
 import { isOneOf } from "../../../client/records/key-filter.ts";
 import type { RecordFilter } from "../../../client/records/record-filter.ts";
 import type { RecordBody } from "../../../protocol/records.ts";
-import { readSchemaId, splitSchemaId } from "../../../schema/wire-format.ts";
+import { readSchemaId, SCHEMA_ID_HEADERS, splitSchemaId } from "../../../schema/wire-format.ts";
+import type { IndexedBatch } from "./indexed-batch.ts";
 
-/** For `IndexedBatch.findKey`, in a search by key. `decodes`: a key with a schema may be the wanted one. */
-export function makeKeyTest({ keyForms }: RecordFilter, decodes: boolean): (bytes: Uint8Array, start: number, end: number) => boolean {
-  return (bytes, start, end) => isOneOf(keyForms!, bytes, start, end) || (decodes && Boolean(readSchemaId(bytes, start, end)));
+type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
+
+/** For `findKey` of this batch. Undefined: the bytes of a key do not decide. `decodes`: a key with a schema may be the wanted one. */
+export function tryMakeKeyTest({ keyForms }: RecordFilter, batch: IndexedBatch, decodes: boolean): KeyTest | undefined {
+  if (keyForms === undefined || (decodes && batch.contains(SCHEMA_ID_HEADERS.key))) return undefined;
+  return (bytes, start, end) => isOneOf(keyForms, bytes, start, end) || (decodes && Boolean(readSchemaId(bytes, start, end)));
 }
 
 /** No schema has the id 0, and a small 64-bit number begins like that. */

@@ -9,9 +9,8 @@ import { Turns } from "../../../base/turns.ts";
 import { compileFilter, type RecordFilter, type RecordSearch } from "../../../client/records/record-filter.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { type BlockCodecs, decompress } from "../../../protocol/compression.ts";
-import { SCHEMA_ID_HEADERS } from "../../../schema/wire-format.ts";
 import { IndexedBatch } from "./indexed-batch.ts";
-import { makeKeyTest, needsDecoder } from "./record-tests.ts";
+import { needsDecoder, tryMakeKeyTest } from "./record-tests.ts";
 
 export interface SearchInput {
   readonly search: RecordSearch;
@@ -80,8 +79,8 @@ export class SearchJob implements JobSteps {
   /** False also if that is not known at `endMs`. */
   async #hasNothing(batch: IndexedBatch, turns: Turns, endMs: number): Promise<boolean> {
     const filter = this.#filter;
-    const isByKey = filter.keyForms !== undefined && !(this.#decodes && batch.contains(SCHEMA_ID_HEADERS.key));
-    if (isByKey) return batch.findKey(0, batch.count, makeKeyTest(filter, this.#decodes)) === batch.count;
+    const mayBeKey = tryMakeKeyTest(filter, batch, this.#decodes);
+    if (mayBeKey !== undefined) return batch.findKey(0, batch.count, mayBeKey) === batch.count;
     for (let index = 0; index < batch.count; index++) {
       const body = batch.getBody(index);
       if (this.#decodes && needsDecoder(filter, body)) return false;

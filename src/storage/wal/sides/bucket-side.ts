@@ -174,13 +174,11 @@ export class BucketSide implements WalSide {
   }
 
   async #store(commits: readonly Waiting[]): Promise<void> {
-    const { store, walId, crc32c } = this.#options;
+    const { walId, crc32c } = this.#options;
     const key = commitsKey(walId, this.listing.number, commits[0]!.lsn);
     const sources = commits.map(({ bytes }) => bytes);
     const bytes = encodeObject(sources, (minBytes) => this.#pool.take(minBytes), crc32c);
-    const onUnused = (): void => {
-      if (store.keepsNoBytes === true) this.#pool.give(new Uint8Array(bytes.buffer));
-    };
+    const onUnused = (): void => this.#pool.give(new Uint8Array(bytes.buffer));
     this.#openObjects += 1;
     try {
       const { hasLateCopies } = await this.#writer.create({ key, bytes, onUnused });

@@ -1,6 +1,7 @@
 /** MSK's IAM login, against a stand-in that computes the signature again with the AWS SDK's signer. Not run on the real service. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readIamToken, signIamToken } from "../../../support/iam-tokens.ts";
+import { setVariables } from "../../../support/variables.ts";
 import { SourceRig, troubleOf } from "./fake-source.ts";
 
 const KEYS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret/key", sessionToken: "a+session/token=(1)" };
@@ -19,15 +20,11 @@ const FILES = [
     "sasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler",
 ];
 
-const before = Object.fromEntries(Object.keys(VARIABLES).map((name) => [name, process.env[name]]));
-function setVariables(values: Record<string, string | undefined>): void {
-  for (const [name, value] of Object.entries(values)) {
-    if (value === undefined) delete process.env[name];
-    else process.env[name] = value;
-  }
-}
-beforeAll(() => setVariables(VARIABLES));
-afterAll(() => setVariables(before));
+let variables: Disposable;
+beforeAll(() => {
+  variables = setVariables(VARIABLES);
+});
+afterAll(() => variables[Symbol.dispose]());
 
 function open(rig: SourceRig, host: string, login: string) {
   rig.files.set("/links/msk.properties", `bootstrap.servers=${host}\nsecurity.protocol=SASL_SSL\n${login}`);

@@ -8,6 +8,7 @@ import { BULK_BYTES } from "../../../../src/objectstore/http/bulk-requests.ts";
 import { S3Store, type S3StoreOptions } from "../../../../src/objectstore/s3/s3-store.ts";
 import { FakeS3 } from "../../../support/fake-s3.ts";
 import { startJobThread } from "../../../support/job-thread.ts";
+import { setVariables } from "../../../support/variables.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
@@ -57,19 +58,6 @@ afterEach(async () => {
   for (const store of stores) await store.close();
   await s3[Symbol.asyncDispose]();
 });
-
-function setVariables(variables: Readonly<Record<string, string>>): Disposable {
-  const before = Object.keys(variables).map((name) => [name, process.env[name]] as const);
-  Object.assign(process.env, variables);
-  return {
-    [Symbol.dispose]() {
-      for (const [name, value] of before) {
-        if (value === undefined) delete process.env[name];
-        else process.env[name] = value;
-      }
-    },
-  };
-}
 
 function watch<Value>(call: Promise<Value>) {
   const watched = { isSettled: false, outcome: call.catch((error) => error) };

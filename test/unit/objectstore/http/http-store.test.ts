@@ -275,5 +275,5 @@ test("a table's large file has the same bytes and checksum in a job", async () =
   const ofTables = open({}, { isForTables: true, transferJobs: startJobThread() });
   for (const each of [store, ofTables]) await each.put("a", bytes);
   const [whole, inJob] = server.requests.map(({ headers }) => [headers.get("x-sum"), headers.get("content-length")]);
-  expect([inJob, Buffer.compare((await ofTables.get("a"))!, bytes), ofTables.keepsNoBytes]).toEqual([whole, 0, true]);
+  expect([inJob, Buffer.compare((await ofTables.get("a"))!, bytes)]).toEqual([whole, 0]);
 });

@@ -1,4 +1,4 @@
-/** Memory of uploads is used again when the store has promised to keep none of it, and only then. Memory given back is poisoned in these worlds. */
+/** Memory of uploads is used again when the store has answered. Memory given back is poisoned in these worlds. */
 
 import { expect, test } from "bun:test";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
@@ -7,7 +7,6 @@ import { verifySegment } from "../../support/verify-segment.ts";
 import { crc32c, makeBatch, openStream, openWorld, STREAM_A, STREAM_B, settleTurns, syncJobs, tryAppendBatch } from "../storage-harness.ts";
 
 class WatchedStore extends MemoryStore {
-  override keepsNoBytes = true;
   readonly given: { readonly key: string; readonly bytes: Uint8Array }[] = [];
 
   override createOnce(key: string, bytes: Uint8Array): Promise<PutResult> {
@@ -16,12 +15,11 @@ class WatchedStore extends MemoryStore {
   }
 }
 
-test.each([true, false])("several objects, store keeps no bytes: %p", async (keepsNoBytes) => {
+test("several objects are built in the same memory, and each is stored whole", async () => {
   let store: WatchedStore | undefined;
   const world = await openWorld({
     makeStore: (clock) => {
       store = new WatchedStore(clock);
-      store.keepsNoBytes = keepsNoBytes;
       return store;
     },
   });
@@ -37,11 +35,10 @@ test.each([true, false])("several objects, store keeps no bytes: %p", async (kee
   const given = store?.given ?? [];
   expect(given).toHaveLength(4);
   const places = new Set(given.map(({ bytes }) => bytes.buffer));
-  expect(places.size === 1).toBe(keepsNoBytes);
-  for (const { key, bytes } of given) {
+  expect(places.size).toBe(1);
+  for (const { key } of given) {
     const stored = await store?.get(key);
     if (stored === undefined) throw new Error(`${key} is not there`);
     expect((await verifySegment(key, stored, crc32c, syncJobs)).batches).toBe(6);
-    if (!keepsNoBytes) expect(Buffer.compare(stored, bytes)).toBe(0);
   }
 });

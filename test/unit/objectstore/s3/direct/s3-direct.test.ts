@@ -11,6 +11,7 @@ import { TestAuthority } from "../../../../support/certificates.ts";
 import { DIRECTORY_BUCKET, FakeDirectoryBucket } from "../../../../support/fake-directory-bucket.ts";
 import { FakeS3, refusal } from "../../../../support/fake-s3.ts";
 import { TemporaryFolder } from "../../../../support/temporary.ts";
+import { setVariables } from "../../../../support/variables.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { onBug } from "../../../support/on-bug.ts";
 import { NO_METRICS, RecordingLogger } from "../../../support/recording-telemetry.ts";
@@ -34,18 +35,6 @@ function openWriter(): BucketWriter {
 }
 
 const takeWays = () => s3.requests.splice(0).map(({ headers }) => (headers.get("user-agent") === "weir" ? "direct" : "sdk"));
-
-function setVariable(name: string, value: string): Disposable {
-  const before = process.env[name];
-  process.env[name] = value;
-  return {
-    [Symbol.dispose]() {
-      // The runtime's fetch notices an assignment, but not a deletion.
-      process.env[name] = before ?? "";
-      if (before === undefined) delete process.env[name];
-    },
-  };
-}
 
 beforeEach(() => {
   [clock, s3] = [new ManualClock(), new FakeS3()];
@@ -129,7 +118,7 @@ test("a key with escapes and a store behind a proxy go through the SDK, and a la
   await store.createOnce("a=b", BYTES);
   expect(takeWays()).toEqual(["direct", "sdk"]);
   await using proxy = new FakeS3();
-  using _proxy = setVariable("http_proxy", proxy.endpoint);
+  using _proxy = setVariables({ http_proxy: proxy.endpoint });
   await open().createOnce("c", BYTES);
   expect([takeWays(), proxy.requests.length]).toEqual([[], 1]);
 });
@@ -141,7 +130,7 @@ test("a server's certificate must be from a trusted authority", async () => {
   expect(secure.requests).toEqual([]);
   using folder = new TemporaryFolder("bundle");
   writeFileSync(join(folder.path, "ca.pem"), authority.cert);
-  using _bundle = setVariable("AWS_CA_BUNDLE", join(folder.path, "ca.pem"));
+  using _bundle = setVariables({ AWS_CA_BUNDLE: join(folder.path, "ca.pem") });
   const large = new SeededRandom(1).fillBytes(new Uint8Array(1024 * 1024));
   store = open({ endpoint: secure.endpoint });
   await store.createOnce("a", large);
