@@ -56,7 +56,7 @@ async function prepareWeir(folder: string, options: StageOptions, parts: AsyncDi
   const place = { wrapper: ON_IDLE_CORES, tls: authority?.issue("bucket") };
   const bucket = parts.use(await startSlowBucket(speed, place));
   // An acknowledgement waits for this one.
-  const fast = isExpress ? parts.use(await startSlowBucket("fast", { tls: place.tls })) : undefined;
+  const fast = isExpress ? parts.use(await startSlowBucket("fast", { tls: place.tls, forgets: true })) : undefined;
   const volume = parts.use(new LimitedVolume(2 ** 31));
   await mustRunTool([executable, "wal", "format", volume.path]);
   const environment: Record<string, string> = { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" };

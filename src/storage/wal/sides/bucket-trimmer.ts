@@ -1,11 +1,11 @@
 /**
- * Deletes the objects of a side that lie below the WAL's committed position, with one request for each trim.
+ * Deletes the objects of a side that lie below the WAL's committed position.
  *
  * Invariant: only keys that this owner has created are deleted, so a fence never is. What is left is swept when the WAL is retired.
  */
 import type { Clock } from "../../../base/clock.ts";
 import { Trouble } from "../../../base/trouble.ts";
-import type { ObjectStore } from "../../../objectstore/object-store.ts";
+import type { KeptObject, ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Logger } from "../../../telemetry/telemetry.ts";
 import type { Lsn } from "../../types.ts";
 
@@ -23,7 +23,8 @@ export interface StoredObject {
   readonly hasLateCopies: boolean;
 }
 
-/** With the keys of an ordinary trim, they still fit one request. */
+/** The SDK writes the XML of a request in one turn of the event loop, which acknowledgements wait for. 1,000 keys take 10 ms. */
+const KEYS_PER_REQUEST = 100;
 const MAX_REPEATED_KEYS = 500;
 const REPORT_EVERY_MS = 60_000;
 
@@ -52,17 +53,28 @@ export class BucketTrimmer {
   }
 
   async #delete(keys: readonly string[]): Promise<void> {
-    const { store, clock, logger } = this.#options;
-    const kept = await store.delete(keys).catch((trouble: unknown) => {
-      if (!(trouble instanceof Trouble)) throw trouble;
-      return keys.map((key) => ({ key, trouble }));
-    });
+    const { clock, logger } = this.#options;
+    const kept = await this.#deleteInParts(keys);
     this.#repeat(kept.map(({ key }) => key));
     const trouble = kept[0]?.trouble;
     if (trouble === undefined || clock.monotonicMs() - this.#reportedMs < REPORT_EVERY_MS) return;
     this.#reportedMs = clock.monotonicMs();
     const message = `some trimmed objects of the WAL could not be deleted, the deletion is retried: ${trouble.message}`;
     logger.warn("objects.delete-failed", message, { code: trouble.code, count: kept.length, deleted: keys.length - kept.length });
+  }
+
+  /** A request that fails as a whole ends the trim. */
+  async #deleteInParts(keys: readonly string[]): Promise<readonly KeptObject[]> {
+    const kept: KeptObject[] = [];
+    for (let at = 0; at < keys.length; at += KEYS_PER_REQUEST) {
+      try {
+        kept.push(...(await this.#options.store.delete(keys.slice(at, at + KEYS_PER_REQUEST))));
+      } catch (trouble) {
+        if (!(trouble instanceof Trouble)) throw trouble;
+        return [...kept, ...keys.slice(at).map((key) => ({ key, trouble }))];
+      }
+    }
+    return kept;
   }
 
   #repeat(keys: readonly string[]): void {
