@@ -8,7 +8,8 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { bundlePages } from "./lib/bundle-pages.ts";
-import { localBinary, mustRun, runMain, ScriptFailure } from "./lib/process.ts";
+import { readCommit } from "./lib/commit.ts";
+import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
 
 const targets: Readonly<Record<string, string>> = { "linux-x64": "bun-linux-x64", "linux-arm64": "bun-linux-arm64" };
 
@@ -51,7 +52,8 @@ await runMain(async () => {
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });
   const targetFlags = target === undefined ? [] : [`--target=${target}`];
-  mustRun(localBinary("bun"), ["build", ...flags, ...targetFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
+  const commit = `--define=BUILD_COMMIT=${JSON.stringify(await readCommit(repositoryRoot))}`;
+  mustRun(localBinary("bun"), ["build", ...flags, commit, ...targetFlags, ...entryPoints, "--outfile", "build/executable/weir"], {
     purpose: "building dist/weir",
   });
   renameSync("build/executable/weir", "dist/weir");

@@ -9,7 +9,7 @@ import { SystemRandom } from "../src/base/system/system-random.ts";
 import { Trouble } from "../src/base/trouble.ts";
 import { makeThreadJobs } from "../src/broker/jobs/system-jobs.ts";
 import { makeSystemWorld } from "../src/broker/system-world.ts";
-import { KAFKA_VERSION, VERSION } from "../src/broker/version.ts";
+import { COMMIT, KAFKA_VERSION, VERSION } from "../src/broker/version.ts";
 import { buildBroker } from "../src/broker/wire-up.ts";
 import { NoticeWatch } from "../src/cloud/notice-watch.ts";
 import { CopyMetrics } from "../src/cluster/copies/copy-metrics.ts";
@@ -105,7 +105,7 @@ export async function collectMetrics(): Promise<readonly DeclaredMetric[]> {
     throw error;
   };
   const clock = new SystemClock();
-  declareProcessMetrics(recorder, clock, { version: VERSION, kafka: KAFKA_VERSION });
+  declareProcessMetrics(recorder, clock, { version: VERSION, commit: COMMIT, kafka: KAFKA_VERSION });
   const { crc32c } = loadAddon();
   const broker = await buildBroker(config, {
     ...makeSystemWorld(config, silent, fail),

@@ -1,11 +1,13 @@
 /**
  * npm run package: what users download, into dist/:
  *
+ *   weir-VERSION-linux-x64.bin      the executable alone
  *   weir-VERSION-linux-x64.tar.gz   executable, units, the script for EBS pools, sample configuration, documents, licences
  *   weir_VERSION_amd64.deb          the same, installed where Debian expects it
+ *   weir-VERSION-linux-x64.csv      the dependencies inside the executable, with their licences
  *   SHA256SUMS
  *
- *   bun scripts/package.ts [--target linux-x64|linux-arm64] [--out DIR] [--level 1..9]
+ *   bun scripts/package.ts [--target linux-x64|linux-arm64|all] [--out DIR] [--level 1..9]
  *
  * Without --target: this machine's architecture from dist/weir, and the other one where Rust's standard library for it is installed. The other one is
  * built in a copy of the checkout (build/package/), because dist/weir and build/native/ belong to this machine's. Archives are the same bytes for the same
@@ -27,7 +29,8 @@ import {
 import { dirname, join, relative, resolve } from "node:path";
 import { glibcLimit } from "./check-glibc.ts";
 import { writeAr } from "./lib/ar.ts";
-import { collectLicenses } from "./lib/licenses.ts";
+import { COMMIT_FILE, readCommit } from "./lib/commit.ts";
+import { collectDependencies, renderDependencies, renderLicenses } from "./lib/licenses.ts";
 import { placePages, relinkPage } from "./lib/package-pages.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 
@@ -41,7 +44,7 @@ const architectures: Readonly<Record<string, Architecture>> = {
   "linux-arm64": { triple: "aarch64-unknown-linux-gnu", debian: "arm64" },
 };
 const host = `linux-${process.arch}`;
-const usage = `usage: npm run package [-- --target ${Object.keys(architectures).join("|")}] [--out DIR] [--level 1..9]`;
+const usage = `usage: npm run package [-- --target ${Object.keys(architectures).join("|")}|all] [--out DIR] [--level 1..9]`;
 
 interface Options {
   readonly targets: readonly string[];
@@ -58,8 +61,10 @@ function readOptions(args: readonly string[]): Options {
   }
   const target = values.get("--target");
   const level = values.get("--level") ?? "6";
-  if ((target !== undefined && architectures[target] === undefined) || !/^[1-9]$/.test(level)) throw new ScriptFailure(usage);
-  return { targets: target === undefined ? defaultTargets() : [target], out: resolve(values.get("--out") ?? "dist"), level };
+  const targets =
+    target === undefined ? defaultTargets() : Object.keys(architectures).filter((name) => target === "all" || name === target);
+  if (targets.length === 0 || !/^[1-9]$/.test(level)) throw new ScriptFailure(usage);
+  return { targets, out: resolve(values.get("--out") ?? "dist"), level };
 }
 
 function defaultTargets(): readonly string[] {
@@ -79,13 +84,14 @@ const readVersion = (): string => (JSON.parse(readFileSync("package.json", "utf8
 const readTime = (): number => Number(process.env.SOURCE_DATE_EPOCH ?? tryCapture("git", ["log", "-1", "--format=%ct"]) ?? "0");
 
 /** The executable for `target`. */
-function findExecutable(target: string): string {
+function findExecutable(target: string, commit: string): string {
   if (target === host) {
     if (!existsSync("dist/weir")) throw new ScriptFailure("dist/weir is missing; run npm run build first");
     return "dist/weir";
   }
   const tree = join("build", "package", `tree-${target}`);
   copyCheckout(tree);
+  writeFileSync(join(tree, COMMIT_FILE), commit);
   mustRun(localBinary("bun"), ["scripts/task.ts", "build", "--target", target], { purpose: `building for ${target}`, cwd: resolve(tree) });
   return join(tree, "dist", "weir");
 }
@@ -219,28 +225,33 @@ function makeDeb(build: Build, work: string): string {
 
 const digest = (algorithm: "md5" | "sha256", path: string): string => createHash(algorithm).update(readFileSync(path)).digest("hex");
 
-function makePackages(target: string, options: Options): readonly string[] {
+function makePackages(target: string, commit: string, options: Options): readonly string[] {
+  const dependencies = collectDependencies(architectures[target]?.triple ?? "");
   const work = join("build", "package", `${target}-${process.pid}`);
   try {
     const build: Build = {
       target,
       version: readVersion(),
-      executable: findExecutable(target),
-      licenses: collectLicenses(architectures[target]?.triple ?? ""),
+      executable: findExecutable(target, commit),
+      licenses: renderLicenses(dependencies),
       timeSeconds: readTime(),
       options,
     };
-    return [makeTarball(build, work), makeDeb(build, work)];
+    const stem = join(options.out, `weir-${build.version}-${target}`);
+    copyFileSync(build.executable, `${stem}.bin`);
+    writeFileSync(`${stem}.csv`, renderDependencies(dependencies));
+    return [`${stem}.bin`, makeTarball(build, work), makeDeb(build, work), `${stem}.csv`];
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
 }
 
-await runMain(() => {
+await runMain(async () => {
+  const commit = await readCommit(repositoryRoot);
   const options = readOptions(process.argv.slice(2));
   process.umask(0o022);
   mkdirSync(options.out, { recursive: true });
-  const outputs = options.targets.flatMap((target) => makePackages(target, options));
+  const outputs = options.targets.flatMap((target) => makePackages(target, commit, options));
   const sums = outputs.map((path) => `${digest("sha256", path)}  ${relative(options.out, path)}\n`);
   writeFileSync(join(options.out, "SHA256SUMS"), sums.join(""));
   for (const path of outputs) console.log(`${relative(repositoryRoot, path)} (${(statSync(path).size / 1024 ** 2).toFixed(1)} MiB)`);

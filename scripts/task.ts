@@ -21,30 +21,36 @@ function runScript(name: string, args: readonly string[]): Promise<number> {
 }
 
 const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promise<number>>> = {
+  /** `bootstrap.mjs` has done it. */
+  install: () => 0,
   /** A broker on 127.0.0.1:9092; data under ./weir-data. Arguments go to `weir start`. */
-  start: (args) => {
-    ensureExecutable();
+  start: async (args) => {
+    await ensureExecutable();
     return runForeground(join(repositoryRoot, "dist", "weir"), ["start", ...args]);
   },
-  build: (args) => {
+  build: async (args) => {
     const target = args[0] === "--target" ? args[1] : undefined;
     if (args.length > 0 && target === undefined) throw new ScriptFailure("usage: npm run build [-- --target linux-x64|linux-arm64]");
-    ensureExecutable(target);
+    await ensureExecutable(target);
     console.error("weir: dist/weir is up to date");
     return 0;
   },
-  test: (args) => {
+  test: async (args) => {
     ensureAddon();
-    ensureExecutable();
+    await ensureExecutable();
     return runScript("test.ts", args);
   },
   lint: (args) => runScript("lint.ts", args),
   /** Before a commit: the linter and the fast tests. Rust is checked and tested only if native/ has uncommitted changes. */
   check: async () => {
-    ensureExecutable();
+    await ensureExecutable();
     const withRust = tryCapture("git", ["status", "--porcelain", "native"]) !== "";
     const lintCode = await runScript("lint.ts", withRust ? [] : ["--no-rust"]);
     return lintCode === 0 ? runScript("test.ts", withRust ? ["fast", "native"] : ["fast"]) : lintCode;
+  },
+  release: async (args) => {
+    await ensureExecutable();
+    return runScript("release.ts", args);
   },
   /** One seed of the simulator: `npm run sim -- --seed N [--minutes M] [--scenario NAME]`. */
   sim: (args) => {
@@ -52,8 +58,8 @@ const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promi
     return runScript("sim.ts", args);
   },
   /** Weir beside Apache Kafka: `npm run bench -- --help`. */
-  bench: (args) => {
-    ensureExecutable();
+  bench: async (args) => {
+    await ensureExecutable();
     return runForeground(localBinary("bun"), [join("test", "bench", "main.ts"), ...args]);
   },
 };

@@ -173,6 +173,12 @@ export function renderLicenses(dependencies: readonly Dependency[]): string {
   ].join("\n");
 }
 
-export function collectLicenses(triple: string): string {
-  return renderLicenses([...collectNpm(), ...collectCargo(triple), ...describeRuntime()]);
+/** One line for each dependency, for tools that check licences. No field has a comma or a quote. */
+export function renderDependencies(dependencies: readonly Dependency[]): string {
+  const lines = dependencies.map(({ from, name, version, license }) => `${from},${name},${version},${license}\n`);
+  return `source,name,version,license\n${lines.sort().join("")}`;
+}
+
+export function collectDependencies(triple: string): readonly Dependency[] {
+  return [...collectNpm(), ...collectCargo(triple), ...describeRuntime()];
 }

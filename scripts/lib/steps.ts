@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { readCommit } from "./commit.ts";
 import { localBinary, mustRun, repositoryRoot, ScriptFailure, tryCapture } from "./process.ts";
 import { hashInputs, isCurrent, type Step, writeStamp } from "./stamp.ts";
 
@@ -55,12 +56,12 @@ export function ensureAddon(target?: string): void {
 }
 
 /** dist/weir for `target` (undefined: this machine). */
-export function ensureExecutable(target?: string): void {
+export async function ensureExecutable(target?: string): Promise<void> {
   ensureAddon(target);
   ensure(
     {
       inputs: ["src", "scripts/build.ts", "scripts/lib/bundle-pages.ts", "package.json", "bun.lock", "tsconfig.json", ...addons],
-      facts: [target ?? "host"],
+      facts: [target ?? "host", await readCommit(repositoryRoot)],
       outputs: ["dist/weir"],
       stamp: "build/stamps/executable",
     },

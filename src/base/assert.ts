@@ -1,5 +1,5 @@
 /**
- * Assertions stay on in production. A failed one is a *bug* (STYLE "Errors": answer, trouble, bug): it ends the process,
+ * Assertions stay on in production. A failed one is a *bug* (CONTRIBUTING.md, "Errors"): it ends the process,
  * because going on with broken invariants could harm acknowledged records.
  */
 export class AssertionFailure extends Error {

@@ -47,7 +47,6 @@ export interface BrokerParts extends ServingParts {
 }
 
 export interface StartFacts {
-  readonly version: string;
   /** When the start began, by the monotonic clock. */
   readonly startedMs: number;
   /** With their real ports. */
@@ -104,8 +103,9 @@ export class Broker {
     }
     server.startServing(handlers, () => metadata.catchUp());
     coordinators.loadOwned();
-    world.logger.info("broker.started", `Weir ${facts.version} serves`, {
-      version: facts.version,
+    world.logger.info("broker.started", `Weir ${world.version} serves`, {
+      version: world.version,
+      commit: world.commit,
       readyMs: Math.round(world.clock.monotonicMs() - facts.startedMs),
       clusterId: metadata.image.clusterId,
       nodeId: config.nodeId,

@@ -47,7 +47,7 @@ import { PrometheusMetrics } from "../telemetry/prometheus-metrics.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { makeInlineJobs, makeThreadJobs } from "./jobs/system-jobs.ts";
 import { getSystemGssapi } from "./system-kerberos.ts";
-import { KAFKA_VERSION, VERSION } from "./version.ts";
+import { COMMIT, KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
 /** Device writes in flight; the probe of the device decides how they are made. */
@@ -71,7 +71,7 @@ export function makeSystemWorld(
   const clock = new CheckedClock(new SystemClock());
   const random = new SystemRandom();
   const metrics = new PrometheusMetrics();
-  declareProcessMetrics(metrics, clock, { version: VERSION, kafka: KAFKA_VERSION });
+  declareProcessMetrics(metrics, clock, { version: VERSION, commit: COMMIT, kafka: KAFKA_VERSION });
   const addon = loadAddon();
   const jobs = servesClients ? makeThreadJobs(config.uploadSizeBytes, metrics, onBug) : makeInlineJobs(config.uploadSizeBytes, clock);
   const transport = new BunTransport(onBug);
@@ -91,6 +91,7 @@ export function makeSystemWorld(
   let schemaDecoder: SchemaDecoder | undefined;
   return {
     version: VERSION,
+    commit: COMMIT,
     clock,
     random,
     metrics,

@@ -1,10 +1,15 @@
 /** What this executable is. */
 import packageJson from "../../package.json" with { type: "json" };
 
+/** `scripts/build.ts` defines it. It is missing in a program that runs from the source files. */
+declare const BUILD_COMMIT: string | undefined;
+
 export const VERSION: string = packageJson.version;
+/** `scripts/lib/commit.ts` has its forms. */
+export const COMMIT: string = typeof BUILD_COMMIT === "string" ? BUILD_COMMIT : "unknown";
 /** The Apache Kafka release whose protocol, defaults and behaviour this version follows. */
 export const KAFKA_VERSION = "4.4.0";
 
 export function describeVersion(): string {
-  return `weir ${VERSION} (Kafka ${KAFKA_VERSION} protocol, Bun ${Bun.version}, ${process.platform}-${process.arch})`;
+  return `weir ${VERSION} (Kafka ${KAFKA_VERSION} protocol, Bun ${Bun.version}, ${process.platform}-${process.arch}, commit ${COMMIT})`;
 }

@@ -98,6 +98,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     nodeId,
     clock,
     config,
+    build: { version: world.version, commit: world.commit },
     stance: readAuthorizerMode(config),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),
     uploadTopics: (topicIds, deadlineMs) => uploads.upload(topicIds, deadlineMs),

@@ -14,7 +14,6 @@ import { Reconciliation } from "../transaction/reconciliation.ts";
 import { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 import type { Service } from "./services.ts";
-import { VERSION } from "./version.ts";
 import { type WiredShares, wireShares } from "./wire-shares.ts";
 
 export interface Coordinators extends WiredShares, Service {
@@ -85,7 +84,7 @@ export function wireRegistry(parts: ServingParts, authorizer: Authorizer): Regis
     peers,
     confirmations: fencing?.confirmations,
     authorizer,
-    release: VERSION,
+    release: { version: world.version, commitId: world.commit },
     getDecoder: () => world.getSchemaDecoder(),
   });
 }

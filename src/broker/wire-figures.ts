@@ -39,6 +39,7 @@ export function wireFigures(
     ownershipLog: new OwnershipLog({ clock: world.clock, metadata, ownership }),
     getVitals: () => ({
       version: world.version,
+      commit: world.commit,
       problems: status.getReadinessProblems(),
       warnings: status.getWarnings(),
       connections: server.countClients(),

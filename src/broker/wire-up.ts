@@ -115,7 +115,7 @@ class Status implements HttpStatus {
 
 /** Rejects with a Trouble, and then nothing stays open. */
 export async function buildBroker(startConfig: Config, world: World, options: StartOptions = {}): Promise<Broker> {
-  const { version, clock, logger, onBug } = world;
+  const { clock, logger, onBug } = world;
   const { startedMs = clock.monotonicMs(), firstUsers = [] } = options;
   const config = new LiveConfig(startConfig);
   const undo = new Undo();
@@ -172,7 +172,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     const broker = new Broker(wireServices({ ...parts, ...early, owned, fencing }, status));
     status.broker = broker;
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
-    await broker.start({ ...registered, version, startedMs, advertisedBy, walDescription, walId, steps: steps.fields });
+    await broker.start({ ...registered, startedMs, advertisedBy, walDescription, walId, steps: steps.fields });
     compareTokenKeys({ metadata: parts.metadata, tokens: logins.tokens, nodeId, clock, logger, deadlineMs }).catch(onBug);
     return broker;
   } catch (error) {

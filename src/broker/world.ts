@@ -32,6 +32,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
 export interface World {
   readonly version: string;
+  readonly commit: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly jobs: Jobs;

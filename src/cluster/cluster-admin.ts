@@ -3,7 +3,7 @@
 import type { WalRemoteConfig } from "../config/config.ts";
 import type { SupportedFeature } from "../metadata/features.ts";
 import type { BalanceQuestion, BalanceReport } from "../protocol/balance-report.ts";
-import type { WalReport } from "../protocol/broker-report.ts";
+import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 
 /** A partition and the broker that is to own it. undefined: the one that owns it now, so a move that is under way is cancelled. */
@@ -47,6 +47,8 @@ export interface BrokerReport {
   readonly slot: number | undefined;
   /** Feature levels that its release understands; undefined when it does not answer. */
   readonly features: readonly SupportedFeature[] | undefined;
+  /** Undefined when it does not answer. */
+  readonly build?: BuildReport | undefined;
 }
 
 export interface ClusterAdmin {

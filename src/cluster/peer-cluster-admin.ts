@@ -15,14 +15,20 @@ import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.
 import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
 import type { BalanceQuestion, BalanceReport } from "../protocol/balance-report.ts";
-import type { WalReport } from "../protocol/broker-report.ts";
+import { SOME_EARLY_VERSION, type WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { AuthorizerMode } from "./access-watch.ts";
 import type { BrokerCondition, BrokerReport, ClusterAdmin, MoveOutcome, MoveRequest, OngoingMove } from "./cluster-admin.ts";
 import { listPeers } from "./membership.ts";
 import type { MoveQueue, PartitionMove } from "./moves/move-queue.ts";
+import { tryFindEarlyVersion } from "./releases.ts";
 import type { OfflinePartitions } from "./takeover/offline-partitions.ts";
 import { nameWal, reportWals } from "./wal-report.ts";
+
+interface Build {
+  readonly version: string;
+  readonly commit: string;
+}
 
 export interface ClusterAdminOptions {
   readonly metadata: BrokerMetadata;
@@ -31,6 +37,7 @@ export interface ClusterAdminOptions {
   readonly offline: Pick<OfflinePartitions, "isDown">;
   readonly nodeId: number;
   readonly clock: Clock;
+  readonly build: Build;
   /** How this broker checks its clients. */
   readonly stance: AuthorizerMode;
   readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
@@ -51,6 +58,8 @@ interface Status {
   /** Never `express:`, which older releases cannot read. */
   readonly walRemote?: WalRemoteConfig;
   readonly isExpress?: true;
+  /** Missing before version 0.2.0. */
+  readonly build?: Build;
 }
 
 /** "elsewhere": the partition has another owner by now. */
@@ -150,7 +159,8 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const { startedAtMs, slot, features } = status ?? {};
       const walRemote = status?.isExpress ? { kind: "express" as const } : status?.walRemote;
       const formatLevel = image.getMember(nodeId)?.formatLevel;
-      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, startedAtMs, slot, features };
+      const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
+      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, startedAtMs, slot, features, build };
     });
   }
 
@@ -197,6 +207,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       isLeaving,
       stance: this.#options.stance,
       ...(walRemote === undefined ? {} : walRemote.kind === "express" ? { isExpress: true } : { walRemote }),
+      build: this.#options.build,
     };
   }
 

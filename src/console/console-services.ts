@@ -16,6 +16,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { VisitsOptions } from "./visits/visits.ts";
 
 export interface ConsoleServices extends Pick<VisitsOptions, "version" | "peers" | "accept"> {
+  readonly commit: string;
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;

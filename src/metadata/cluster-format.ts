@@ -11,7 +11,7 @@ import { UnknownRecord } from "./records.ts";
 export const FORMAT_FEATURE = "weir.format";
 export const FIRST_FORMAT = 1;
 
-/** The first level at which the cluster may store what a feature needs. Level 1 is what commit 7466fd3 reads. */
+/** The first level at which the cluster may store what a feature needs. New features share one level (`cluster/releases.ts`). */
 export const FORMAT_LEVELS = {
   /** Several brokers: records 18 to 21 and the entity `member`. */
   members: 2,

@@ -3,7 +3,7 @@
  *
  * A record lies in a batch as: type varint, version varint, body length varint, body. The body is its fields, in the order of `RECORDS` (`layout.ts`).
  *
- * Types from 18 on are written only under the cluster format that `cluster-format.ts` names for them: commit 7466fd3 refuses them.
+ * Types from 18 on are written only under the cluster format that `cluster-format.ts` names for them: release 0.1.0 refuses them.
  *
  * A reader refuses a type or version that it does not know: the log is not to be half understood. What replay derives from a record never changes either, since
  * the image's hash covers it.

@@ -38,8 +38,17 @@ export interface WalReport {
   readonly waiting: readonly WaitingWal[];
 }
 
-/** Earlier releases send none of the fields of `WalReport`. */
-export interface BrokerReportFields extends Partial<WalReport> {
+/** For a release before 0.2.0 that cannot be told from the others. */
+export const SOME_EARLY_VERSION = "0.1.x";
+
+/** Null: the broker does not answer, or its release does not know its commit. */
+export interface BuildReport {
+  readonly version: string | null;
+  readonly commit: string | null;
+}
+
+/** Earlier releases send none of the fields of `WalReport` and `BuildReport`. */
+export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildReport> {
   readonly id: number;
   readonly rack: string | null;
   readonly state: string;
@@ -54,6 +63,17 @@ export interface BrokerReportFields extends Partial<WalReport> {
 }
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());
+
+/** The feature `weir.format`. Kafka's tools must not see it, because they raise all features at once. */
+export interface FormatReport {
+  readonly name: string;
+  readonly level: number;
+  readonly minVersion: number;
+  /** The newest one that the answering broker reads. */
+  readonly maxVersion: number;
+}
+
+export const FORMAT_CALL = ownCall(10_170, EMPTY, json<FormatReport>());
 
 /** No cluster keeps more. */
 export const EVENTS_MAX = 1_000;

@@ -65,6 +65,8 @@ export interface MoveFields {
 
 export interface VitalFields {
   readonly version: string;
+  /** Missing before version 0.2.0. */
+  readonly commit?: string;
   /** As /readyz has them. */
   readonly problems: readonly string[];
   readonly warnings: readonly string[];

@@ -11,7 +11,7 @@ export interface RegistryOptions extends CoordinatorOptions {
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm"> | undefined;
   readonly authorizer: Authorizer;
   /** The version of this program. */
-  readonly release: string;
+  readonly release: { readonly version: string; readonly commitId: string };
   readonly getDecoder: () => SchemaDecoder;
   readonly onBug: (error: unknown) => void;
 }

@@ -9,10 +9,18 @@ import type { Metrics } from "./telemetry.ts";
 
 const KIBIBYTE = 1024;
 
-export function declareProcessMetrics(metrics: Metrics, clock: Clock, build: Readonly<{ version: string; kafka: string }>): void {
+export function declareProcessMetrics(
+  metrics: Metrics,
+  clock: Clock,
+  build: Readonly<Record<"version" | "commit" | "kafka", string>>,
+): void {
   const startedSeconds = clock.wallMs() / 1_000;
   metrics
-    .gauge("weir_build_info", "Always 1. The labels give the version of Weir and the version of Kafka whose protocol it follows.", build)
+    .gauge(
+      "weir_build_info",
+      "Always 1. The labels give Weir's version and commit, and the version of Kafka whose protocol it follows.",
+      build,
+    )
     .set(1);
   metrics
     .gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970. It changes with each restart.")

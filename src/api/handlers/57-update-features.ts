@@ -6,7 +6,7 @@
  * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version` are stored
  * at any format, because tools raise all features at once. If the format keeps them off, the answer has no error and a message that says so.
  *
- * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats, and is shown to no client.
+ * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats. Kafka's clients do not see it (`own/format-report.ts`).
  *
  * Where several features of one request are wrong, the first one named is reported (Kafka: the first of a hash table).
  */

@@ -29,7 +29,7 @@ async function reportBrokers({ metadata, admin }: ApiServices): Promise<readonly
   const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
   const counts = countsOfImage.getOrInsertComputed(metadata.image, countPartitions);
   const wals = admin.describeWals(reports);
-  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs }) => ({
+  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build }) => ({
     id: nodeId,
     rack: racks.get(nodeId) ?? null,
     state: condition,
@@ -39,6 +39,8 @@ async function reportBrokers({ metadata, admin }: ApiServices): Promise<readonly
     partitions: counts.get(nodeId) ?? 0,
     marks: marks.get(nodeId) ?? [],
     ...wals.get(nodeId),
+    version: build?.version ?? null,
+    commit: build?.commit ?? null,
   }));
 }
 

@@ -6,6 +6,7 @@ import { COSTS_SERVICE } from "./cost-report.ts";
 import { DELETED_TOPICS_SERVICE } from "./deleted-report.ts";
 import { EVENTS_SERVICE } from "./event-report.ts";
 import { FIGURES_SERVICE } from "./figure-report.ts";
+import { FORMAT_SERVICE } from "./format-report.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
@@ -26,4 +27,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   EVENTS_SERVICE,
   TABLES_SERVICE,
   DROP_TABLE_SERVICE,
+  FORMAT_SERVICE,
 ];

@@ -215,9 +215,9 @@ function addFeatureVerbs(program: Command, finish: Finish): void {
     .command("features")
     .description("show and change the feature levels of the cluster")
     .addHelpText("after", FEATURE_EXAMPLES);
-  withBrokerOptions(features.command("describe").description("show current levels and the levels that the broker supports")).action(
-    (flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)),
-  );
+  withBrokerOptions(
+    features.command("describe").description("show the levels of the features and the cluster format, and those that the broker supports"),
+  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./features-command.ts")).describeFeatures(session)));
   withBrokerOptions(
     features
       .command("upgrade [levels...]")

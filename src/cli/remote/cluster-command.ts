@@ -2,6 +2,7 @@
 import { Trouble } from "../../base/trouble.ts";
 import { askBrokers } from "../../client/admin/ask-brokers.ts";
 import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
+import { addBuilds } from "../../client/admin/broker-builds.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
@@ -95,8 +96,9 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
     return { cluster: answer, topics: await client.owners(null), failures: history?.failures ?? [] };
   });
   const leaders = topics.flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
+  const reported = BROKERS_CALL.answer.read(cluster);
   const reports =
-    BROKERS_CALL.answer.read(cluster) ??
+    (reported && (await addBuilds(client, reported))) ??
     cluster.brokers.map(
       ({ brokerId, rack, isFenced }): BrokerReportFields => ({
         id: brokerId,
@@ -119,15 +121,19 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
       wal: wal === "" ? null : wal,
       walId: walId === "" ? null : walId,
       since: sinceMs === null ? null : new Date(sinceMs).toISOString(),
+      version: report.version ?? null,
+      commit: report.commit ?? null,
     };
   });
   if (output === "json") await print(renderJson(rows));
   else {
-    const cells = rows.map(({ id, host, port, rack, partitions, state, wal, since, ...row }) => {
+    const cells = rows.map(({ id, host, port, rack, partitions, state, wal, since, version, commit, ...row }) => {
       const address = host === null || port === null ? null : formatPlace({ host, port });
-      return [id, address, rack, partitions, row.hasFailed ? "failed" : state, wal, since, ...renderWalCells(row)];
+      return [id, address, rack, partitions, row.hasFailed ? "failed" : state, wal, since, ...renderWalCells(row), version, commit];
     });
-    await print(renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS], cells));
+    await print(
+      renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"], cells),
+    );
     const recent = judgeFailures(failures, reports);
     // Scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);

@@ -3,8 +3,11 @@
 import { usage } from "../../base/trouble.ts";
 import type { ClientConnection } from "../../client/client-connection.ts";
 import { expectNone } from "../../client/client-troubles.ts";
+import { askBroker } from "../../client/own-calls.ts";
+import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { UpgradeType } from "../../protocol/feature-update.ts";
 import type { ApiVersionsResponse } from "../../protocol/messages/api-versions.ts";
+import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from "../../protocol/messages/update-features.ts";
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -47,9 +50,16 @@ function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
   return [...readFeatureLevels(versions)].sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
+/** In JSON the format is apart from the features, because a script that raises each of those must not make a rollback impossible. */
 export async function describeFeatures({ client, output, print }: BrokerSession): Promise<number> {
-  const features = await client.retrying(async () => listFeatures(await client.any()));
-  await print(output === "json" ? renderJson({ features }) : renderFeatureLevels(features));
+  const { features, format } = await client.retrying(async () => {
+    const connection = await client.any();
+    const isAsked = connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeClusterApi.key);
+    return { features: listFeatures(connection), format: (isAsked ? await askBroker(connection, FORMAT_CALL, null) : undefined) ?? null };
+  });
+  await print(
+    output === "json" ? renderJson({ features, format }) : renderFeatureLevels(format === null ? features : [...features, format]),
+  );
   return 0;
 }
 
@@ -73,7 +83,7 @@ export async function changeFeatures(session: BrokerSession, named: readonly str
     return { changed: features, note: answer.errorMessage || undefined };
   });
   const lines = changed.map(({ name, from, level }) => {
-    // The broker shows it to nobody.
+    // ApiVersions does not list the format.
     if (from === null) return isDryRun ? `${name} can go to ${level}\n` : `${name} is at ${level}\n`;
     if (from === level) return `${name} is at ${level} already\n`;
     return isDryRun ? `${name} can go from ${from} to ${level}\n` : `${name} went from ${from} to ${level}\n`;

@@ -22,7 +22,7 @@ export interface RouteRequest extends Asked {
   readonly roomBytes: number;
   readonly clusterId: string;
   /** The version of this program. */
-  readonly release: string;
+  readonly release: { readonly version: string; readonly commitId: string };
 }
 
 /** An answer that is text already. Any other result of a route is sent as JSON. */

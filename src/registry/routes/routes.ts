@@ -20,7 +20,7 @@ const ROOT_ROUTES: Routes = {
     scope: { path: [], clusters: { "kafka-cluster": clusterId, "schema-registry-cluster": "schema-registry" } },
     id: "",
   }),
-  "GET /v1/metadata/version": ({ release }) => ({ version: release, commitId: "unknown" }),
+  "GET /v1/metadata/version": ({ release }) => release,
 };
 
 /** Of all routes. Python's client writes two of them with an underscore. */

@@ -123,6 +123,7 @@ export async function startBroker(
   const tools = makeJobTools({ clock, jobs: syncJobs, crc32c: addon.crc32c, blockCodecs: addon, keyTables: addon, objectBytes });
   const world: World = {
     version: "simulated",
+    commit: "simulated",
     clock,
     random,
     logger,

@@ -155,6 +155,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
   const openBucket = (): SimStore => Object.assign(new SimStore(bucket, process, faults), { onStoreTime: clock.noteStoreTime });
   return {
     version: "0.1.0-sim",
+    commit: "simulated",
     clock,
     random: process.random,
     jobs: makeSimJobs(process),

@@ -17,6 +17,7 @@ class Stage {
   readonly moves: Record<number, PartitionMove[]> = { 1: [], 2: [] };
   readonly pinned: number[] = [];
   isTwoReachable = true;
+  isTwoEarly = false;
   isTwoLeaving = false;
   /** Broker 1 hands a partition over, and does not get to an end. */
   isOneMoving = false;
@@ -53,7 +54,8 @@ class Stage {
         if (this.silentMsOfTwo > 0) await new Promise(() => {});
         const handler = this.#handlers.get(`${toNodeId} ${kind}`);
         if (handler === undefined || (toNodeId === 2 && !this.isTwoReachable)) throw unreachable(toNodeId, "refused");
-        return handler(nodeId, body) as Promise<never>;
+        const answer = await handler(nodeId, body);
+        return (kind === "status" && this.isTwoEarly ? { ...(answer as object), build: undefined } : answer) as never;
       },
     };
     return new PeerClusterAdmin({
@@ -65,6 +67,7 @@ class Stage {
       uploadTopics: () => Promise.resolve(),
       nodeId,
       clock: this.clock,
+      build: { version: "0.2.0", commit: `commit-${nodeId}` },
       config: {
         zoneBuckets: [],
         objectStore: parseObjectStore("memory:", "the test"),
@@ -83,7 +86,13 @@ class Stage {
       getPartition: (_topicId: string, partition: number) => ({
         ownerNodeId: (ofNodeId === 1 ? this.ownersSeenByOne : this.owners)[partition],
       }),
-      getMember: (nodeId: number) => ({ walPlace: `file:/wal-${nodeId}`, peerHost: "127.0.0.1", peerPort: 1, fingerprint: "" }),
+      getMember: (nodeId: number) => ({
+        walPlace: `file:/wal-${nodeId}`,
+        peerHost: "127.0.0.1",
+        peerPort: 1,
+        fingerprint: "",
+        formatLevel: 15,
+      }),
       brokers: () => brokers,
       getBroker: (nodeId: number) => brokers.find((broker) => broker.nodeId === nodeId),
       hasPartitionsOf: () => true,
@@ -162,4 +171,13 @@ test("M13: a hand-over that does not end holds up no request beyond its deadline
   const asked = stage.one.move([to(1, 1), to(0, 2)], DEADLINE_MS);
   await stage.clock.advance(DEADLINE_MS);
   expect(await asked).toEqual(["accepted", "unreachable"]);
+});
+
+test("a broker that reports no build is named by its format, and one that does not answer has no version", async () => {
+  const stage = new Stage();
+  const readBuilds = async () => (await stage.one.describeBrokers(DEADLINE_MS)).map(({ build }) => build);
+  const own = { version: "0.2.0", commit: "commit-1" };
+  expect(await readBuilds()).toEqual([own, { version: "0.2.0", commit: "commit-2" }, undefined]);
+  stage.isTwoEarly = true;
+  expect(await readBuilds()).toEqual([own, { version: "0.1.3", commit: null }, undefined]);
 });

@@ -258,6 +258,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     stance: "acls",
     walRemote: { kind: "bucket", store: "s3://other/wal" },
     isExpress: true,
+    build: { version: "0.2.0", commit: "0123abcd" },
   }),
   told(TAKEOVER, { nodeId: 3 }),
   asked(RELAY, { kind: "sign-off", nodeId: 3, brokerEpoch: 9, isWalEmpty: true }, { kind: "signed-off", slot: 9, copy }),

@@ -250,7 +250,7 @@ test("a broker serves a cached schema only to those who may read it now", async 
     peers: peers as RegistryOptions["peers"],
     confirmations: undefined,
     getDecoder: makeInProcessDecoder,
-    release: "0.0.0",
+    release: { version: "0.0.0", commitId: "0" },
     onBug,
   };
   const owner = new Owner(options);

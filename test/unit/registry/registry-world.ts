@@ -68,7 +68,7 @@ export class RegistryWorld {
 
   #start(): void {
     this.api = new ApiHarness(this.#settings, this.storage, this.metadata);
-    const shared = { ...this.api.services, getDecoder: () => this.decoder, release: "1.2.3", onBug };
+    const shared = { ...this.api.services, getDecoder: () => this.decoder, release: { version: "1.2.3", commitId: "0123abcd" }, onBug };
     const peers = {
       handle: (_call: string, handler: (from: number, call: RegistryCall) => Promise<RegistryReply>) => {
         this.#serve = handler;

@@ -186,7 +186,7 @@ export class ApiHarnessOver<Held extends Storage> {
         ...shared,
         peers,
         confirmations: parts.fencing?.confirmations,
-        release: "0.0.0",
+        release: { version: "0.0.0", commitId: "0" },
         getDecoder: () => decoder,
       }),
       fencing: parts.fencing,

@@ -62,6 +62,7 @@ export const ClusterOverview = z
     atMs: z.number(),
     clusterId: z.string(),
     version: z.string(),
+    commit: z.string().openapi({ description: "The commit from which the answering broker was built." }),
     health: z.object({
       status: z.enum(["healthy", "degraded", "unhealthy", "unknown"]).openapi({ description: "Unknown without DESCRIBE on the cluster." }),
       reasons: z.array(z.string()),
@@ -105,6 +106,7 @@ export const Broker = z
     isController: z.boolean(),
     addresses: z.array(z.object({ listener: z.string(), address: z.string(), protocol: z.string() })),
     version: z.string().nullable(),
+    commit: z.string().nullable().openapi({ description: "The commit from which it was built. Versions before 0.2.0 report none." }),
     sinceMs: z.number().nullable(),
     partitions: count.openapi({ description: "Also of internal topics." }),
     marks: z

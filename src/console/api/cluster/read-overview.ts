@@ -17,7 +17,7 @@ const bytesOf = ({ producedBytes, fetchedBytes }: Rates): number => producedByte
 const sum = (values: readonly number[]): number => values.reduce((left, right) => left + right, 0);
 const addAll = (lists: readonly (readonly number[])[]): number[] => lists.reduce<number[]>(addTo, []);
 
-export async function readOverview(kafka: KafkaClient, { clock, version }: ConsoleServices): Promise<ClusterOverview> {
+export async function readOverview(kafka: KafkaClient, { clock, version, commit }: ConsoleServices): Promise<ClusterOverview> {
   const asked = await askBrokers(kafka, { topics: "busiest", isSurveyed: true }, readVisitedNode);
   const { home, reports, missing } = asked;
   const survey = home.survey!;
@@ -33,6 +33,7 @@ export async function readOverview(kafka: KafkaClient, { clock, version }: Conso
     atMs: clock.wallMs(),
     clusterId: survey.clusterId,
     version,
+    commit,
     ...judgement,
     events: history ? { items: [...history.events], total: history.total } : null,
     totals: seesAny ? { ...nameRates(addAll(shares.map(({ rates }) => rates))), storedBytes } : null,

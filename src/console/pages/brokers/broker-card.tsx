@@ -73,7 +73,7 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
   const about = [
     zone,
     broker.isController && !isAlone && "controller",
-    broker.version && `Weir ${broker.version}`,
+    broker.version && `Weir ${broker.version}${broker.commit === null ? "" : ` (${broker.commit})`}`,
     broker.sinceMs && `started ${formatAgo(broker.sinceMs, list.atMs).replaceAll(" ", "\u00a0")}`,
   ];
   const mayDrain = list.mayAlter && state === "serving" && !isAlone;

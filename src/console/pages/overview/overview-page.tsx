@@ -85,7 +85,7 @@ function BusiestTopics({ topics }: { topics: ClusterOverview["busiestTopics"] })
   );
 }
 
-function ClusterFacts({ cluster: { counts, wal, version, clusterId } }: { cluster: ClusterOverview }) {
+function ClusterFacts({ cluster: { counts, wal, version, commit, clusterId } }: { cluster: ClusterOverview }) {
   const partitions = (
     <span class="row">
       {formatInteger(counts.partitions)}
@@ -107,7 +107,7 @@ function ClusterFacts({ cluster: { counts, wal, version, clusterId } }: { cluste
             ["Topics", formatInteger(counts.topics)],
             ["Partitions", partitions],
             ["Fullest WAL", wal ? `${formatPercent(wal.usedBytes / wal.capacityBytes)} of ${formatBytes(wal.capacityBytes)}` : UNKNOWN],
-            ["Version", version],
+            ["Version", `${version} (${commit})`],
             ["Cluster id", clusterId ? <UserText text={clusterId} mono /> : UNKNOWN],
           ]}
         />

@@ -7,7 +7,7 @@ test("the registry names its cluster and its version", async () => {
   const world = new RegistryWorld();
   const clusters = { "kafka-cluster": world.metadata.image.clusterId, "schema-registry-cluster": "schema-registry" };
   expect(await world.get("GET /v1/metadata/id")).toEqual({ scope: { path: [], clusters }, id: "" });
-  expect(await world.get("GET /v1/metadata/version")).toEqual({ version: "1.2.3", commitId: expect.any(String) });
+  expect(await world.get("GET /v1/metadata/version")).toEqual({ version: "1.2.3", commitId: "0123abcd" });
   expect((await world.ask("GET /registry/subjects")).body.message).toContain("one /registry too many");
 });
 

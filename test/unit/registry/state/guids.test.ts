@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { RegistryWorld, stored } from "../registry-world.ts";
 
-/** The MD5 of `"int"`. test/long/registry-java.test.ts has the cases with references, metadata and rules. */
+/** The MD5 of `"int"`. test/long/registry/registry-java.test.ts has the cases with references, metadata and rules. */
 const GUID = "ef524ea1-b91e-7317-3d93-8ade36c1db32";
 
 test("an adopted schema has the GUID that its registry computed, also in a new subject and after a soft deletion", async () => {

@@ -20,7 +20,7 @@ test("a long trim takes several requests, and the next trim deletes what a faile
   for (const [at, key] of keys.entries()) trimmer.add({ key, endLsn: (at + 1) as Lsn, hasLateCopies: false });
   for (const _ of ["fails", "repeats"]) {
     trimmer.trim(250 as Lsn);
-    await clock.advance(1);
+    await new Promise(setImmediate);
   }
   expect(requests).toEqual([keys.slice(0, 100), keys.slice(100, 200), keys.slice(100, 200), keys.slice(200, 250)]);
   expect(bugs).toEqual([]);

@@ -1,0 +1,21 @@
+name: Tools
+description: Installs what .ci/install needs beside Debian 12 and Rust, and restores its cache.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v5
+      with:
+        node-version: 20
+        package-manager-cache: false
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.26"
+        cache: false
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    - uses: actions/cache@v4
+      with:
+        path: ~/.cache
+        key: tools-${{ hashFiles('.ci/install', 'test/support/**/setup*.sh', 'test/support/**/pom.xml', 'test/**/go.sum') }}
+        restore-keys: tools-

@@ -1,0 +1,16 @@
+/** The cluster's format, for `weir features describe`. Like the feature levels in ApiVersions, it needs no right. */
+import { FIRST_FORMAT, FORMAT_FEATURE, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
+import { FORMAT_CALL, type FormatReport } from "../../protocol/broker-report.ts";
+import type { OwnService } from "./own-service.ts";
+
+export const FORMAT_SERVICE: OwnService<null, FormatReport> = {
+  call: FORMAT_CALL,
+  permission: "per-resource",
+  isBare: true,
+  answer: ({ metadata }) => ({
+    name: FORMAT_FEATURE,
+    level: metadata.image.formatLevel,
+    minVersion: FIRST_FORMAT,
+    maxVersion: NEWEST_FORMAT,
+  }),
+};

@@ -1,0 +1,28 @@
+/** The versions of the brokers during an upgrade, when the broker that reports them is too old to know any. */
+import { ignoreTrouble } from "../../base/trouble.ts";
+import { BROKERS_CALL, type BrokerReportFields, SOME_EARLY_VERSION } from "../../protocol/broker-report.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+import { askBrokers, tryInTime } from "./ask-brokers.ts";
+
+const NO_NODE = -1;
+
+export async function addBuilds(client: KafkaClient, reports: readonly BrokerReportFields[]): Promise<readonly BrokerReportFields[]> {
+  if (reports.some(({ version }) => version !== undefined)) return reports;
+  const newer = await tryAskUpgradedBroker(client).catch(ignoreTrouble);
+  return reports.map((report) => {
+    const guess = { version: report.sinceMs === null ? null : SOME_EARLY_VERSION, commit: null };
+    const { version = null, commit = null } = newer?.find(({ id }) => id === report.id) ?? guess;
+    return { ...report, version, commit };
+  });
+}
+
+async function tryAskUpgradedBroker(client: KafkaClient): Promise<readonly BrokerReportFields[] | undefined> {
+  const { reports } = await askBrokers(client, {}, () => NO_NODE);
+  const [nodeId] = [...reports].find(([id, { vitals }]) => id !== NO_NODE && vitals?.commit !== undefined) ?? [];
+  if (nodeId === undefined) return undefined;
+  return tryInTime(
+    client.options.clock,
+    client.broker(nodeId).then((connection) => askBroker(connection, BROKERS_CALL, null)),
+  );
+}

@@ -1,0 +1,24 @@
+/**
+ * The published releases. docs/upgrade.md has the same table.
+ *
+ * A release adds at most one cluster format. So all features that the next release stores share the level after the last one here.
+ */
+
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+  /** The newest cluster format that it reads. */
+  readonly formatLevel: number;
+}
+
+export const RELEASES: readonly Release[] = [
+  { version: "0.1.0", commit: "7466fd34", formatLevel: 1 },
+  { version: "0.1.1", commit: "df883b91", formatLevel: 5 },
+  { version: "0.1.2", commit: "fabe7f39", formatLevel: 10 },
+  { version: "0.1.3", commit: "22e5ba6a", formatLevel: 15 },
+];
+
+/** Releases before 0.2.0 all call themselves 0.1.0, but each has registered with another format. */
+export function tryFindEarlyVersion(formatLevel: number | undefined): string | undefined {
+  return RELEASES.find((release) => release.formatLevel === formatLevel)?.version;
+}

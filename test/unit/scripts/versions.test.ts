@@ -1,0 +1,63 @@
+/** All places that name the version or the releases agree. */
+import { expect, test } from "bun:test";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Glob } from "bun";
+import { readReleaseNotes } from "../../../scripts/lib/release-rules.ts";
+import { VERSION } from "../../../src/broker/version.ts";
+import { RELEASES } from "../../../src/cluster/releases.ts";
+import { NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";
+import { repositoryRoot } from "../../support/tools.ts";
+
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
+
+test("a release adds at most one cluster format", () => {
+  expect(NEWEST_FORMAT - RELEASES.at(-1)!.formatLevel).toBeOneOf([0, 1]);
+});
+
+test("the upgrade page has each release with its commit and format, and each has a fixture", () => {
+  const rows = [...read("docs/upgrade.md").matchAll(/^\| (\d+\.\d+\.\d+) \| (\w+) \| (\d+) \|/gm)];
+  const listed = rows.map(([, version, commit, level]) => ({ version, commit, formatLevel: Number(level) }));
+  expect(listed.reverse()).toEqual([...RELEASES, { version: VERSION, commit: "unreleased", formatLevel: NEWEST_FORMAT }]);
+  const hasFixture = (commit: string) =>
+    [7, 8].some((digits) => existsSync(join(repositoryRoot, `test/fixtures/release-${commit.slice(0, digits)}`)));
+  expect(RELEASES.filter(({ commit }) => !hasFixture(commit))).toEqual([]);
+});
+
+test("the chart, the image and the manual's file names have the version of package.json", () => {
+  const paths = ["docs/*.md", "packaging/**/*"].flatMap((pattern) => [...new Glob(pattern).scanSync(repositoryRoot)]);
+  const named = paths.flatMap((path) =>
+    [...read(path).matchAll(/(?:\bweir[-_:]|^version: |^appVersion: ")(\d+\.\d+\.\d+)/gm)].map(([, version]) => ({ path, version })),
+  );
+  expect(named.length).toBeGreaterThan(5);
+  expect(named.filter(({ version }) => version !== VERSION)).toEqual([]);
+});
+
+test("the changelog begins with this version, and each release has the usual sections in their order", () => {
+  const releases = read("CHANGELOG.md").split(/^## /m).slice(1);
+  expect(releases[0]).toStartWith(`${VERSION} (`);
+  for (const release of releases) {
+    const sections = [...release.matchAll(/^### (.*)$/gm)].map(([, name]) => name);
+    expect(sections).toEqual(["Needs action", "Added", "Changed", "Fixed"].filter((name) => sections.includes(name)));
+  }
+});
+
+const FACTS = {
+  tag: "v1.2.0",
+  version: "1.2.0",
+  commit: "0123abcd",
+  changelog: "# Changelog\n\n## 1.2.0 (2027-01-02)\n\n### Added\n\n- New.\n\n## 1.1.0 (2027-01-01)\n\n- Old.\n",
+};
+
+test("a release's notes are its section of the changelog", () => {
+  expect(readReleaseNotes(FACTS)).toBe("### Added\n\n- New.\n");
+});
+
+test.each([
+  [{ tag: "v1.2.1" }, "package.json has version 1.2.0"],
+  [{ commit: "0123abcd-dirty" }, "not a clean commit"],
+  [{ changelog: FACTS.changelog.replace("2027-01-02", "unreleased") }, 'it is "1.2.0 (unreleased)"'],
+  [{ tag: "v1.3.0", version: "1.3.0" }, 'must be "1.3.0 (YYYY-MM-DD)"'],
+])("a release is refused with %j", (change, words) => {
+  expect(() => readReleaseNotes({ ...FACTS, ...change })).toThrow(words);
+});
