@@ -17,7 +17,7 @@ import { ZONE_FAILURES } from "../test/sim/zones/failures.ts";
 import { repositoryRoot } from "./lib/process.ts";
 
 export const CASES_DOCUMENT = join(repositoryRoot, "test", "sim", "cases.md");
-const FOLDERS = ["test/unit", "test/conformance", "test/chaos", "test/long"];
+const FOLDERS = ["test/unit", "test/conformance", "test/chaos", "test/long", "test/nightly"];
 /** Faults of clusters of real processes; `.ci/run` runs them all. */
 const CLUSTER_SCENARIOS = "test/chaos/cluster/scenarios.ts";
 /** A case is claimed by the name of a test, a group of tests or a scenario, or by a header's first words. */

@@ -1,63 +1,32 @@
 /**
  * Many fresh seeds of the simulator, resumable:
  *
- *   bun scripts/soak.ts [--hours H] [--workers N] [--budget SECONDS] [--cpu SECONDS] [--from SEED|commit]
- *                       [--minutes M] [--several|--recovery|--machines|--zones|--queues|--pages|--express|--links|--tables] [--scenario NAME] [--state FILE] [--short] [--report]
+ *   bun scripts/soak.ts [KIND] [--hours H] [--seeds N] [--budget SECONDS] [--cpu SECONDS] [--workers N] [--from SEED] [--minutes M]
+ *                       [--scenario NAME] [--state FILE] [--short] [--report]
  *
- * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), or `--budget` real
- * seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default that of the commit which last changed what is simulated,
- * `build/sim/soak-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, starts over.
- * `--from commit` picks seeds that nobody has run by the commit at hand, which anybody can compute again.
+ * KIND is a name in `test/sim/soak-kinds.ts`, by default `mixed`. The first seed follows from the commit that last changed what is simulated.
+ *
+ * Appends one line of JSON per seed to the state file and goes on behind what is there, until `--hours` virtual hours count (default 200), `--seeds` have
+ * run, or `--budget` real seconds or `--cpu` seconds of one core (of all workers together) are spent. The state file is by default
+ * `build/sim/soak-KIND-COMMIT.jsonl`, so that a run goes on where it stopped and another commit, or a change that is not committed, starts over.
  * With --report it only adds up.
- *
- * `--several` runs the scenarios of several brokers alone, `cluster-long` and `cluster-standby` most of all, and keeps a state file of its own (`soak-several-COMMIT.jsonl`). Its report adds
- * how often partitions and dead brokers' work went to other brokers.
- *
- * `--recovery` does the same for the scenarios with `weir restore`, `weir wal abandon` and reboots (`soak-recovery-COMMIT.jsonl`). Its
- * client needs 10 operations a second, because partitions are offline for a large part of the time.
- *
- * `--machines` does the same for brokers on hosts of their own (`soak-machines-COMMIT.jsonl`). Its clients need an operation in two seconds,
- * because most of the time goes into what happens to hosts.
- *
- * `--zones` does the same for relays in three zones (`soak-zones-COMMIT.jsonl`). A run counts only if records went through parcels in both
- * directions. Its report adds the relayed bytes by way.
- *
- * `--queues` does the same for share groups (`soak-queues-COMMIT.jsonl`). Its report adds how records ended, and why they were delivered again.
- *
- * `--pages` does the same for tiny pages (`soak-pages-COMMIT.jsonl`). A run counts only if it wrote a page. Its report adds the states of pages that were reached.
- *
- * `--express` does the same for fast buckets that fail, alone or with their zones (`soak-express-COMMIT.jsonl`).
- *
- * `--links` does the same for two regions that switch back and forth (`soak-links-COMMIT.jsonl`). Its clients count as one, and a run counts only with a resync.
- *
- * `--tables` does the same for Iceberg tables (`soak-tables-COMMIT.jsonl`). A run counts only if it merged files. Its report adds the results that committers dropped.
  *
  * What counts: of each run the window in which clients work while things break (not the start, nor what is checked after the faults have healed), and that only if
  * each client that stays for the whole window had at least 20 operations answered per virtual second of it, outages included, and a fault struck at least
  * once per virtual minute. Clients that come and go are not counted, nor is what they do. Exit code 1: a finding, hours that are not there yet, or a kind
- * of fault or a crash point with fewer than 100 strikes. With --short only a finding fails, and with --zones, --queues and --pages also that no run counts.
+ * of fault or a crash point with fewer than 100 strikes. With --short only a finding fails, and for a kind with `ways` or `tallies` also that no run counts.
  *
  * Each worker is a process (`--worker`, over IPC) that runs one seed after the other; CPU seconds are what all of them used, their start included.
  */
-import { execFileSync, fork } from "node:child_process";
+import { fork } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { LakeTally } from "../test/sim/checkers/lake-model.ts";
-import { PageTally } from "../test/sim/checkers/page-tallies.ts";
-import { SHARE_TALLIES } from "../test/sim/checkers/share-verdict.ts";
-import { EXPRESS_STRIKES } from "../test/sim/express/scenarios.ts";
-import { DISASTER_KINDS } from "../test/sim/faults/disasters.ts";
-import { describeStrike, MACHINE_STRIKES } from "../test/sim/faults/hosts/host-nemesis.ts";
-import { LAKE_HAZARDS, LakeStrike } from "../test/sim/faults/lake-strikes.ts";
 import { ALL_SCENARIOS, getScenario } from "../test/sim/find-scenario.ts";
-import { freshSeed, seedOfCommit } from "../test/sim/fresh-seeds.ts";
-import { LINK_STRIKES } from "../test/sim/links/link-nemesis.ts";
-import { LINK_TALLIES, runLinkSimulation } from "../test/sim/links/link-simulation.ts";
-import type { Scenario } from "../test/sim/scenarios.ts";
+import { askGit, readFirstSeed, SIMULATED } from "../test/sim/fresh-seeds.ts";
+import { runLinkSimulation } from "../test/sim/links/link-simulation.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
-import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "../test/sim/world/faults.ts";
-import { REQUIRED_STRIKES } from "../test/sim/zones/scenarios.ts";
+import { getSoakKind } from "../test/sim/soak-kinds.ts";
 
 interface SoakLine {
   readonly seed: number;
@@ -86,161 +55,32 @@ const PROGRESS_EVERY_MS = 15_000;
 const SEEDS_PER_WORKER = 30;
 /** Freed memory stays with a worker, in huge pages. That saves a sixth of the CPU time. */
 const WORKER_ENVIRONMENT = { MIMALLOC_PURGE_DELAY: "-1", MIMALLOC_ALLOW_THP: "1", MIMALLOC_ALLOW_LARGE_OS_PAGES: "1" };
-/** What a soak of one commit is about. */
-const SIMULATED = ["src", "native/src", "native/parquet", "test/sim", "test/support", "test/unit/support"];
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     state: { type: "string" },
     from: { type: "string" },
     minutes: { type: "string", default: "20" },
+    seeds: { type: "string", default: "Infinity" },
     hours: { type: "string", default: "200" },
     budget: { type: "string", default: "86400" },
     cpu: { type: "string", default: "Infinity" },
     workers: { type: "string", default: "1" },
     scenario: { type: "string" },
-    several: { type: "boolean", default: false },
-    recovery: { type: "boolean", default: false },
-    machines: { type: "boolean", default: false },
-    zones: { type: "boolean", default: false },
-    queues: { type: "boolean", default: false },
-    pages: { type: "boolean", default: false },
-    express: { type: "boolean", default: false },
-    links: { type: "boolean", default: false },
-    tables: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
     report: { type: "boolean", default: false },
     worker: { type: "boolean", default: false },
   },
 });
 
-interface SoakKind {
-  /** Of its state file. */
-  readonly prefix: string;
-  readonly shareOf: (scenario: Scenario) => number;
-  /** Of each client, in a run that counts. */
-  readonly minOperationsPerSecond: number;
-  /** What must have struck often. */
-  readonly faults: readonly string[];
-  readonly crashPoints: readonly string[];
-  /** In a run that counts, records were relayed in each of these ways. */
-  readonly ways?: readonly string[];
-  /** What the checkers must have counted often. */
-  readonly tallies?: readonly string[];
-  /** What they have counted in each run that counts. */
-  readonly reached?: string;
-  /** What "often" is. Default: `MIN_STRIKES`. */
-  readonly minStrikes?: number;
-}
-
-/** Several brokers mostly die at rest. Where one dies is what a soak of one broker is about. */
-const KINDS = {
-  all: {
-    prefix: "soak",
-    shareOf: ({ soakShare }) => soakShare,
-    minOperationsPerSecond: 20,
-    faults: FAULT_KINDS,
-    crashPoints: CRASH_POINTS,
-  },
-  several: {
-    prefix: "soak-several",
-    shareOf: ({ nodes }) => nodes?.soakShare ?? 0,
-    minOperationsPerSecond: 20,
-    faults: FAULT_KINDS.filter((fault) => !LONE_BROKER_FAULTS.has(fault)),
-    crashPoints: [],
-  },
-  recovery: {
-    prefix: "soak-recovery",
-    shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
-    minOperationsPerSecond: 10,
-    faults: DISASTER_KINDS,
-    crashPoints: [],
-  },
-  machines: {
-    prefix: "soak-machines",
-    shareOf: ({ hosts }) => hosts?.soakShare ?? 0,
-    minOperationsPerSecond: 0.5,
-    faults: Object.keys(MACHINE_STRIKES).map(describeStrike),
-    crashPoints: ["fenced", "host lost"],
-  },
-  zones: {
-    prefix: "soak-zones",
-    shareOf: ({ relays }) => relays?.soakShare ?? 0,
-    minOperationsPerSecond: 0.5,
-    faults: REQUIRED_STRIKES.map(describeStrike),
-    crashPoints: ["fenced", "host lost"],
-    ways: ["Produce parcel", "Fetch parcel"],
-  },
-  queues: {
-    prefix: "soak-queues",
-    shareOf: ({ shares }) => shares?.soakShare ?? 0,
-    minOperationsPerSecond: 0.5,
-    faults: ["process.takeover-of-paused", "coordinator.rewritten", ...["lose", "zombie"].map(describeStrike)],
-    crashPoints: ["fenced", "host lost"],
-    tallies: SHARE_TALLIES,
-  },
-  pages: {
-    prefix: "soak-pages",
-    shareOf: ({ pages }) => pages?.soakShare ?? 0,
-    minOperationsPerSecond: 0.25,
-    faults: ["process.takeover-of-paused", "store.outage", "store.delayed", "store.lost-reply"],
-    crashPoints: ["fenced"],
-    tallies: Object.values(PageTally),
-    reached: PageTally.WRITTEN,
-    // For 30 hours, where the others have 200.
-    minStrikes: 25,
-  },
-  express: {
-    prefix: "soak-express",
-    shareOf: ({ express }) => express?.soakShare ?? 0,
-    minOperationsPerSecond: 0.25,
-    faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted"],
-    crashPoints: ["fenced", "host lost"],
-    // For 20 hours, where the others have 200.
-    minStrikes: 20,
-  },
-  links: {
-    prefix: "soak-links",
-    shareOf: () => 0,
-    minOperationsPerSecond: 1,
-    faults: LINK_STRIKES,
-    crashPoints: [],
-    tallies: LINK_TALLIES,
-    reached: "resync",
-    // For 20 hours, where the others have 200.
-    minStrikes: 20,
-  },
-  tables: {
-    prefix: "soak-tables",
-    shareOf: ({ lake }) => lake?.soakShare ?? 0,
-    minOperationsPerSecond: 0.25,
-    faults: [...Object.values(LakeStrike), ...LAKE_HAZARDS],
-    crashPoints: ["fenced", "host lost"],
-    tallies: Object.values(LakeTally),
-    reached: LakeTally.MERGE,
-    // For 10 hours, where the others have 200.
-    minStrikes: 10,
-  },
-} satisfies Record<string, SoakKind>;
-const kind: SoakKind =
-  KINDS[
-    (["tables", "links", "express", "pages", "queues", "zones", "machines", "recovery", "several"] as const).find((name) => values[name]) ??
-      "all"
-  ];
-
+const [kindName = "mixed"] = positionals;
+const kind = getSoakKind(kindName);
+const isLinks = kindName === "links";
 const { minStrikes = MIN_STRIKES } = kind;
 
 /** Which scenario the n-th seed runs: each as often as its share says. */
 const ROUND = ALL_SCENARIOS.flatMap((scenario) => Array.from({ length: kind.shareOf(scenario) }, () => scenario.name));
-
-/** "" where there is no repository. */
-function git(...args: string[]): string {
-  try {
-    return execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
-  } catch {
-    return "";
-  }
-}
 
 function readState(path: string): SoakLine[] {
   if (!existsSync(path)) return [];
@@ -273,12 +113,12 @@ const COMPARES_ALL = /compaction|forks/;
 const MAX_COMPARED_MINUTES = 5;
 
 function minutesOf(scenario: string): number {
-  if (values.links) return Number(values.minutes);
+  if (isLinks) return Number(values.minutes);
   const minutes = Math.min(Number(values.minutes), getScenario(scenario).pages?.soakMinutes ?? Number.POSITIVE_INFINITY);
   return COMPARES_ALL.test(scenario) ? Math.min(minutes, MAX_COMPARED_MINUTES) : minutes;
 }
 
-const scenarioOf = (seed: number): string => (values.links ? "links" : (values.scenario ?? ROUND[seed % ROUND.length] ?? "mixed"));
+const scenarioOf = (seed: number): string => (isLinks ? "links" : (values.scenario ?? ROUND[seed % ROUND.length] ?? "mixed"));
 
 /** What this process has used at the end of the run before. */
 let usedMs = 0;
@@ -298,7 +138,7 @@ async function runOne(seed: number): Promise<SoakLine> {
   const nothing = { virtualMs: 0, windowMs: 0, clients: 0, leastOperations: 0, operations: 0, faults: 0, strikes: {}, crashPoints: {} };
   let line: Omit<SoakLine, "cpuMs">;
   try {
-    const { virtualMs, operations, load, strikes, crashPoints, tallies, findings } = (values.links ? runLinkSimulation : runSimulation)({
+    const { virtualMs, operations, load, strikes, crashPoints, tallies, findings } = (isLinks ? runLinkSimulation : runSimulation)({
       seed,
       minutes: minutesOf(scenario),
       scenario,
@@ -330,11 +170,13 @@ function beWorker(): void {
 function soak(lines: SoakLine[], path: string): Promise<void> {
   const startedMs = performance.now();
   const begunCpu = cpuOf(lines);
-  const from = values.from === "commit" ? seedOfCommit(git("rev-parse", "HEAD") || "0") : Number(values.from ?? freshSeed());
+  const from = Number(values.from ?? readFirstSeed());
   let next = lines.reduce((highest, { seed }) => Math.max(highest, seed + 1), lines.length === 0 ? from : 0);
   console.log(`from seed ${next}, ${values.minutes} virtual minutes each; ${path}`);
+  const endSeed = next + Number(values.seeds);
   let shownMs = startedMs;
   const isDone = (): boolean =>
+    next >= endSeed ||
     countedHoursOf(lines) >= Number(values.hours) ||
     performance.now() - startedMs > Number(values.budget) * 1000 ||
     cpuOf(lines) - begunCpu > Number(values.cpu);
@@ -354,11 +196,11 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
     new Promise((resolve) => {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
-        // The runtime's last compiler costs a quarter of the CPU time at first. Only workers of several brokers live long enough to gain from it.
+        // The runtime's last compiler costs a quarter of the CPU time at first.
         env: {
           ...process.env,
           ...WORKER_ENVIRONMENT,
-          BUN_JSC_useFTLJIT: [KINDS.all, KINDS.pages, KINDS.links, KINDS.tables].some((each) => each === kind) ? "0" : "1",
+          BUN_JSC_useFTLJIT: kind.isBrief === true ? "0" : "1",
         },
       });
       let seed = 0;
@@ -386,7 +228,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
 /** What makes the soak fail, in words. */
 function report(lines: readonly SoakLine[]): string[] {
   console.log("scenario              seeds    hours  counted  least ops/s/client  faults/min  cpu s/h  findings");
-  for (const { name } of values.links ? [{ name: "links" }] : ALL_SCENARIOS) {
+  for (const { name } of isLinks ? [{ name: "links" }] : ALL_SCENARIOS) {
     const own = lines.filter((line) => line.scenario === name);
     if (own.length === 0) continue;
     const counted = own.filter(counts);
@@ -452,11 +294,11 @@ function report(lines: readonly SoakLine[]): string[] {
 }
 
 async function main(): Promise<void> {
-  const commit = git("log", "-1", "--format=%h", "--", ...SIMULATED) || "unknown";
-  const isModified = git("status", "--porcelain", "--", ...SIMULATED) !== "";
+  const commit = askGit("log", "-1", "--format=%h", "--", ...SIMULATED) || "unknown";
+  const isModified = askGit("status", "--porcelain", "--", ...SIMULATED) !== "";
   // Hours that ran with changes must not count for the commit, nor for other changes.
-  const changes = isModified ? `-${Bun.hash(git("diff", "HEAD", "--", ...SIMULATED)).toString(16)}` : "";
-  const path = values.state ?? `build/sim/${kind.prefix}-${commit}${changes}.jsonl`;
+  const changes = isModified ? `-${Bun.hash(askGit("diff", "HEAD", "--", ...SIMULATED)).toString(16)}` : "";
+  const path = values.state ?? `build/sim/soak-${kindName}-${commit}${changes}.jsonl`;
   const lines = readState(path);
   if (!values.report) {
     mkdirSync(dirname(path), { recursive: true });

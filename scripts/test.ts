@@ -2,45 +2,55 @@
  * npm test: every suite, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- SUITE|PATH...]
+ *   npm test [-- [SUITE|PATH]... [--no-skips] [--since COMMIT] [--record-timings]]
  *
- * The default suites are native, unit, sim, mutants, conformance and chaos. The suites long and fast run only when they are named.
- * A PATH is handed to `bun test`. test/README.md describes the suites.
+ * The suites fast, long and nightly run only when they are named. A PATH is handed to `bun test`. test/README.md describes the suites.
  *
- * Also writes the line to build/test/summary.txt, which .ci/run adds up.
+ *   --no-skips         a skipped test fails, unless test/allowed-skips.ts lists it
+ *   --since COMMIT     of the suite nightly, only the files that watch something which has changed since then
+ *   --record-timings   updates test/timings.json, by which the slowest files begin first
  */
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
 import { S3_SERVERS } from "../test/support/s3-servers.ts";
 import { addCounts, type Counts, formatCounts, noTests, parseCargoOutput, parseJunit } from "./lib/counts.ts";
 import { bunFailures, cargoFailures } from "./lib/failures.ts";
 import { listFastTests } from "./lib/fast-tests.ts";
-import { localBinary, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
+import { type FileTime, listFileTimes, listUnexpectedSkips } from "./lib/junit.ts";
+import { listConcerned, readWatches } from "./lib/nightly-tests.ts";
+import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { "no-skips": { type: "boolean" }, since: { type: "string" }, "record-timings": { type: "boolean" } },
+});
 
 interface Suite {
   readonly name: string;
   /** Test files that run at once. */
   readonly lanes: number;
-  /** It needs the processor all the time. It runs at a low priority beside the suites that wait for processes and timers. */
-  readonly isComputing: boolean;
   /** Options of `bun test` and its paths. Undefined: the addon's tests. */
   readonly listArguments: (() => readonly string[]) | undefined;
 }
 
-const SUITES: readonly Suite[] = [
-  { name: "fast", lanes: 2, isComputing: true, listArguments: () => listFastTests(repositoryRoot) },
-  { name: "native", lanes: 2, isComputing: true, listArguments: undefined },
-  { name: "unit", lanes: 2, isComputing: true, listArguments: () => ["./test/unit"] },
+/** They need the processor all the time. Beside the others they run one after another, at a low priority. */
+const COMPUTING_SUITES: readonly Suite[] = [
+  { name: "fast", lanes: 2, listArguments: () => listFastTests(repositoryRoot) },
+  { name: "native", lanes: 2, listArguments: undefined },
+  { name: "unit", lanes: 2, listArguments: () => ["./test/unit"] },
   // A simulation leaves nothing behind, and is much faster with the code that the one before it has compiled.
-  { name: "sim", lanes: 2, isComputing: true, listArguments: () => ["--no-isolate", "./test/sim"] },
-  { name: "mutants", lanes: 2, isComputing: true, listArguments: () => ["./test/mutants"] },
-  { name: "chaos", lanes: 3, isComputing: false, listArguments: () => ["./test/chaos"] },
-  { name: "conformance", lanes: 3, isComputing: false, listArguments: () => ["./test/conformance"] },
-  { name: "long", lanes: 2, isComputing: false, listArguments: () => ["./test/long"] },
+  { name: "sim", lanes: 2, listArguments: () => ["--no-isolate", "./test/sim"] },
+  { name: "mutants", lanes: 2, listArguments: () => ["./test/mutants"] },
 ];
 
-const SUITES_WITH_S3 = ["chaos", "conformance", "long"];
+/** Their tests often wait for processes and timers. Their files share the lanes, and the slowest begin first. */
+const WAITING_SUITES = ["chaos", "conformance", "long", "nightly"];
+const WAITING_LANES = 4;
+const ONLY_BY_NAME = ["fast", "long", "nightly"];
+const SLOWEST_SHOWN = 20;
 
 /** Default limit of one test. It is generous because the machine may be busy, and only ends a hang. */
 const TIMEOUT_MS = 300_000;
@@ -53,6 +63,9 @@ interface Outcome {
   readonly exitCode: number;
   /** What was printed of each failed test. */
   readonly failures: readonly string[];
+  /** Those that CI does not allow. */
+  readonly skips: readonly string[];
+  readonly times: readonly FileTime[];
 }
 
 /** Runs a program, and answers what it wrote. The output of a program in the background is shown when it has ended. */
@@ -79,14 +92,29 @@ function runProgram(command: readonly string[], cwd: string, isBackground: boole
 async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boolean): Promise<Outcome> {
   if (listArguments === undefined) {
     const { output, exitCode } = await runProgram(["cargo", "test", `-j${lanes}`], join(repositoryRoot, "native"), isBackground);
-    return { counts: parseCargoOutput(output), exitCode, failures: cargoFailures(output) };
+    const skips = output.match(/^test .* \.\.\. ignored.*$/gm) ?? [];
+    return { counts: parseCargoOutput(output), exitCode, failures: cargoFailures(output), skips, times: [] };
   }
   const junit = join("build", "test", `${name}.xml`);
   rmSync(junit, { force: true });
   const options = [`--timeout=${TIMEOUT_MS}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
   const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...listArguments()], repositoryRoot, isBackground);
-  const counts = existsSync(junit) ? parseJunit(readFileSync(junit, "utf8")) : { ...noTests, failed: 1 };
-  return { counts, exitCode, failures: existsSync(junit) ? bunFailures(output) : [`bun test ended without ${junit} (exit ${exitCode})`] };
+  if (!existsSync(junit))
+    return {
+      counts: { ...noTests, failed: 1 },
+      exitCode,
+      failures: [`bun test ended without ${junit} (exit ${exitCode})`],
+      skips: [],
+      times: [],
+    };
+  const xml = readFileSync(junit, "utf8");
+  return {
+    counts: parseJunit(xml),
+    exitCode,
+    failures: bunFailures(output),
+    skips: listUnexpectedSkips(xml, ALLOWED_SKIPS),
+    times: listFileTimes(xml),
+  };
 }
 
 async function runInTurn(suites: readonly Suite[], isBackground: boolean): Promise<readonly Outcome[]> {
@@ -110,25 +138,38 @@ async function buildS3Servers(): Promise<void> {
     await runProgram(["test/support/s3/start-s3.sh", "--server", server, "--install-only"], repositoryRoot, false);
 }
 
-function chooseSuites(args: readonly string[]): readonly Suite[] {
-  if (args.length === 0) return SUITES.filter(({ name }) => name !== "fast" && name !== "long");
-  const paths = args.filter((arg) => !SUITES.some(({ name }) => name === arg));
-  const named = SUITES.filter(({ name }) => args.includes(name));
-  return paths.length === 0 ? named : [...named, { name: "paths", lanes: 2, isComputing: false, listArguments: () => paths }];
+function listPaths(suite: string): readonly string[] {
+  if (suite !== "nightly" || flags.since === undefined) return [`./test/${suite}`];
+  const changed = tryCapture("git", ["diff", "--name-only", "--no-renames", "--merge-base", flags.since, "--"]);
+  if (changed === undefined) throw new ScriptFailure(`git cannot compare the checkout with ${flags.since}`);
+  return listConcerned(readWatches(repositoryRoot), changed.split("\n"));
+}
+
+const isChosen = (name: string): boolean => (positionals.length === 0 ? !ONLY_BY_NAME.includes(name) : positionals.includes(name));
+
+function chooseWaiting(): readonly Suite[] {
+  const names = WAITING_SUITES.filter(isChosen);
+  const own = positionals.filter((arg) => ![...WAITING_SUITES, ...COMPUTING_SUITES.map(({ name }) => name)].includes(arg));
+  const paths = [...names.flatMap(listPaths), ...own];
+  if (paths.length === 0) return [];
+  const timings = ["--timings=test/timings.json", ...(flags["record-timings"] ? ["--update-timings"] : [])];
+  return [{ name: names.join("-") || "paths", lanes: WAITING_LANES, listArguments: () => [...timings, ...paths] }];
 }
 
 await runMain(async () => {
+  if (flags.since !== undefined && !isChosen("nightly")) throw new ScriptFailure("--since needs the suite nightly");
   mkdirSync("build/test", { recursive: true });
-  const suites = chooseSuites(process.argv.slice(2));
-  if (suites.some(({ name }) => SUITES_WITH_S3.includes(name))) await buildS3Servers();
-  const waiting = suites.filter(({ isComputing }) => !isComputing);
-  const computing = suites.filter(({ isComputing }) => isComputing);
+  const [computing, waiting] = [COMPUTING_SUITES.filter(({ name }) => isChosen(name)), chooseWaiting()];
+  if (WAITING_SUITES.some(isChosen)) await buildS3Servers();
   const outcomes = (await Promise.all([runInTurn(computing, waiting.length > 0), runInTurn(waiting, false)])).flat();
+  const times = outcomes.flatMap((outcome) => outcome.times).sort((left, right) => right.seconds - left.seconds);
+  for (const { file, seconds } of times.slice(0, SLOWEST_SHOWN)) console.error(`slowest: ${seconds.toFixed(0).padStart(4)} s  ${file}`);
   const failures = outcomes.flatMap((outcome) => outcome.failures);
   if (failures.length > 0) console.error(`--- what failed\n${failures.join("\n\n")}`);
-  const total = outcomes.reduce((sum, { counts }) => addCounts(sum, counts), noTests);
-  const line = formatCounts(total);
-  writeFileSync("build/test/summary.txt", `${line}\n`);
-  console.log(line);
+  const skips = flags["no-skips"] ? outcomes.flatMap((outcome) => outcome.skips) : [];
+  if (skips.length > 0) console.error(`--- skipped, and not in test/allowed-skips.ts\n${skips.join("\n")}`);
+  const sum = outcomes.reduce((total, { counts }) => addCounts(total, counts), noTests);
+  const total = addCounts(sum, { passed: 0, failed: skips.length, skipped: -skips.length });
+  console.log(formatCounts(total));
   return total.failed > 0 || total.passed === 0 || outcomes.some(({ exitCode }) => exitCode !== 0) ? 1 : 0;
 });

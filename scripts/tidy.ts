@@ -19,7 +19,7 @@ const isGenerated = (path: string): boolean => path.startsWith("src/protocol/mes
 const isNumberedHandler = (path: string): boolean => /^src\/api\/handlers\/\d+-[^/]+$/.test(path);
 const isCode = (path: string): boolean => /\.(?:tsx?|css|mjs|rs|go|java|py)$/.test(path);
 const isText = (path: string): boolean =>
-  isCode(path) || /\.(?:md|html|json|toml|yaml|yml|sh|xml|properties)$/.test(path) || path === ".ci/run" || path === ".gitignore";
+  isCode(path) || /\.(?:md|html|json|toml|yaml|yml|sh|xml|properties)$/.test(path) || path.startsWith(".ci/") || path === ".gitignore";
 
 /** Home folders, temporary folders with a name in them, and the like: what works on one machine only. */
 const machinePath = /(?<![\w.$}~-])\/(?:root|home\/\w+|Users\/\w+|work)\/[\w.-]+/;

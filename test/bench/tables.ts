@@ -1,5 +1,5 @@
 /**
- * What Iceberg tables cost. The bucket is a folder. Needs Go, and `test/support/lake/setup.sh sink` for the row "sink".
+ * What Iceberg tables cost. The bucket is a folder, unless `on-bucket.ts` runs this. Needs Go, and `test/support/lake/setup.sh sink` for the row "sink".
  *
  *   bun test/bench/tables.ts [--rows convert,sink,spread,producers,visible,upsert] [--megabytes 300] [--formats AVRO,JSON,PROTOBUF] [--rounds 3]
  *   bun test/bench/tables.ts --rows idle --against EXECUTABLE

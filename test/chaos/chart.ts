@@ -4,18 +4,18 @@
  * Needs root, Go, buildah and build/kubernetes.
  *
  *   bun test/chaos/chart.ts deployments|statefulsets [--rate 500] (records a second) [--ready-seconds 20] (minReadySeconds)
- *                           [--if-possible] (exit with 0 where something that it needs is missing)
  *
  * `deployments` has `wal=s3:`, and ends with an outage of the bucket. `statefulsets` has `peer:` on loop devices, and an external listener with
  * TLS and a login. The exit code is 1 if a record is lost, doubled or reordered, a step fails, or a client sees an error.
  */
 import { parseArgs } from "node:util";
-import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../support/loop-device.ts";
-import { hasLoadClients, LoadClients, largestRecordBytes, noLoadClients, valueBytes } from "./cluster/load-clients.ts";
+import { LoopDevice, noLoopDevices } from "../support/loop-device.ts";
+import { LoadClients, largestRecordBytes, valueBytes } from "./cluster/load-clients.ts";
 import { waitUntil } from "./cluster/stage.ts";
+import { whyNoChartRun } from "./deployment/chart-needs.ts";
 import { ControlPlane } from "./deployment/control-plane.ts";
-import { hasKubernetes, noKubernetes, REQUIRED_VALUES, type Values } from "./deployment/helm.ts";
-import { buildImage, whyNoImage } from "./deployment/image.ts";
+import { REQUIRED_VALUES, type Values } from "./deployment/helm.ts";
+import { buildImage } from "./deployment/image.ts";
 import { Kubelet } from "./deployment/kubelet.ts";
 import { EXTERNAL_DOMAIN, NAMESPACE, Release } from "./deployment/release.ts";
 import { CLUSTER_PREFIX, Hosts, ZONES } from "./hosts/hosts.ts";
@@ -31,7 +31,6 @@ const { values: flags, positionals } = parseArgs({
   options: {
     rate: { type: "string", default: "500" },
     "ready-seconds": { type: "string", default: "20" },
-    "if-possible": { type: "boolean" },
   },
 });
 const [variant = ""] = positionals;
@@ -176,16 +175,8 @@ async function run(hosts: Hosts, devices: ReadonlyMap<string, string>): Promise<
 
 async function main(): Promise<number> {
   check(isStateful || variant === "deployments", `name deployments or statefulsets, not "${variant}"`);
-  const needs = [
-    [hasKubernetes, noKubernetes],
-    [hasLoadClients, noLoadClients],
-    [canUseLoopDevices, noLoopDevices],
-  ] as const;
-  const whyNot = whyNoImage() ?? needs.find(([isThere]) => !isThere)?.[1];
-  if (whyNot !== undefined) {
-    console.log(`skipped: the chart with ${variant} ${whyNot}`);
-    return flags["if-possible"] === true ? 0 : 1;
-  }
+  const whyNot = whyNoChartRun();
+  check(whyNot === undefined, `the chart with ${variant} ${whyNot}`);
   using loops = new DisposableStack();
   await using hosts = await Hosts.create({ wal: isStateful ? "peer" : "s3" });
   const devices = new Map<string, string>();

@@ -4,13 +4,10 @@ import { testIf } from "../support/tools.ts";
 import { hasWeir, weirMissing } from "../support/weir-process.ts";
 import { hasLoadClients, noLoadClients } from "./cluster/load-clients.ts";
 import { scenarios } from "./cluster/scenarios.ts";
-import { canRunSeveralBrokers } from "./cluster/several-brokers.ts";
 import { runCluster } from "./cluster.ts";
 
 const canRun = hasWeir && hasLoadClients;
 const whyNot = hasWeir ? noLoadClients : weirMissing;
-const hasSeveral = canRun && (await canRunSeveralBrokers());
-const whyNotSeveral = canRun ? "several brokers are not supported yet" : whyNot;
 
 async function run(scenario: string, brokers: number): Promise<void> {
   const result = await runCluster({
@@ -27,6 +24,6 @@ describe("one broker under faults: nothing lost, duplicated, reordered or skippe
 });
 
 describe("three brokers under faults: nothing lost, duplicated, reordered or skipped", () => {
-  // .ci/run runs the others with the program itself.
-  for (const name of ["kill9", "sigterm"]) testIf(hasSeveral, whyNotSeveral)(scenarios[name]?.about ?? name, () => run(name, 3));
+  // test/long/cluster/faults.test.ts has the others.
+  for (const name of ["kill9", "sigterm"]) testIf(canRun, whyNot)(scenarios[name]?.about ?? name, () => run(name, 3));
 });

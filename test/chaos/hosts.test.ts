@@ -1,4 +1,4 @@
-/** A cluster on separate hosts, one short run. `long/hosts.test.ts` has more, and `bun test/chaos/hosts.ts all` is the full one. */
+/** A cluster on separate hosts, one short run. `long/cluster/hosts.test.ts` has more, and `bun test/chaos/hosts.ts all` is the full one. */
 import { describe } from "bun:test";
 import { testShortRun } from "./hosts/short-run.ts";
 

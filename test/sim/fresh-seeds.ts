@@ -1,18 +1,19 @@
-/** Seeds that nobody has run yet: each day has its own, so that what CI runs today it did not run yesterday, and a failing seed can be named and replayed. */
+/** Seeds that nobody has run yet. Each change of the simulated code has its own, and an unchanged commit always has the same. */
+import { spawnSync } from "node:child_process";
 
-const DAY_MS = 86_400_000;
-const SEEDS_A_DAY = 2_000;
+export const SIMULATED = ["src", "native/src", "native/parquet", "test/sim", "test/support", "test/unit/support"];
 /** Seeds stay below 2^21: their product with a 32-bit factor must be exact (`SeededRandom`). */
-const DAYS = 1_000;
+const SEEDS = 2_000_000;
 /** Below are the seeds of fixed tests. */
 const FIRST_SEED = 10_000;
 
-/** The first of today's (UTC). */
-export function freshSeed(): number {
-  return FIRST_SEED + (Math.floor(Date.now() / DAY_MS) % DAYS) * SEEDS_A_DAY;
+/** "" where there is no repository. */
+export function askGit(...args: string[]): string {
+  const { status, stdout } = spawnSync("git", args, { cwd: `${import.meta.dir}/../..`, encoding: "utf8" });
+  return status === 0 ? stdout.trim() : "";
 }
 
-/** The first of a commit's (its hash in hexadecimal): what its run has tried can be tried again. */
-export function seedOfCommit(hash: string): number {
-  return FIRST_SEED + (Number.parseInt(hash.slice(0, 8), 16) % (DAYS * SEEDS_A_DAY));
+export function readFirstSeed(): number {
+  const commit = askGit("log", "-1", "--format=%H", "--", ...SIMULATED) || "0";
+  return FIRST_SEED + (Number.parseInt(commit.slice(0, 8), 16) % SEEDS);
 }

@@ -1,5 +1,5 @@
 // Slow: `npm run check` leaves this file out.
-/** An outage of the object store at some requests of each operation. `test/long/outage-steps.test.ts` tries every request. */
+/** An outage of the object store at some requests of each operation. `test/long/sim/outage-steps.test.ts` tries every request. */
 import { expect, test } from "bun:test";
 import { OPERATIONS, runWithOutages } from "./outage-steps.ts";
 

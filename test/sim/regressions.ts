@@ -1,5 +1,5 @@
 /**
- * Seeds that once failed, each with the bug it found. A seed is replayed on every test run; as the code changes its path changes with it, so the bug itself has a
+ * Seeds that once failed, each with the bug it found. A seed is replayed in CI; as the code changes its path changes with it, so the bug itself has a
  * unit test where it was fixed.
  */
 export interface Regression {

@@ -22,15 +22,15 @@ export function whyNoKafkaPeer(home = kafkaPeerHome): string | undefined {
   return exitCode === 0 ? undefined : stderr.toString().trim();
 }
 
-/** `name`: a package that .ci/run pins. */
+/** `name`: a package that .ci/install pins. */
 export function whyNoPythonClient(name: string, home = pythonHome): string | undefined {
-  const pinned = new RegExp(`[" ]${name}==([\\w.]+)`).exec(readFileSync(join(repositoryRoot, ".ci", "run"), "utf8"))?.[1];
-  if (pinned === undefined) throw new Error(`.ci/run pins no version of ${name}`);
+  const pinned = new RegExp(`[" ]${name}==([\\w.]+)`).exec(readFileSync(join(repositoryRoot, ".ci", "install"), "utf8"))?.[1];
+  if (pinned === undefined) throw new Error(`.ci/install pins no version of ${name}`);
   const prefix = `${name.replaceAll("-", "_")}-`;
   const installed = listPackages(home).find((folder) => folder.startsWith(prefix));
   if (installed === `${prefix}${pinned}`) return undefined;
   const found = installed === undefined ? "" : `, and it has ${installed.slice(prefix.length)}`;
-  return `needs build/venv with ${name} ${pinned}${found} (see .ci/run)`;
+  return `needs build/venv with ${name} ${pinned}${found} (see .ci/install)`;
 }
 
 export function whyNoSchemathesis(): string | undefined {

@@ -14,7 +14,7 @@ const SCRIPT = join(repositoryRoot, "packaging", "aws", "weir-attach-volume");
 const AWS_CLI = join(repositoryRoot, "build", "aws-cli", "bin", "aws");
 
 export const canRunPool = hasWeir && canUseLoopDevices && existsSync(AWS_CLI) && hasTool("curl") && hasTool("unshare");
-export const noPool = "needs dist/weir, root, loop devices, curl and build/aws-cli (see .ci/run)";
+export const noPool = "needs dist/weir, root, loop devices, curl and build/aws-cli (see .ci/install)";
 
 /** The files in $FOLDER/devices have the device of each volume. */
 const STUBS: Readonly<Record<string, string>> = {

@@ -38,9 +38,9 @@ test("with outdated tools, the conformance tests are skipped with the cause, and
 
 test("a Python client counts only in the version that CI pins", () => {
   using home = new TemporaryFolder("venv");
-  const pinned = /confluent-kafka==([\d.]+)/.exec(readFileSync(join(repositoryRoot, ".ci", "run"), "utf8"))?.[1];
+  const pinned = /confluent-kafka==([\d.]+)/.exec(readFileSync(join(repositoryRoot, ".ci", "install"), "utf8"))?.[1];
   const install = (folder: string): unknown => mkdirSync(join(home.path, "lib/python3/site-packages", folder), { recursive: true });
-  expect(whyNoPythonClient("confluent-kafka", home.path)).toBe(`needs build/venv with confluent-kafka ${pinned} (see .ci/run)`);
+  expect(whyNoPythonClient("confluent-kafka", home.path)).toBe(`needs build/venv with confluent-kafka ${pinned} (see .ci/install)`);
   mkdirSync(join(home.path, "bin"));
   writeFileSync(join(home.path, "bin", "python"), "");
   install(`confluent_kafka-${pinned}.dist-info`);

@@ -1,4 +1,4 @@
-/** Kubernetes' programs, which .ci/run installs, and the chart as `helm template` renders it. */
+/** Kubernetes' programs, which .ci/install installs, and the chart as `helm template` renders it. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
@@ -6,7 +6,7 @@ import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 export const CHART = join(repositoryRoot, "packaging", "helm", "weir");
 export const KUBERNETES_BIN = join(repositoryRoot, "build", "kubernetes", "bin");
 export const hasKubernetes = existsSync(join(KUBERNETES_BIN, "helm"));
-export const noKubernetes = "needs build/kubernetes (see .ci/run)";
+export const noKubernetes = "needs build/kubernetes (see .ci/install)";
 
 // biome-ignore lint/suspicious/noExplicitAny: objects of Kubernetes are checked by its API server, not by types.
 export type Manifest = Readonly<Record<string, any>>;

@@ -13,7 +13,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, isRoot, repositoryRoot, runTool, testIf, tryRunToolSync } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
-/** Made by `debootstrap --variant=minbase`, as .ci/run does; without it, a tree of nothing but the libraries that the executable names. */
+/** Made by `debootstrap --variant=minbase`, as .ci/install does; without it, a tree of nothing but the libraries that the executable names. */
 const debianTree = process.env.TEST_DEBIAN_TREE ?? join(homedir(), ".cache", "weir", "debian");
 const hasDebianTree = existsSync(join(debianTree, "bin", "sh"));
 const canChroot = isRoot && hasTool("unshare") && hasTool("chroot") && hasTool("ldd");
@@ -65,7 +65,7 @@ describe("dist/weir alone", () => {
     await serveInTree(folder.path);
   });
 
-  testIf(hasWeir && canChroot && hasDebianTree, "needs root and a debootstrap tree (see .ci/run)")(
+  testIf(hasWeir && canChroot && hasDebianTree, "needs root and a debootstrap tree (see .ci/install)")(
     "starts in a bare Debian tree",
     async () => {
       for (const name of ["node", "bun", "cargo"]) expect(existsSync(join(debianTree, "usr", "bin", name))).toBe(false);

@@ -1,7 +1,7 @@
 /**
  * The executable and an operator's mistakes: each ends in one line on stderr that names key, value and remedy, with exit code 1 (a failure that may
  * pass) or 2 (usage or configuration), shows no credentials, and changes nothing. An object store that is merely away is in
- * store-away-at-start.test.ts.
+ * test/long/durability/store-away-at-start.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";

@@ -172,7 +172,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     tests: [
       [SHARD, "way 22: the state of a deleted topic is removed"],
       [GROUPS, "way 22: topics"],
-      ["test/long/queue-commands.test.ts", "way 22: a fork gets only the start offset"],
+      ["test/long/queues/queue-commands.test.ts", "way 22: a fork gets only the start offset"],
     ],
   },
   {

@@ -109,7 +109,7 @@ export const ZONE_FAILURES: readonly TestedFailure[] = [
     failure: "Five requests of 16 KiB in flight carry little for each partition.",
     closedBy: "The documentation asks for a large `batch.size`.",
     bugs: [],
-    tests: [["test/long/relayed-requests.test.ts", "small batches need a parcel for each five"]],
+    tests: [["test/long/zones/relayed-requests.test.ts", "small batches need a parcel for each five"]],
   },
   {
     failure: "Relayed load follows each move, and the balancer chases it.",

@@ -1,4 +1,4 @@
-/** Reassignments, elections, the quorum and brokers that have left, with more than one broker. Answers beside Kafka's: test/conformance/kafka/admin/admin.test.ts. */
+/** Reassignments, elections, the quorum and brokers that have left, with more than one broker. Answers beside Kafka's: test/long/kafka/admin.test.ts. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { BROKERS_CALL } from "../../../src/protocol/broker-report.ts";

@@ -1,4 +1,4 @@
-/** What `test/conformance/kafka/security/delegation-tokens.test.ts` does not compare with Kafka: bounds, other brokers, and users who are gone. */
+/** What `test/long/security/delegation-tokens.test.ts` does not compare with Kafka: bounds, other brokers, and users who are gone. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";

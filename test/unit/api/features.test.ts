@@ -1,4 +1,4 @@
-/** UpdateFeatures: what happens when others are quicker, or the controller is away. Answers beside Kafka's: test/conformance/kafka/admin/features.test.ts. */
+/** UpdateFeatures: what happens when others are quicker, or the controller is away. Answers beside Kafka's: test/long/kafka/features.test.ts. */
 import { expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { FORMAT_FEATURE, FORMAT_LEVELS, NEWEST_FORMAT } from "../../../src/metadata/cluster-format.ts";

@@ -1,4 +1,4 @@
-/** Roles give what the table of rights asks for, and no more. Real clients try them in `test/conformance/product/security/roles.test.ts`. */
+/** Roles give what the table of rights asks for, and no more. Real clients try them in `test/long/security/roles.test.ts`. */
 import { expect, test } from "bun:test";
 import { RIGHTS } from "../../../src/api/rights.ts";
 import { type Acl, PatternType, Permission, PROTO_IMPORTS } from "../../../src/security/acl.ts";

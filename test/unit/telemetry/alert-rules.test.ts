@@ -7,7 +7,7 @@ import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, runTool, testIf } from "../../support/tools.ts";
 
 const promtool = Bun.which("promtool", { PATH: `${join(repositoryRoot, "build/prometheus/usr/bin")}:${process.env.PATH}` });
-const testWithPromtool = testIf(promtool !== null, "needs promtool (see .ci/run)");
+const testWithPromtool = testIf(promtool !== null, "needs promtool (see .ci/install)");
 const RULES = join(repositoryRoot, "packaging/prometheus/weir-alerts.yaml");
 const MINUTES = 150;
 

@@ -1,4 +1,4 @@
-/** Rules of the CloudFormation template that cfn-lint does not know. `test/long/aws-user-data.test.ts` runs its user data. */
+/** Rules of the CloudFormation template that cfn-lint does not know. `test/long/deployment/aws-user-data.test.ts` runs its user data. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Transactions whose markers were lost with a WAL end as their coordinator has decided. `test/long/lost-wal.test.ts` loses the coordinator too. */
+/** Transactions whose markers were lost with a WAL end as their coordinator has decided. `test/long/durability/lost-wal.test.ts` loses the coordinator too. */
 import { expect } from "bun:test";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { LossStage, walIdOf } from "../../../support/loss-stage.ts";

@@ -67,8 +67,8 @@ export function whyNoClients(): string | undefined {
   if (!hasTool("go") || !hasTool("node")) return "needs Go and Node.js";
   const manifest = join(nodeHome, "node_modules", NODE_PACKAGE, "package.json");
   const installed = existsSync(manifest) ? JSON.parse(readFileSync(manifest, "utf8")).version : "none";
-  if (!readFileSync(join(repositoryRoot, ".ci", "run"), "utf8").includes(`${NODE_PACKAGE}@${installed}"`)) {
-    return `needs build/serializers/node with the ${NODE_PACKAGE} that .ci/run pins`;
+  if (!readFileSync(join(repositoryRoot, ".ci", "install"), "utf8").includes(`${NODE_PACKAGE}@${installed}"`)) {
+    return `needs build/serializers/node with the ${NODE_PACKAGE} that .ci/install pins`;
   }
   return whyNoPythonClient("confluent-kafka", pythonHome)?.replace("build/venv", "build/serializers/python");
 }

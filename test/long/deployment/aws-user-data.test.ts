@@ -1,0 +1,127 @@
+/** The user data of the CloudFormation template on empty machines. The AWS CLI, cloud-init, systemd, udev and S3 are stand-ins. */
+import { expect } from "bun:test";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
+import { renderUserData, template } from "../../chaos/deployment/aws-template.ts";
+import type { Host } from "../../chaos/hosts/host.ts";
+import { CLUSTER_PREFIX, Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
+import { DISK } from "../../chaos/hosts/machine.ts";
+import { prepareEmptyMachine, whyNoEmptyMachine } from "../../conformance/docs/empty-machine.ts";
+import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
+import { TemporaryFolder } from "../../support/temporary.ts";
+import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
+
+const TIMEOUT_MS = 280_000;
+const PACKAGE = "weir-0.2.0-linux-x64";
+/** In place of the launch template's /dev/sdf, because the machines share /dev with the real one. */
+const VOLUME = "/run/sdf";
+const ZONE_BUCKETS = {
+  ...{ ZoneIdA: "euc1-az1", ZoneBucketA: "one", "ZoneBucketA.AvailabilityZoneName": "zone-a" },
+  ...{ ZoneIdB: "euc1-az2", ZoneBucketB: "two", "ZoneBucketB.AvailabilityZoneName": "zone-b" },
+};
+
+const whyNot = whyNoHosts() ?? whyNoEmptyMachine() ?? (canUseLoopDevices ? undefined : noLoopDevices);
+const machineTest = testIf(whyNot === undefined, whyNot ?? "");
+
+/** Each call goes into the file `calls`. The stand-in of `empty-machine.ts` starts the broker. */
+const listStandIns = (host: Host): Record<string, string> => ({
+  aws: `case "$1 $2" in
+    "s3 cp") if [ "$5" = - ]; then cat "${DISK}/\${4#s3://}"; else cp "${DISK}/\${4#s3://}" "$5"; fi ;;
+    "ec2 describe-tags") echo GroupB ;;
+  esac`,
+  "cloud-init": `case $2 in v1.instance_id) echo i-0123 ;; v1.availability_zone) echo ${host.zone} ;; *) exit 1 ;; esac`,
+  systemctl: `case "$*" in "enable --now weir") exec /usr/bin/systemctl "$@" ;; is-failed*) exit 1 ;; esac`,
+  journalctl: "",
+  udevadm: `[ "$1" != trigger ] || chown "$(sed -n 's/.*SYMLINK=="sdf", OWNER="\\([a-z]*\\)".*/\\1/p' /etc/udev/rules.d/*weir.rules)" "$3"`,
+});
+
+/** The layout is that of `scripts/package.ts`. Its `weir` only calls the executable, which would take seconds to compress. */
+async function writePackage(folder: string): Promise<string> {
+  mkdirSync(join(folder, PACKAGE), { recursive: true });
+  writeFileSync(join(folder, PACKAGE, "weir"), `#!/bin/sh\nexec ${DISK}/files/weir "$@"\n`);
+  copyFileSync(join(repositoryRoot, "packaging", "systemd", "weir.service"), join(folder, PACKAGE, "weir.service"));
+  await mustRunTool(["tar", "-czf", `${PACKAGE}.tar.gz`, PACKAGE], { cwd: folder });
+  return Bun.SHA256.hash(readFileSync(join(folder, `${PACKAGE}.tar.gz`)), "hex");
+}
+
+const runOn = (host: Host, command: string) => host.run(["bash", "--norc", "-ec", `PATH=${DISK}/bin:$PATH; ${command}`]);
+const readCalls = (host: Host): string => readFileSync(join(host.diskPath, "calls"), "utf8");
+
+async function launch(hosts: Hosts, references: Readonly<Record<string, string>> = {}, volume?: LoopDevice) {
+  const host = await hosts.add();
+  await prepareEmptyMachine(host);
+  mkdirSync(join(host.diskPath, "bin"));
+  for (const [name, body] of Object.entries(listStandIns(host))) {
+    writeFileSync(join(host.diskPath, "bin", name), `#!/bin/sh\necho "${name} $*" >> ${DISK}/calls\n${body}\n`, { mode: 0o755 });
+  }
+  const packages = join(host.diskPath, "packages");
+  const checksum = await writePackage(packages);
+  const zoneBuckets = ["zone-a", "zone-b"].map((zone) => `${zone}=${hosts.bucket.urlOf(zone)}`).join(",");
+  const settings = `object.store=${hosts.bucket.urlOf(CLUSTER_PREFIX)}\ncloud=none\n`;
+  writeFileSync(join(packages, "settings"), volume === undefined ? settings : `${settings}zone.buckets=${zoneBuckets}\n`);
+  if (volume !== undefined) await runOn(host, `mknod -m 0600 ${VOLUME} b $(stat -c '0x%t 0x%T' ${volume.path})`);
+  const userData = renderUserData({
+    ...{ "AWS::Region": "eu-central-1", "AWS::StackName": "streams", Bucket: "data", PackageBucket: "packages", SettingsKey: "settings" },
+    ...{ PackageKey: `${PACKAGE}.tar.gz`, PackageSha256: checksum, ZoneRelay: "reads", ZoneSubnets: "", ...references },
+  });
+  writeFileSync(join(host.diskPath, "user-data"), userData.replace("/dev/sdf", VOLUME), { mode: 0o755 });
+  // No test may ask a cloud's metadata service, whatever becomes of the settings.
+  return { host, ...(await runOn(host, `echo WEIR_CLOUD=none >> /etc/default/weir; ${DISK}/user-data`)) };
+}
+
+machineTest(
+  "two instances, of which one has a volume and zone buckets, become a cluster, report their start, and publish the figure that the groups track",
+  async () => {
+    using folder = new TemporaryFolder("volume");
+    using volume = LoopDevice.tryCreate(folder.path, 256 * 1024 ** 2) ?? expect.unreachable(noLoopDevices);
+    await using hosts = await Hosts.create({ wal: "s3" });
+    const [first, second] = await Promise.all([launch(hosts), launch(hosts, ZONE_BUCKETS, volume)]);
+    for (const { host, exitCode, stderr } of [first, second]) {
+      expect(exitCode, stderr).toBe(0);
+      expect(readCalls(host)).toEndWith(
+        "signal-resource --stack-name streams --logical-resource-id GroupB --unique-id i-0123 --status SUCCESS\n",
+      );
+    }
+    const { host } = first;
+    const brokers = async (): Promise<string> => (await runOn(host, "weir cluster brokers")).stdout;
+    await waitUntil("both zones have a broker", async () => (await brokers()).match(/:9092 +zone-[ab] .* s3:/g)?.length === 2);
+    await waitUntil("the second one writes to a zone bucket", async () =>
+      /^weir_wal_side_fast 1$/m.test((await runOn(second.host, "curl --silent 127.0.0.1:8080/metrics")).stdout),
+    );
+    const written = (await runOn(second.host, "cat /etc/weir/weir.properties")).stdout;
+    expect(written).toContain(`\nwal=mirror:block:${VOLUME},express:\n`);
+    expect(written).toContain("\nzone.buckets=zone-a=s3://one/weir?region=eu-central-1,zone-b=s3://two/weir?region=eu-central-1\n");
+    expect((await runOn(host, "cat /etc/weir/weir.properties")).stdout).toStartWith("object.store=s3://data/weir?region=eu-central-1\n");
+    expect((await runOn(host, "grep ^wal= /etc/weir/weir.properties")).stdout).toBe("wal=s3:\n");
+    expect((await runOn(host, "weir config describe broker 1")).stdout).toMatch(/^zone\.relay +reads /m);
+
+    const { Namespace, MetricName, Dimensions } =
+      template.Resources.ScalingA.Properties.TargetTrackingConfiguration.CustomizedMetricSpecification;
+    const publish = "$(sed -n s/^ExecStart=//p /etc/systemd/system/weir-publish-use.service)";
+    await waitUntil(
+      "the use is published",
+      async () => (await runOn(host, publish)).exitCode === 0 && readCalls(host).includes("put-metric-data"),
+    );
+    const flags = `--namespace ${Namespace} --metric-name ${MetricName} --dimensions ${Dimensions[0].Name}=streams`;
+    expect(readCalls(host)).toMatch(new RegExp(`put-metric-data --region eu-central-1 ${flags} --value \\d[\\d.e-]*\n$`));
+    if (hasTool("systemd-analyze")) {
+      expect(await runOn(host, "systemd-analyze verify /etc/systemd/system/weir-publish-use.{timer,service}")).toMatchObject({
+        exitCode: 0,
+      });
+    }
+  },
+  TIMEOUT_MS,
+);
+
+machineTest(
+  "an instance with a wrong package installs nothing, reports that, and switches itself off",
+  async () => {
+    await using hosts = await Hosts.create({ wal: "s3" });
+    const { host, exitCode } = await launch(hosts, { PackageSha256: "0".repeat(64) });
+    expect(exitCode).not.toBe(0);
+    expect(readCalls(host)).toEndWith("--status FAILURE\nsystemctl poweroff\n");
+    expect((await runOn(host, "test -e /etc/systemd/system/weir.service")).exitCode).toBe(1);
+  },
+  TIMEOUT_MS,
+);

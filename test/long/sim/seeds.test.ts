@@ -1,0 +1,24 @@
+/** The seeds that once failed, and some that belong to this commit. `scripts/soak.ts` runs many of those. */
+import { test } from "bun:test";
+import { expectNothingFound } from "../../sim/expect-nothing-found.ts";
+import { readFirstSeed } from "../../sim/fresh-seeds.ts";
+import { REGRESSIONS } from "../../sim/regressions.ts";
+import { SCENARIOS } from "../../sim/scenarios.ts";
+import { runSimulation } from "../../sim/simulation.ts";
+
+const FRESH_SEEDS = 6;
+const FRESH_MINUTES = 1;
+
+for (const { seed, scenario, minutes, found } of REGRESSIONS) {
+  test(`seed ${seed} (${scenario}) does not fail again: ${found}`, () => {
+    expectNothingFound(runSimulation({ seed, scenario, minutes }), minutes);
+  });
+}
+
+const firstSeed = readFirstSeed();
+for (let seed = firstSeed; seed < firstSeed + FRESH_SEEDS; seed++) {
+  const scenario = SCENARIOS[seed % SCENARIOS.length]?.name;
+  test(`this commit's seed ${seed} (${scenario}) ends without a finding`, () => {
+    expectNothingFound(runSimulation({ seed, scenario, minutes: FRESH_MINUTES }), FRESH_MINUTES);
+  });
+}

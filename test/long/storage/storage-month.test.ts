@@ -1,0 +1,11 @@
+/** The first day and a half of `test/bench/storage-month.ts`. */
+import { expect, test } from "bun:test";
+import { findOverhead, type MonthSample, simulateMonth } from "../../bench/storage-cost/month.ts";
+
+test("beside a busy topic with short retention, 100 quiet topics keep neither its bytes nor a range an hour", async () => {
+  const samples: MonthSample[] = [];
+  await simulateMonth({ hours: 36, uploadsPerHour: 12, onSample: (sample) => samples.push(sample) });
+  expect(samples.length).toBeGreaterThan(50);
+  expect(Math.max(...samples.map(findOverhead))).toBeLessThanOrEqual(1.3);
+  expect(samples.at(-1)!.rangeCount).toBeLessThan(30);
+}, 120_000);

@@ -1,0 +1,44 @@
+/** docs/zones.md on hosts in three zones. The first line of each `sh` block says where it runs. */
+import { expect } from "bun:test";
+import { dirname, join } from "node:path";
+import { Hosts, whyNoHosts, ZONES } from "../../chaos/hosts/hosts.ts";
+import { findBroken } from "../../conformance/docs/tour.ts";
+import { sumSamples } from "../../support/metric-samples.ts";
+import { repositoryRoot, testIf } from "../../support/tools.ts";
+import { weirExecutable } from "../../support/weir-process.ts";
+
+const whyNot = whyNoHosts();
+
+testIf(whyNot === undefined, whyNot ?? "")(
+  "the commands of the page relay records between three zones, and print what it says",
+  async () => {
+    const page = await Bun.file(join(repositoryRoot, "docs", "zones.md")).text();
+    await using hosts = await Hosts.create({ wal: "s3", zones: true });
+    const brokers = await Promise.all(ZONES.map((zone) => hosts.add(zone)));
+    const withAddresses = (text: string): string =>
+      ZONES.reduce(
+        (rest, zone, index) =>
+          rest
+            .replaceAll(`10.0.${index + 1}.0/24`, hosts.clientsIn(zone).address)
+            .replaceAll(`10.0.${index + 1}.10:`, `${brokers[index]?.address}:`),
+        text,
+      );
+    const settings = { "zone.subnets": withAddresses(/^zone\.subnets=(.*)$/m.exec(page)?.[1] ?? "") };
+    // One after the other, so that the last one knows all when it is ready.
+    for (const broker of brokers.toReversed()) await broker.start({ settings });
+
+    const blocks = [...page.matchAll(/^```sh\n# On a client in (\S+)\n(.*?)^```\n(?:\n```text\n(.*?)\n```)?/gms)];
+    expect(blocks).toHaveLength(2);
+    const environment = { PATH: `${dirname(weirExecutable)}:${process.env.PATH}` };
+    for (const [, zone = "", script = "", promised] of blocks) {
+      const command = ["bash", "-e", "-o", "pipefail", "-c", withAddresses(script)];
+      const { exitCode, stdout, stderr } = await hosts.clientsIn(zone).run(command, { environment, timeoutMs: 60_000 });
+      expect(exitCode, `${script}${stdout}${stderr}`).toBe(0);
+      expect(findBroken(promised?.split("\n") ?? [], stdout), stdout).toEqual([]);
+    }
+    const [producers, consumers] = await Promise.all(brokers.map(async (broker) => (await broker.get("/metrics")).text));
+    expect(sumSamples(producers ?? "", "weir_relay_bytes_total", { api: "Produce" })).toBeGreaterThan(0);
+    expect(sumSamples(consumers ?? "", "weir_relay_bytes_total", { api: "Fetch" })).toBeGreaterThan(0);
+  },
+  200_000,
+);

@@ -1,0 +1,141 @@
+/** What each soak of `scripts/soak.ts` runs, and what must have happened in it. */
+import { LakeTally } from "./checkers/lake-model.ts";
+import { PageTally } from "./checkers/page-tallies.ts";
+import { SHARE_TALLIES } from "./checkers/share-verdict.ts";
+import { EXPRESS_STRIKES } from "./express/scenarios.ts";
+import { DISASTER_KINDS } from "./faults/disasters.ts";
+import { describeStrike, MACHINE_STRIKES } from "./faults/hosts/host-nemesis.ts";
+import { LAKE_HAZARDS, LakeStrike } from "./faults/lake-strikes.ts";
+import { LINK_STRIKES } from "./links/link-nemesis.ts";
+import { LINK_TALLIES } from "./links/link-simulation.ts";
+import type { Scenario } from "./scenarios.ts";
+import { CRASH_POINTS, FAULT_KINDS, LONE_BROKER_FAULTS } from "./world/faults.ts";
+import { REQUIRED_STRIKES } from "./zones/scenarios.ts";
+
+export interface SoakKind {
+  /** What CI runs of it: so many seeds, of so many virtual minutes each. */
+  readonly short?: { readonly seeds: number; readonly minutes: number };
+  /** True: its workers end before the runtime's last compiler has paid for itself. */
+  readonly isBrief?: boolean;
+  readonly shareOf: (scenario: Scenario) => number;
+  /** Of each client, in a run that counts. */
+  readonly minOperationsPerSecond: number;
+  /** What must have struck often. */
+  readonly faults: readonly string[];
+  readonly crashPoints: readonly string[];
+  /** In a run that counts, records were relayed in each of these ways. */
+  readonly ways?: readonly string[];
+  /** What the checkers must have counted often. */
+  readonly tallies?: readonly string[];
+  /** What they have counted in each run that counts. */
+  readonly reached?: string;
+  /** What "often" is. Default: 100. */
+  readonly minStrikes?: number;
+}
+
+export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
+  // All scenarios of one machine.
+  mixed: {
+    short: { seeds: 20, minutes: 5 },
+    isBrief: true,
+    shareOf: ({ soakShare }) => soakShare,
+    minOperationsPerSecond: 20,
+    faults: FAULT_KINDS,
+    crashPoints: CRASH_POINTS,
+  },
+  // Several brokers. They mostly die at rest, so no crash point is required.
+  several: {
+    shareOf: ({ nodes }) => nodes?.soakShare ?? 0,
+    minOperationsPerSecond: 20,
+    faults: FAULT_KINDS.filter((fault) => !LONE_BROKER_FAULTS.has(fault)),
+    crashPoints: [],
+  },
+  // `weir restore`, `weir wal abandon` and reboots. Partitions are offline for much of the time.
+  recovery: {
+    short: { seeds: 10, minutes: 5 },
+    shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
+    minOperationsPerSecond: 10,
+    faults: DISASTER_KINDS,
+    crashPoints: [],
+  },
+  // Brokers on hosts of their own. Most of the time goes into what happens to hosts.
+  machines: {
+    short: { seeds: 10, minutes: 5 },
+    shareOf: ({ hosts }) => hosts?.soakShare ?? 0,
+    minOperationsPerSecond: 0.5,
+    faults: Object.keys(MACHINE_STRIKES).map(describeStrike),
+    crashPoints: ["fenced", "host lost"],
+  },
+  // Relays in three zones.
+  zones: {
+    short: { seeds: 6, minutes: 3 },
+    shareOf: ({ relays }) => relays?.soakShare ?? 0,
+    minOperationsPerSecond: 0.5,
+    faults: REQUIRED_STRIKES.map(describeStrike),
+    crashPoints: ["fenced", "host lost"],
+    ways: ["Produce parcel", "Fetch parcel"],
+  },
+  // Share groups.
+  queues: {
+    short: { seeds: 6, minutes: 4 },
+    shareOf: ({ shares }) => shares?.soakShare ?? 0,
+    minOperationsPerSecond: 0.5,
+    faults: ["process.takeover-of-paused", "coordinator.rewritten", ...["lose", "zombie"].map(describeStrike)],
+    crashPoints: ["fenced", "host lost"],
+    tallies: SHARE_TALLIES,
+  },
+  // Tiny pages.
+  pages: {
+    short: { seeds: 6, minutes: 4 },
+    isBrief: true,
+    shareOf: ({ pages }) => pages?.soakShare ?? 0,
+    minOperationsPerSecond: 0.25,
+    faults: ["process.takeover-of-paused", "store.outage", "store.delayed", "store.lost-reply"],
+    crashPoints: ["fenced"],
+    tallies: Object.values(PageTally),
+    reached: PageTally.WRITTEN,
+    // For 30 hours, where the others have 200.
+    minStrikes: 25,
+  },
+  // Fast buckets that fail, alone or with their zones.
+  express: {
+    short: { seeds: 6, minutes: 3 },
+    shareOf: ({ express }) => express?.soakShare ?? 0,
+    minOperationsPerSecond: 0.25,
+    faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted"],
+    crashPoints: ["fenced", "host lost"],
+    // For 20 hours, where the others have 200.
+    minStrikes: 20,
+  },
+  // Two regions that switch back and forth. Their clients count as one.
+  links: {
+    short: { seeds: 4, minutes: 1 },
+    isBrief: true,
+    shareOf: () => 0,
+    minOperationsPerSecond: 1,
+    faults: LINK_STRIKES,
+    crashPoints: [],
+    tallies: LINK_TALLIES,
+    reached: "resync",
+    // For 20 hours, where the others have 200.
+    minStrikes: 20,
+  },
+  // Iceberg tables.
+  tables: {
+    short: { seeds: 4, minutes: 2 },
+    isBrief: true,
+    shareOf: ({ lake }) => lake?.soakShare ?? 0,
+    minOperationsPerSecond: 0.25,
+    faults: [...Object.values(LakeStrike), ...LAKE_HAZARDS],
+    crashPoints: ["fenced", "host lost"],
+    tallies: Object.values(LakeTally),
+    reached: LakeTally.MERGE,
+    // For 10 hours, where the others have 200.
+    minStrikes: 10,
+  },
+};
+
+export function getSoakKind(name: string): SoakKind {
+  if (!Object.hasOwn(SOAK_KINDS, name)) throw new Error(`the kinds of soak are ${Object.keys(SOAK_KINDS).join(", ")}, not "${name}"`);
+  return SOAK_KINDS[name]!;
+}
