@@ -2,6 +2,14 @@
 logs=build/ci
 mkdir -p "$logs"
 failed=0
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/weir
+
+# keep_in_cache NAME...: a missing build/NAME becomes a link to a folder that outlives the checkout.
+keep_in_cache() {
+  for name in "$@"; do
+    [ -e "build/$name" ] || { mkdir -p "$cache/tools/$name" && ln -sfn "$cache/tools/$name" "build/$name"; }
+  done
+}
 
 # step NAME MINUTES COMMAND...: a failure shows the end of the log, and sets $failed.
 step() {

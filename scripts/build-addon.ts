@@ -6,7 +6,7 @@
  * The linker is zig's, through cargo-zigbuild, both from PyPI and kept in build/toolchain: it links against an old glibc, whatever this
  * machine has, and for either architecture. Where Python or PyPI cannot be had, plain cargo builds for this machine alone, with a notice.
  */
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { compareVersions, glibcLimit, readGlibcFloor } from "./check-glibc.ts";
 import { mustRun, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
@@ -19,7 +19,8 @@ const triples: Readonly<Record<string, string>> = {
 /** Older than the promise (check-glibc.ts), and new enough for every call the addon makes (statx, pwritev2). */
 const linkedGlibc = "2.28";
 const zigPackages = ["ziglang==0.17.1", "cargo-zigbuild==0.24.0"];
-const zigHome = resolve("build/toolchain/zig");
+/** Without links, because cargo compiles everything again when the linker's path changes. */
+const zigHome = join(existsSync("build/toolchain") ? realpathSync("build/toolchain") : resolve("build/toolchain"), "zig");
 const zigBinary = join(zigHome, "ziglang", "zig");
 const zigbuildBinary = join(zigHome, "bin", "cargo-zigbuild");
 /** Written after zig's packages are in place; names their versions. */

@@ -44,12 +44,12 @@ const evidence = `## What the tests run against
 | Thing | How it is tested |
 |---|---|
 | Java client and perf tools 4.4.0, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
-| Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/long/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [clients.md](clients.md) |
-| Kafka's command-line tools 4.4.0 | about 240 invocations with and without a login; output beside that of Apache Kafka 4.4 (\`test/long/clients/kafka-tools.test.ts\`); see [kafka-tools.md](kafka-tools.md) |
-| MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/long/applications/mirror-maker.test.ts\`) |
-| Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/long/applications/streams-restore.test.ts\`) |
+| Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [clients.md](clients.md) |
+| Kafka's command-line tools 4.4.0 | about 240 invocations with and without a login; output beside that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [kafka-tools.md](kafka-tools.md) |
+| MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
+| Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
 | Kafka Streams 4.4.0, streams protocol | counts each input once on three brokers while the coordinator and an instance are killed, and standbys take over (\`test/long/applications/streams.test.ts\`) |
-| Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/long/applications/connect.test.ts\`) |
+| Kafka Connect 4.3.2 | a distributed worker starts from its three compacted topics and continues where it was (\`test/nightly/applications/connect.test.ts\`) |
 | kafka-features | describes, upgrades, also to a release, and downgrades; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/features.test.ts\`) |
 | kafka-reassign-partitions, kafka-leader-election, kafka-metadata-quorum and kafka-cluster | plan, move, check, move back; describe; unregister; answers beside recorded ones of Apache Kafka 4.4 (\`test/long/kafka/admin.test.ts\`) |
 | kafka-acls | adds, lists, removes (\`test/long/security/acls.test.ts\`); what each API and version refuses, beside recorded answers of Apache Kafka 4.4 (\`test/unit/api/rights.test.ts\`) |
@@ -57,7 +57,7 @@ const evidence = `## What the tests run against
 | kafka-client-metrics; Java and librdkafka clients that push their metrics | subscriptions, and what /metrics shows (\`test/long/kafka/client-metrics.test.ts\`) |
 | kafka-consumer-groups and the formatters of \`__consumer_offsets\` | list, describe, reset, delete, read (\`test/long/kafka/groups-tools.test.ts\`) |
 | Share groups and streams groups | about 300 requests, valid and invalid; every field beside recorded answers of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
-| Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/long/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [clients.md](clients.md#schema-registry) |
+| Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [clients.md](clients.md#schema-registry) |
 | Apache Kafka 4.4.0 | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
 | S3 servers minio and versitygw | real servers on loopback |
 | Amazon S3 and S3 Express | not run on the real service |

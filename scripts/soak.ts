@@ -27,6 +27,7 @@ import { askGit, readFirstSeed, SIMULATED } from "../test/sim/fresh-seeds.ts";
 import { runLinkSimulation } from "../test/sim/links/link-simulation.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 import { getSoakKind } from "../test/sim/soak-kinds.ts";
+import { SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
 
 interface SoakLine {
   readonly seed: number;
@@ -53,8 +54,6 @@ const HOUR_MS = 3_600_000;
 const PROGRESS_EVERY_MS = 15_000;
 /** Then it is replaced: memory that a process has once touched stays with it. */
 const SEEDS_PER_WORKER = 30;
-/** Freed memory stays with a worker, in huge pages. That saves a sixth of the CPU time. */
-const WORKER_ENVIRONMENT = { MIMALLOC_PURGE_DELAY: "-1", MIMALLOC_ALLOW_THP: "1", MIMALLOC_ALLOW_LARGE_OS_PAGES: "1" };
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -199,7 +198,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
         // The runtime's last compiler costs a quarter of the CPU time at first.
         env: {
           ...process.env,
-          ...WORKER_ENVIRONMENT,
+          ...SIMULATION_ENVIRONMENT,
           BUN_JSC_useFTLJIT: kind.isBrief === true ? "0" : "1",
         },
       });

@@ -1,10 +1,10 @@
 /**
- * npm test: every suite, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
+ * npm test: runs suites, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
  *   npm test [-- [SUITE|PATH]... [--no-skips] [--since COMMIT] [--record-timings]]
  *
- * The suites fast, long and nightly run only when they are named. A PATH is handed to `bun test`. test/README.md describes the suites.
+ * The default suites are native, fast, chaos and conformance. CI adds slow and long. A PATH is handed to `bun test`. test/README.md describes the suites.
  *
  *   --no-skips         a skipped test fails, unless test/allowed-skips.ts lists it
  *   --since COMMIT     of the suite nightly, only the files that watch something which has changed since then
@@ -18,10 +18,11 @@ import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
 import { S3_SERVERS } from "../test/support/s3-servers.ts";
 import { addCounts, type Counts, formatCounts, noTests, parseCargoOutput, parseJunit } from "./lib/counts.ts";
 import { bunFailures, cargoFailures } from "./lib/failures.ts";
-import { listFastTests } from "./lib/fast-tests.ts";
+import { listTests } from "./lib/fast-tests.ts";
 import { type FileTime, listFileTimes, listUnexpectedSkips } from "./lib/junit.ts";
 import { listConcerned, readWatches } from "./lib/nightly-tests.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
+import { SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -36,20 +37,30 @@ interface Suite {
   readonly listArguments: (() => readonly string[]) | undefined;
 }
 
+/** A simulation leaves nothing behind, and is much faster with the code that the one before it has compiled. */
+const SHARED_MODULES = "--no-isolate";
+
 /** They need the processor all the time. Beside the others they run one after another, at a low priority. */
-const COMPUTING_SUITES: readonly Suite[] = [
-  { name: "fast", lanes: 2, listArguments: () => listFastTests(repositoryRoot) },
-  { name: "native", lanes: 2, listArguments: undefined },
-  { name: "unit", lanes: 2, listArguments: () => ["./test/unit"] },
-  // A simulation leaves nothing behind, and is much faster with the code that the one before it has compiled.
-  { name: "sim", lanes: 2, listArguments: () => ["--no-isolate", "./test/sim"] },
-  { name: "mutants", lanes: 2, listArguments: () => ["./test/mutants"] },
-];
+const COMPUTING_SUITES: Readonly<Record<string, readonly Suite[]>> = {
+  native: [{ name: "native", lanes: 2, listArguments: undefined }],
+  fast: divide("fast"),
+  slow: divide("slow"),
+  unit: [{ name: "unit", lanes: 2, listArguments: () => ["./test/unit"] }],
+  sim: [{ name: "sim", lanes: 2, listArguments: () => [SHARED_MODULES, "./test/sim"] }],
+  mutants: [{ name: "mutants", lanes: 2, listArguments: () => ["./test/mutants"] }],
+};
+
+function divide(speed: "fast" | "slow"): readonly Suite[] {
+  return [
+    { name: `${speed}-unit`, lanes: 2, listArguments: () => listTests(repositoryRoot, speed, ["unit", "mutants"]) },
+    { name: `${speed}-sim`, lanes: 2, listArguments: () => [SHARED_MODULES, ...listTests(repositoryRoot, speed, ["sim"])] },
+  ];
+}
 
 /** Their tests often wait for processes and timers. Their files share the lanes, and the slowest begin first. */
 const WAITING_SUITES = ["chaos", "conformance", "long", "nightly"];
 const WAITING_LANES = 4;
-const ONLY_BY_NAME = ["fast", "long", "nightly"];
+const DEFAULT_SUITES = ["native", "fast", "chaos", "conformance"];
 const SLOWEST_SHOWN = 20;
 
 /** Default limit of one test. It is generous because the machine may be busy, and only ends a hang. */
@@ -57,6 +68,9 @@ const TIMEOUT_MS = 300_000;
 
 /** Apache Kafka and its tools live for seconds in a test, which is too short for the JVM's second compiler to pay off. */
 const QUICK_JAVA = { TEST_JVM_OPTS: "-XX:TieredStopAtLevel=1" };
+
+/** The runtime's last compiler does not pay off within these tests. */
+const QUICK_SIMULATION = { ...SIMULATION_ENVIRONMENT, BUN_JSC_useFTLJIT: "0" };
 
 interface Outcome {
   readonly counts: Counts;
@@ -69,9 +83,14 @@ interface Outcome {
 }
 
 /** Runs a program, and answers what it wrote. The output of a program in the background is shown when it has ended. */
-function runProgram(command: readonly string[], cwd: string, isBackground: boolean): Promise<{ output: string; exitCode: number }> {
+function runProgram(
+  command: readonly string[],
+  cwd: string,
+  isBackground: boolean,
+  variables = {},
+): Promise<{ output: string; exitCode: number }> {
   const [program = "", ...args] = isBackground ? ["nice", "-n", "10", ...command] : command;
-  const child = spawn(program, args, { cwd, env: { ...QUICK_JAVA, ...process.env }, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(program, args, { cwd, env: { ...QUICK_JAVA, ...variables, ...process.env }, stdio: ["ignore", "pipe", "pipe"] });
   const chunks: Buffer[] = [];
   const take = (chunk: Buffer): void => {
     chunks.push(chunk);
@@ -98,7 +117,9 @@ async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boo
   const junit = join("build", "test", `${name}.xml`);
   rmSync(junit, { force: true });
   const options = [`--timeout=${TIMEOUT_MS}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
-  const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...listArguments()], repositoryRoot, isBackground);
+  const args = listArguments();
+  const variables = args.includes(SHARED_MODULES) ? QUICK_SIMULATION : {};
+  const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...args], repositoryRoot, isBackground, variables);
   if (!existsSync(junit))
     return {
       counts: { ...noTests, failed: 1 },
@@ -145,11 +166,11 @@ function listPaths(suite: string): readonly string[] {
   return listConcerned(readWatches(repositoryRoot), changed.split("\n"));
 }
 
-const isChosen = (name: string): boolean => (positionals.length === 0 ? !ONLY_BY_NAME.includes(name) : positionals.includes(name));
+const isChosen = (name: string): boolean => (positionals.length === 0 ? DEFAULT_SUITES : positionals).includes(name);
 
 function chooseWaiting(): readonly Suite[] {
   const names = WAITING_SUITES.filter(isChosen);
-  const own = positionals.filter((arg) => ![...WAITING_SUITES, ...COMPUTING_SUITES.map(({ name }) => name)].includes(arg));
+  const own = positionals.filter((arg) => ![...WAITING_SUITES, ...Object.keys(COMPUTING_SUITES)].includes(arg));
   const paths = [...names.flatMap(listPaths), ...own];
   if (paths.length === 0) return [];
   const timings = ["--timings=test/timings.json", ...(flags["record-timings"] ? ["--update-timings"] : [])];
@@ -159,7 +180,8 @@ function chooseWaiting(): readonly Suite[] {
 await runMain(async () => {
   if (flags.since !== undefined && !isChosen("nightly")) throw new ScriptFailure("--since needs the suite nightly");
   mkdirSync("build/test", { recursive: true });
-  const [computing, waiting] = [COMPUTING_SUITES.filter(({ name }) => isChosen(name)), chooseWaiting()];
+  const computing = Object.entries(COMPUTING_SUITES).flatMap(([name, suites]) => (isChosen(name) ? suites : []));
+  const waiting = chooseWaiting();
   if (WAITING_SUITES.some(isChosen)) await buildS3Servers();
   const outcomes = (await Promise.all([runInTurn(computing, waiting.length > 0), runInTurn(waiting, false)])).flat();
   const times = outcomes.flatMap((outcome) => outcome.times).sort((left, right) => right.seconds - left.seconds);

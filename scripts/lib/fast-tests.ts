@@ -1,15 +1,16 @@
-/** The tests of `npm run check`: every file of the suites that need no real client, unless a line of the file begins with `// Slow`. */
+/** Divides the suites that need no real client. A file is slow if one of its lines begins with `// Slow`, and fast otherwise. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const FOLDERS = ["test/unit", "test/sim", "test/mutants"];
 const SLOW_MARK = /^\/\/ Slow\b/m;
 
 /** Paths from `root`, in the form that `bun test` takes. */
-export function listFastTests(root: string): string[] {
-  return FOLDERS.flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((path) => `./${folder}/${path}`),
-  )
-    .filter((path) => path.endsWith(".test.ts") && !SLOW_MARK.test(readFileSync(join(root, path), "utf8")))
+export function listTests(root: string, speed: "fast" | "slow", suites: readonly string[]): string[] {
+  const isSlow = (path: string): boolean => SLOW_MARK.test(readFileSync(join(root, path), "utf8"));
+  return suites
+    .flatMap((suite) =>
+      readdirSync(join(root, "test", suite), { recursive: true, encoding: "utf8" }).map((path) => `./test/${suite}/${path}`),
+    )
+    .filter((path) => path.endsWith(".test.ts") && isSlow(path) === (speed === "slow"))
     .sort();
 }

@@ -51,6 +51,7 @@ export const LABELS: Readonly<Record<string, string>> = {
   direction: "read, write.",
   from: "The values of broker.rack in the cluster, and unknown for clients that name none of them.",
   to: "As `from`.",
+  commit: "One: the commit from which this executable was built.",
   kafka: "One: the Kafka release whose protocol is followed.",
   kind: `${PEER_CALL_KINDS.join(", ")}. The series of moved are always 0. Of a WAL's side: peer, cluster-bucket, other-bucket. Of bytes between zones: clients, brokers. Of a table's job: convert, merge.`,
   listener: "The TLS listeners, http and registry.",

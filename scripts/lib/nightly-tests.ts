@@ -7,7 +7,7 @@ const FOLDER = "test/nightly";
 
 /** By the path of the test, which watches itself too. */
 export function readWatches(root: string): ReadonlyMap<string, readonly string[]> {
-  const names = readdirSync(join(root, FOLDER)).filter((name) => name.endsWith(".test.ts"));
+  const names = readdirSync(join(root, FOLDER), { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".test.ts"));
   return new Map(
     names.sort().map((name) => {
       const path = `${FOLDER}/${name}`;

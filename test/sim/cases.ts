@@ -144,7 +144,7 @@ export const CASES: readonly Case[] = [
     id: "M21",
     foundIn: "AutoMQ #2660 #3392 #2692 #3310 #3416",
     mustShow: "two independent S3 servers in the tests",
-    shownBy: "test/conformance/product/storage/s3-store.test.ts",
+    shownBy: "test/long/storage/s3-store.test.ts",
   },
   { id: "M22", foundIn: "AutoMQ #790 #3509", mustShow: "a drain has a hard deadline", simulated: "mixed, restarts" },
   { id: "M23", foundIn: "AutoMQ #2718 #2720 #3242", mustShow: "large offsets and DeleteRecords are fuzzed" },

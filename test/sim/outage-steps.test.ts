@@ -1,5 +1,5 @@
-// Slow: `npm run check` leaves this file out.
-/** An outage of the object store at some requests of each operation. `test/long/sim/outage-steps.test.ts` tries every request. */
+// Slow: `npm test` leaves this file to CI.
+/** An outage of the object store at some requests of each operation. `test/sim/every-outage.test.ts` tries every request. */
 import { expect, test } from "bun:test";
 import { OPERATIONS, runWithOutages } from "./outage-steps.ts";
 

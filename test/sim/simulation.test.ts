@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** One seed twice, and every scenario once: fixed seeds, half a virtual minute each. */
 import { describe, expect, test } from "bun:test";
 import { expectNothingFound } from "./expect-nothing-found.ts";

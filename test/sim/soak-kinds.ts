@@ -36,7 +36,7 @@ export interface SoakKind {
 export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   // All scenarios of one machine.
   mixed: {
-    short: { seeds: 20, minutes: 5 },
+    short: { seeds: 24, minutes: 5 },
     isBrief: true,
     shareOf: ({ soakShare }) => soakShare,
     minOperationsPerSecond: 20,
@@ -52,7 +52,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // `weir restore`, `weir wal abandon` and reboots. Partitions are offline for much of the time.
   recovery: {
-    short: { seeds: 10, minutes: 5 },
+    short: { seeds: 6, minutes: 5 },
     shareOf: ({ nodes }) => nodes?.disasters?.soakShare ?? 0,
     minOperationsPerSecond: 10,
     faults: DISASTER_KINDS,
@@ -60,7 +60,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // Brokers on hosts of their own. Most of the time goes into what happens to hosts.
   machines: {
-    short: { seeds: 10, minutes: 5 },
+    short: { seeds: 8, minutes: 5 },
     shareOf: ({ hosts }) => hosts?.soakShare ?? 0,
     minOperationsPerSecond: 0.5,
     faults: Object.keys(MACHINE_STRIKES).map(describeStrike),
@@ -86,7 +86,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // Tiny pages.
   pages: {
-    short: { seeds: 6, minutes: 4 },
+    short: { seeds: 8, minutes: 4 },
     isBrief: true,
     shareOf: ({ pages }) => pages?.soakShare ?? 0,
     minOperationsPerSecond: 0.25,
@@ -99,7 +99,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
   },
   // Fast buckets that fail, alone or with their zones.
   express: {
-    short: { seeds: 6, minutes: 3 },
+    short: { seeds: 5, minutes: 3 },
     shareOf: ({ express }) => express?.soakShare ?? 0,
     minOperationsPerSecond: 0.25,
     faults: [...EXPRESS_STRIKES.map(describeStrike), "express.change-interrupted"],

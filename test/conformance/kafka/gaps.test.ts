@@ -1,4 +1,4 @@
-/** What a fetch answers where offsets have no records. `test/long/clients/gap-clients.test.ts` reads the same logs with the client libraries. */
+/** What a fetch answers where offsets have no records. `test/nightly/clients/gap-clients.test.ts` reads the same logs with the client libraries. */
 import { afterAll, expect } from "bun:test";
 import { type StoredBatch, viewOf } from "../../../src/partition/batch/batch-layout.ts";
 import { forEachBatch } from "../../../src/partition/batch/stored-batches.ts";

@@ -8,7 +8,7 @@ import { canUseLoopDevices, LoopDevice } from "../../support/loop-device.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { mustRunTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
-import { conformanceClients, hasKafkaTools, noKafkaTools, perfTools, saramaAt } from "../support/clients.ts";
+import { conformanceClients, perfTools, saramaAt } from "../support/clients.ts";
 import { runPerfToolRoundTrip, runRoundTrip } from "../support/round-trip.ts";
 
 const records = Number(process.env.CONFORMANCE_RECORDS ?? 5000);
@@ -60,9 +60,9 @@ describe("real clients", () => {
     await runPerfToolRoundTrip(weir.bootstrap, "zstd", getCorpus(records, partitions), records);
   });
 
-  testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)("what one client compressed another reads", async () => {
-    const [java, , , franz] = conformanceClients;
-    if (java === undefined || franz === undefined || franz.missing !== undefined) return;
+  const [java, franz] = [conformanceClients[0]!, conformanceClients[3]!];
+  const pairMissing = hasWeir ? (java.missing ?? franz.missing) : weirMissing;
+  testIf(pairMissing === undefined, pairMissing ?? "")("what one client compressed another reads", async () => {
     await java.prepare();
     await franz.prepare();
     const corpus = getCorpus(records, partitions, 2);

@@ -18,7 +18,8 @@ const STAND_IN = [process.execPath, join(import.meta.dir, "stand-in-worker.ts")]
 const testWithReader = testIf(hasReader("pyiceberg"), NO_READERS);
 
 function openRig(command: readonly string[], mode: "append" | "upsert", recordMs = 5_000) {
-  const startTableWorker = (listener: ProcessListener) => startConfinedProcess(command, listener);
+  // Other tests may leave no core idle, and no committer is here to repeat a job whose worker has starved.
+  const startTableWorker = (listener: ProcessListener) => ({ ...startConfinedProcess(command, listener), useIdleCores: () => {} });
   const rig = new JobRig(mode, {
     parts: { clock: new SystemClock(), limits: { memoryBytes: 256 * 1024 ** 2, recordMs }, startTableWorker },
   });

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** A fixed seed of the scenarios with fast buckets. `scripts/soak.ts --express` runs fresh ones, and every scenario. */
 import { expect, test } from "bun:test";
 import { expectNothingFound } from "../expect-nothing-found.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** The groups of a link: their offsets are copied, and their clients wait until the group has moved. */
 import { expect, test } from "bun:test";
 import { commitOffsets, readCommitted } from "../../../src/client/admin/groups/committed-offsets.ts";

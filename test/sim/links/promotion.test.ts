@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Promotions: what refuses one, what it waits for, and brokers that die during one. */
 import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** One round of each fixed seed. */
 import { expect, test } from "bun:test";
 import { runLinkSimulation } from "./link-simulation.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** The bucket is emptied, rolled back or reconfigured under running brokers. */
 import { expect, test } from "bun:test";
 import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";

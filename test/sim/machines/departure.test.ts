@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** A broker is stopped while it moves partitions, in the scripted world. */
 import { describe, expect, test } from "bun:test";
 import { hasLeft } from "../../../src/metadata/broker-status.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Whole brokers with `express:`: the choice of the fast bucket, its pace, and the loss of buckets and zones. */
 import { describe, expect, test } from "bun:test";
 import { isInUse } from "../../../src/metadata/takeovers/custody.ts";

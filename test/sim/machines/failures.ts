@@ -237,6 +237,6 @@ export const MACHINE_FAILURES: readonly MachineFailure[] = [
     failure: "A replacement instance starts before the old one has freed its volume, and creates a blank one.",
     closedBy: "`weir-attach-volume` creates no volume. It waits.",
     bugs: [],
-    test: ["test/long/deployment/volume-pool.test.ts", "a replacement waits for the volume"],
+    test: ["test/nightly/deployment/volume-pool.test.ts", "a replacement waits for the volume"],
   },
 ];

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** `weir.zone` through drains, takeovers and the loss of its zone, in the scripted world. */
 import { expect, test } from "bun:test";
 import type { SimHost } from "../world/sim-hosts.ts";

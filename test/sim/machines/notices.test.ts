@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** A cloud announces the end of hosts, in the scripted world. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { listMarks, type Mark } from "../../../src/metadata/balance/marks.ts";

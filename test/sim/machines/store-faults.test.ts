@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Brokers that answer pings, and cannot do some of their work on a bucket. All times are virtual. */
 import { expect, test } from "bun:test";
 import { listMarks } from "../../../src/metadata/balance/marks.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** One side of a mirror is damaged, short or old, and the other one knows better. All times are virtual. */
 import { describe, expect, test } from "bun:test";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Brokers that clients cannot reach, and healthy brokers whose clients stop. All times are virtual. */
 import { expect, test } from "bun:test";
 import { listMarks } from "../../../src/metadata/balance/marks.ts";

@@ -1,4 +1,4 @@
-/** Small schemas, one for each corner of the language. test/long/registry/protoc.test.ts checks each verdict with protoc. */
+/** Small schemas, one for each corner of the language. test/nightly/registry/protoc.test.ts checks each verdict with protoc. */
 import type { Sample } from "./protoc.ts";
 
 const P2 = 'syntax = "proto2";';

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Commits, deletions and crashes at random under a seed, against a model: what was acknowledged, or told by a fetch, is there after a crash unless a later
  * commit took its place; what was neither may be there or not; nothing else ever is.

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * M23: large offsets and DeleteRecords at random, against a model that is a list of batches: produce, delete, fetch, list and restart over real storage (ring, WAL, segments and
  * their index), with logs that begin below 2^31, 2^32 and 2^53, and with offsets in requests up to 2^63 - 1. Records are deleted at every kind of offset: inside a

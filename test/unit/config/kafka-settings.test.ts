@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Kafka's settings against ConfigDef of Kafka's published jars (needs a JDK and the jars; visibly skipped otherwise). */
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** The HTTP paths that orchestrators and Prometheus use. */
 
 import { afterEach, describe, expect, test } from "bun:test";

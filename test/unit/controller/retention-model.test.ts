@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Log starts and the objects below them against a plain model: a broker commits objects, lets logs begin later, releases what expired, deletes topics and
  * collects garbage, and dies before or after every write to the bucket in turn. Whoever comes next finds every record at or above the log starts, no start

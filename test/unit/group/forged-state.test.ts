@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Whatever somebody has written into the coordinator's log, the next coordinator loads it, serves, and no assertion ends the process. */
 import { expect, test } from "bun:test";
 import { encodeChange } from "../../../src/group/consumer/consumer-group-records.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Two shards live through the same random history: one rewrites its log all the time, the other never. Whatever was durable when they die, both logs say the same:
  * read from where they begin, and, what a tool that came too late would do, from their first record.

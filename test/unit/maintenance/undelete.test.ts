@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Undoing a deletion or a shortened retention: a whole broker under the virtual clock, judged by its clients and its bucket. */
 import { expect, test } from "bun:test";
 import { DELETED_TOPICS_CALL, PURGE } from "../../../src/protocol/deleted-topics.ts";

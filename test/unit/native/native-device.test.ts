@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Device IO of the addon on files and loop devices: durable writes, reads, locks, creation, inspection, life of process and worker. */
 import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Two and three brokers on one bucket: producers write while partitions are handed over to and fro, brokers are killed and started again, and the bucket is away at
  * times. The checker knows every acknowledged batch: in the end each is there once, at the offset that was acknowledged, and each producer's batches are in order.

@@ -40,8 +40,8 @@ test("a nightly test runs when it or something that it watches has changed", () 
   const watches = readWatches(repositoryRoot);
   expect([...watches.values()].flat().filter((path) => !existsSync(join(repositoryRoot, path)))).toEqual([]);
   expect(listConcerned(watches, ["README.md", "packaging/helmet"])).toEqual([]);
-  expect(listConcerned(watches, ["packaging/helm/weir/Chart.yaml", "test/nightly/bench.test.ts"])).toEqual([
-    "./test/nightly/bench.test.ts",
-    "./test/nightly/chart.test.ts",
+  expect(listConcerned(watches, ["packaging/helm/weir/Chart.yaml", "test/nightly/bench/bench.test.ts"])).toEqual([
+    "./test/nightly/bench/bench.test.ts",
+    "./test/nightly/deployment/chart.test.ts",
   ]);
 });

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Model-based: random appends, reads, trims, restarts, time lookups and waits, over a slow and failing store, a ring and a device much smaller than the data, and offsets
  * around 2^31, 2^32 and 2^53, with batches that span more than 2^31 offsets. What was appended is readable, whole and in order, from wherever it lies; nothing leaks.

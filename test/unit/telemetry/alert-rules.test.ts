@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Prometheus itself parses the rules and the dashboard's queries, and evaluates the rules of a cluster on invented series. */
 import { describe, expect } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -208,7 +208,7 @@ describe("known failures of such charts", () => {
     expect(page).toMatch(/KIP-899.*`stableNames: true`/s);
   });
 
-  // The device that the user cannot open is in test/nightly/image.test.ts.
+  // The device that the user cannot open is in test/nightly/deployment/image.test.ts.
 
   helmTest("a pod that leaves keeps its name and its external address", async () => {
     const manifests = await renderChart({ external, tls });

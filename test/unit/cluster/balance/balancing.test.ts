@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Balancing by load, on brokers without records. A title that begins with a number is that way to fail of src/cluster/balance/README.md. */
 import { expect, test } from "bun:test";
 import { PINS } from "../../../../src/metadata/balance/pins.ts";

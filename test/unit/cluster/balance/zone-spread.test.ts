@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** The balancer keeps each topic in every zone, and leaves the load of local producers in their zone. */
 import { expect, test } from "bun:test";
 import { PINS } from "../../../../src/metadata/balance/pins.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Patterns over many topics: what is matched is what matching again would give, and nobody waits for a pattern of somebody else. */
 import { expect, test } from "bun:test";
 import { compilePattern } from "../../../../src/base/linear-pattern.ts";

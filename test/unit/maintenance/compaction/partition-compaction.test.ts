@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Log compaction against a model: whoever reads a compacted partition, from wherever, ends with the newest value of each key. */
 
 import { expect, test } from "bun:test";

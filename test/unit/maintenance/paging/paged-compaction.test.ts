@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Log compaction of logs with pages. */
 import { expect, spyOn, test } from "bun:test";
 import { type AgingBroker, HOUR_MS, MINUTE_MS } from "../../../bench/storage-cost/aging-broker.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Old ranges leave the image and return, judged by what the bucket holds and what clients read. */
 import { expect, mock, spyOn, test } from "bun:test";
 import { CompressionBudget } from "../../../../src/storage/segment/compression-budget.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** Dead data leaves the bucket: a whole broker under the virtual clock, judged by what its bucket holds and what its clients read. */
 import { expect, test } from "bun:test";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** What the S3 body sends, and what it makes of answers that real servers give and tests cannot make them give: over HTTP, with the SDK in between. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../../src/base/system/system-clock.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /** The look at all records at once against the walk record by record; and what `compression.type` makes of a batch. Both need the addon. */
 import { describe, expect, test } from "bun:test";
 import { makeContentCodecs } from "../../../../src/api/produce/content-codecs.ts";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 /**
  * Property: from every image that keeps all completed writes and any part of the unfinished ones, recovery gives a prefix of what was appended that
  * holds every acked record, and nothing torn, stale or out of place. Several lives a seed, small devices (many laps), LSNs beyond 2^32.

@@ -5,7 +5,7 @@
  *   bun test/conformance/kafka/admin/kafka-tools/compare.ts [--only weir|kafka] [--all] [--record] [--queues]
  *
  * `--only` runs one of them, and takes the other's answers from the last run. `--all` also prints permitted differences. `--record` writes Kafka's answers for
- * `test/long/clients/kafka-tools.test.ts`. `--queues` runs the tools of share groups and streams groups instead of the others. Needs a JDK and test/support/kafka-peer/setup.sh once.
+ * `test/nightly/clients/kafka-tools.test.ts`. `--queues` runs the tools of share groups and streams groups instead of the others. Needs a JDK and test/support/kafka-peer/setup.sh once.
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";

@@ -1,4 +1,4 @@
-// Slow: `npm run check` leaves this file out.
+// Slow: `npm test` leaves this file to CI.
 import { describe, expect, test } from "bun:test";
 import { GP3, type Load, VolumeRig } from "./volume-rig.ts";
 

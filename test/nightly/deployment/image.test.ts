@@ -1,0 +1,210 @@
+// Watches: packaging/docker test/chaos/deployment
+/** The container image and the compose files. `../chaos/deployment/container.ts` stands in for a container engine. */
+import { describe, expect } from "bun:test";
+import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { waitUntil } from "../../chaos/cluster/stage.ts";
+import { type ContainerOptions, createContainer } from "../../chaos/deployment/container.ts";
+import { buildImage, DOCKER_FOLDER, whyNoImage } from "../../chaos/deployment/image.ts";
+import { publishNames } from "../../chaos/deployment/names.ts";
+import type { Host } from "../../chaos/hosts/host.ts";
+import { Hosts } from "../../chaos/hosts/hosts.ts";
+import { readChildren } from "../../chaos/hosts/namespaces.ts";
+import { startService } from "../../chaos/hosts/service.ts";
+import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
+import { weirExecutable } from "../../support/weir-process.ts";
+
+const TIMEOUT_MS = 280_000;
+const RELAY = "../deployment/relay-server.ts";
+const READ_ALL = ["--from", "beginning", "--until-end"];
+
+const whyNot = whyNoImage();
+const image = whyNot === undefined ? await buildImage() : undefined!;
+
+function testOnHosts(name: string, body: (hosts: Hosts) => Promise<void>, obstacle = whyNot): void {
+  const run = async (): Promise<void> => {
+    await using hosts = await Hosts.create({ wal: "s3", bucketLatencyMs: 0 });
+    await body(hosts);
+  };
+  testIf(obstacle === undefined, obstacle ?? "")(name, run, TIMEOUT_MS);
+}
+
+const runContainer = (host: Host, options: ContainerOptions, stdin = "") => host.run([createContainer(host, image, options)], { stdin });
+/** Of process 1 of the host's container. */
+const procOf = (host: Host): string => `/proc/${readChildren(host.pid ?? 0)[0]}`;
+
+async function waitForLog(host: Host, pattern: RegExp): Promise<void> {
+  await waitUntil(`the log has ${pattern}`, async () => pattern.test(host.log()) || host.exitCodes.length > 0);
+  expect(host.log()).toMatch(pattern);
+}
+
+describe("the image", () => {
+  testOnHosts("serves a record as its own user, drains at SIGTERM, and keeps the record in its volume", async (hosts) => {
+    const host = await hosts.add();
+    const environment = { WEIR_WAL: "file:wal?size=64MiB", WEIR_HTTP_LISTENER: ":8080", "KAFKA_WITH-DASH": "kept" };
+    const executable = createContainer(host, image, { environment });
+    await host.start({ executable });
+    expect(readFileSync(`${procOf(host)}/status`, "utf8")).toMatch(/^Uid:(\t10001){4}$/m);
+    expect(readFileSync(`${procOf(host)}/cmdline`, "utf8")).toBe("/weir\0start\0");
+    expect(readFileSync(`${procOf(host)}/environ`, "utf8")).toContain("KAFKA_WITH-DASH=kept");
+    expect(await runContainer(host, { args: ["produce", "greetings"] }, "one\n")).toMatchObject({ exitCode: 0 });
+    expect((await runContainer(host, { args: ["topic", "list"] })).stdout).toContain("greetings");
+    expect(await host.stop()).toBe(0);
+    await host.start({ executable });
+    expect((await runContainer(host, { args: ["consume", "greetings", ...READ_ALL] })).stdout).toBe("one\n");
+    expect((await runContainer(host, { args: ["no-such-command"] })).exitCode).toBe(2);
+  });
+
+  testOnHosts("can load the Kerberos library", async (hosts) => {
+    const load = 'require("bun:ffi").dlopen("libgssapi_krb5.so.2", { gss_accept_sec_context: {} })';
+    const result = await runContainer(await hosts.add(), { args: ["-e", load], environment: { BUN_BE_BUN: "1" } });
+    expect(result).toMatchObject({ exitCode: 0, stderr: "" });
+  });
+
+  testOnHosts("trusts Amazon's certificate authority without a file, and a private one with AWS_CA_BUNDLE", async (hosts) => {
+    const host = await hosts.add();
+    const listRoots =
+      'for (const pem of tls.getCACertificates("default")) console.log(new (require("node:crypto").X509Certificate)(pem).subject)';
+    const roots = await runContainer(host, { args: ["-e", listRoots], environment: { BUN_BE_BUN: "1" } });
+    expect(roots.stdout).toContain("CN=Amazon Root CA 1");
+
+    const folder = join(host.diskPath, "certificates");
+    mkdirSync(folder);
+    const names = ["-subj", "/CN=s3", "-addext", "subjectAltName=DNS:localhost", "-keyout", "key.pem", "-out", "ca.pem"];
+    await mustRunTool(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", ...names], {
+      cwd: folder,
+    });
+    await startService(host, RELAY, [`127.0.0.1:9000=${new URL(hosts.bucket.endpoint).host}`, `--certificates=${folder}`]);
+    const environment = {
+      ...{ AWS_ACCESS_KEY_ID: "test", AWS_SECRET_ACCESS_KEY: "test", WEIR_WAL: "s3:", WEIR_HTTP_LISTENER: ":8080" },
+      WEIR_OBJECT_STORE: "s3://bucket/weir?region=us-east-1&endpoint=https://localhost:9000&pathStyle=true",
+    };
+    expect((await runContainer(host, { environment })).stderr).toContain("AWS_CA_BUNDLE");
+    const trusting = { environment: { ...environment, AWS_CA_BUNDLE: "/etc/s3/ca.pem" }, mounts: { "/etc/s3": folder } };
+    await host.start({ executable: createContainer(host, image, trusting) });
+  });
+
+  testOnHosts(
+    "names the setting of the container runtime when its user cannot open a device",
+    async (hosts) => {
+      const host = await hosts.add();
+      using device = LoopDevice.tryCreate(host.diskPath, 64 * 1024 ** 2)!;
+      const devices = { "/dev/wal": device.path };
+      const format = ["wal", "format", "--if-blank", "/dev/wal"];
+      for (const args of [format, ["start", "--override", "wal=block:/dev/wal"]]) {
+        const { exitCode, stderr } = await runContainer(host, { args, devices, deviceOwner: "0:0" });
+        expect(stderr).toMatch(/device_ownership_from_security_context.*\(wal-device-denied\)/);
+        expect(exitCode).toBe(1);
+      }
+      expect((await runContainer(host, { args: format, devices })).stdout).toMatch(/^formatted +true$/m);
+      expect((await runContainer(host, { args: format, devices })).stdout).toMatch(/^formatted +false$/m);
+    },
+    whyNot ?? (canUseLoopDevices ? undefined : noLoopDevices),
+  );
+
+  // The steps of org.testcontainers.kafka.KafkaContainer 2.0.5, with one more listener as `withListener` adds it.
+  testOnHosts("starts by the steps of Testcontainers' KafkaContainer", async (hosts) => {
+    const host = await hosts.add();
+    const starter = "/tmp/testcontainers_start.sh";
+    const ones = ["NODE_ID", "OFFSETS_TOPIC_REPLICATION_FACTOR", "OFFSETS_TOPIC_NUM_PARTITIONS"];
+    ones.push("TRANSACTION_STATE_LOG_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR");
+    const environment = {
+      ...Object.fromEntries(ones.map((name) => [`KAFKA_${name}`, "1"])),
+      CLUSTER_ID: "4L6g3nShT-eMCtK--X86sw",
+      KAFKA_LISTENERS: "CONTROLLER://0.0.0.0:9094,PLAINTEXT://0.0.0.0:9092,TC-0://kafka:19092,BROKER://0.0.0.0:9093",
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TC-0:PLAINTEXT",
+      KAFKA_INTER_BROKER_LISTENER_NAME: "BROKER",
+      KAFKA_PROCESS_ROLES: "broker,controller",
+      KAFKA_CONTROLLER_LISTENER_NAMES: "CONTROLLER",
+      KAFKA_CONTROLLER_QUORUM_VOTERS: "1@localhost:9094",
+      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: `${2n ** 63n - 1n}`,
+      KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0",
+    };
+    publishNames([host, hosts.clients], new Map([["kafka", host.address]]));
+    const args = ["sh", "-c", `while [ ! -f ${starter} ]; do sleep 0.1; done; ${starter}`];
+    host.launch({ executable: createContainer(host, image, { args, environment }) });
+
+    // The mapped port is known only when the container runs. So the script with the advertised listeners is copied in afterwards.
+    await waitUntil("the container runs", async () => readFileSync(`${procOf(host)}/cmdline`, "utf8").startsWith("sh\0"));
+    const bootstrap = `localhost:${await host.forward()}`;
+    const advertised = `PLAINTEXT://${bootstrap},BROKER://${host.name}:9093,TC-0://kafka:19092`;
+    const script = `#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=${advertised}\n/etc/kafka/docker/run \n`;
+    writeFileSync(`${procOf(host)}/root${starter}.new`, script, { mode: 0o777 });
+    renameSync(`${procOf(host)}/root${starter}.new`, `${procOf(host)}/root${starter}`);
+    await waitForLog(host, /Transitioning from RECOVERY to RUNNING/);
+
+    expect(host.log()).toMatch(/ broker\.started .*RECOVERY to RUNNING/s);
+    expect(host.log()).not.toContain("not found");
+    await mustRunTool([weirExecutable, "produce", "greetings", "--bootstrap-server", bootstrap], { stdin: "one\n" });
+    expect(await hosts.weir(["consume", "greetings", ...READ_ALL, "--bootstrap-server", "kafka:19092"])).toBe("one\n");
+    expect(statSync(`${procOf(host)}/root/var/lib/weir/weir-data/wal`).size).toBe(256 * 1024 ** 2);
+  });
+
+  testOnHosts("ends with the error of a start that fails under Testcontainers, and does not claim to run", async (hosts) => {
+    const options = { args: ["sh", "-c", "/etc/kafka/docker/run"], environment: { KAFKA_NUM_PARTITIONS: "many" } };
+    const { exitCode, stdout, stderr } = await runContainer(await hosts.add(), options);
+    expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: "" });
+    expect(stderr).toContain("num.partitions");
+  });
+});
+
+interface Service {
+  readonly build?: { readonly context: string; readonly dockerfile: string };
+  readonly command?: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly ports?: readonly string[];
+}
+
+/** Starts the brokers of the file. The hosts' bucket answers at the name and port of the S3 server. The clients' machine has the published ports. */
+async function composeUp(hosts: Hosts, file: string): Promise<Host[]> {
+  const { services } = Bun.YAML.parse(readFileSync(join(DOCKER_FOLDER, file), "utf8")) as { services: Record<string, Service> };
+  const { s3, ...brokers } = services;
+  const { machine, endpoint } = hosts.bucket;
+  await startService(machine, RELAY, [`${machine.address}${s3?.command?.[1]}=${new URL(endpoint).host}`]);
+  const placed = await Promise.all(Object.entries(brokers).map(async ([name, service]) => ({ name, service, host: await hosts.add() })));
+  const names = new Map([["s3", machine.address], ...placed.map(({ name, host }) => [name, host.address] as const)]);
+  publishNames([hosts.clients, ...hosts.present], names);
+  const published = placed.flatMap(
+    ({ service, host }) => service.ports?.map((ports) => ports.replace(/:(\d+)$/, `=${host.address}:$1`)) ?? [],
+  );
+  await startService(hosts.clients, RELAY, published);
+  const start = async ({ service: { build, environment, command }, host }: (typeof placed)[number]): Promise<Host> => {
+    expect(existsSync(join(DOCKER_FOLDER, build?.context ?? "", build?.dockerfile ?? "none"))).toBe(true);
+    expect(environment).toMatchObject({
+      AWS_ACCESS_KEY_ID: s3?.environment.ROOT_ACCESS_KEY,
+      AWS_SECRET_ACCESS_KEY: s3?.environment.ROOT_SECRET_KEY,
+    });
+    await host.start({ executable: createContainer(host, image, { environment, args: command }) });
+    return host;
+  };
+  return await Promise.all(placed.map(start));
+}
+
+describe("the compose files", () => {
+  testOnHosts("one broker serves the published port and other containers", async (hosts) => {
+    await composeUp(hosts, "docker-compose.yaml");
+    await hosts.weir(["produce", "greetings", "--bootstrap-server", "127.0.0.1:9092"], "one\n");
+    expect(await hosts.weir(["consume", "greetings", ...READ_ALL, "--bootstrap-server", "weir:9094"])).toBe("one\n");
+  });
+
+  testOnHosts("three brokers form a cluster that keeps its records when one is stopped", async (hosts) => {
+    const [, , third] = await composeUp(hosts, "docker-compose.cluster.yaml");
+    const outside = ["--bootstrap-server", "127.0.0.1:9092"];
+    const countBrokers = async (): Promise<number> =>
+      (await hosts.weir(["cluster", "brokers", ...outside])).match(/ zone-. /g)?.length ?? 0;
+    await waitUntil("three brokers are listed", async () => (await countBrokers()) === 3);
+    for (const server of ["weir-1:9094", "weir-2:9094", "weir-3:9094"]) {
+      const list = () => hosts.weir(["cluster", "brokers", "--bootstrap-server", server]);
+      await waitUntil(`${server} reaches the others`, async () => (await list()).match(/ serving /g)?.length === 3);
+    }
+    const lines = Array.from({ length: 60 }, (_, index) => `${index}`);
+    await hosts.weir(["produce", "orders", "--key-separator", ":", ...outside], lines.map((line) => `${line}:${line}\n`).join(""));
+    const read = async (...place: string[]) =>
+      (await hosts.weir(["consume", "orders", ...READ_ALL, ...place])).trimEnd().split("\n").sort();
+    expect(await read("--bootstrap-server", "weir-2:9094")).toEqual(lines.toSorted());
+    expect(await third?.stop()).toBe(0);
+    await waitUntil("two brokers are listed", async () => (await countBrokers()) === 2);
+    expect(await read(...outside)).toEqual(lines.toSorted());
+  });
+});
