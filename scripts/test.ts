@@ -163,7 +163,10 @@ function listPaths(suite: string): readonly string[] {
   if (suite !== "nightly" || flags.since === undefined) return [`./test/${suite}`];
   const changed = tryCapture("git", ["diff", "--name-only", "--no-renames", "--merge-base", flags.since, "--"]);
   if (changed === undefined) throw new ScriptFailure(`git cannot compare the checkout with ${flags.since}`);
-  return listConcerned(readWatches(repositoryRoot), changed.split("\n"));
+  const watches = readWatches(repositoryRoot);
+  const concerned = listConcerned(watches, changed.split("\n"));
+  console.error(`nightly: ${concerned.length} of ${watches.size} files watch something that has changed since ${flags.since}`);
+  return concerned;
 }
 
 const isChosen = (name: string): boolean => (positionals.length === 0 ? DEFAULT_SUITES : positionals).includes(name);
@@ -193,5 +196,7 @@ await runMain(async () => {
   const sum = outcomes.reduce((total, { counts }) => addCounts(total, counts), noTests);
   const total = addCounts(sum, { passed: 0, failed: skips.length, skipped: -skips.length });
   console.log(formatCounts(total));
+  // This holds even if the report has changed so that no skip is recognized.
+  if (flags["no-skips"] && total.skipped > ALLOWED_SKIPS.length) throw new ScriptFailure("more tests were skipped than are allowed");
   return total.failed > 0 || total.passed === 0 || outcomes.some(({ exitCode }) => exitCode !== 0) ? 1 : 0;
 });

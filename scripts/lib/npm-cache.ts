@@ -14,7 +14,8 @@ interface Entry {
 
 /** A line of the cache's index. */
 const ENTRY = /"key":"pacote:tarball:[^"]*#([0-9a-f]{40,})","integrity":"(\w+-[^" ]+)[^"]*","time":(\d+)/g;
-const SOURCE = /^package\/((?:src|scripts|native\/src|native\/parquet)\/.+)$/;
+const SOURCE =
+  /^package\/((?:src|scripts|native\/src|native\/parquet)\/.+|native\/(?:Cargo\..+|build\.rs)|bun\.lock|(?:package|tsconfig)\.json)$/;
 
 /** Of several commits with the same sources, the one that was installed last. */
 export async function tryFindInNpmCache(root: string): Promise<string | undefined> {

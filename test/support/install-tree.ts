@@ -1,11 +1,11 @@
 /** A bare Debian system that a test installs packages into. */
 import { existsSync, mkdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { cacheHome } from "./installed-tools.ts";
 import { TemporaryFolder } from "./temporary.ts";
 import { hasTool, isRoot, mustRunTool, tryRunToolSync } from "./tools.ts";
 
-const debianTree = process.env.TEST_DEBIAN_TREE ?? join(homedir(), ".cache", "weir", "debian");
+const debianTree = process.env.TEST_DEBIAN_TREE ?? join(cacheHome, "weir", "debian");
 const hasDebianTree = existsSync(join(debianTree, "usr", "bin", "dpkg"));
 
 /** Overlay file systems cannot lie on each other everywhere; a container's own one often refuses. */

@@ -148,7 +148,12 @@ export function describeStore(getStore: () => ObjectStore, timeoutMs = 30_000): 
     const unordered = await Array.fromAsync(listWholeFolder(store, `${folder}/`));
     expect(unordered.map((page) => page.length)).toEqual([1_000, 150]);
     expect(unordered.flatMap((page) => page.map(({ key }) => key)).sort()).toEqual(keys);
-    await store.delete([...keys, `${folder}/never-there`]);
+    // A store that deletes singly may reach its deadline on a busy machine. It then names the keys that are left.
+    for (let left = [...keys, `${folder}/never-there`]; left.length > 0; ) {
+      const kept = await store.delete(left);
+      expect(kept.filter(({ trouble }) => trouble.code !== "store-timeout")).toEqual([]);
+      left = kept.map(({ key }) => key);
+    }
     expect((await store.list(`${folder}/k`)).objects).toEqual([]);
     await store.delete(keys.slice(0, 2));
   });

@@ -3,6 +3,9 @@ description: Installs what .ci/install needs beside Debian 12 and Rust, and rest
 runs:
   using: composite
   steps:
+    # The cache is found only with the compression that has saved it.
+    - run: apt-get update -qq && apt-get install -y -qq zstd && rustup component add clippy rustfmt
+      shell: bash
     - uses: actions/setup-node@v5
       with:
         node-version: 20

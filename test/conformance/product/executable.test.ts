@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from "bun:test";
 import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { compareVersions, glibcLimit, readGlibcFloor } from "../../../scripts/check-glibc.ts";
+import { cacheHome } from "../../support/installed-tools.ts";
 import { KafkaConnection } from "../../support/kafka-connection.ts";
 import { createTopicRaw, fetchAll, produceValues } from "../../support/raw-client.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -14,7 +14,7 @@ import { hasTool, isRoot, repositoryRoot, runTool, testIf, tryRunToolSync } from
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 /** Made by `debootstrap --variant=minbase`, as .ci/install does; without it, a tree of nothing but the libraries that the executable names. */
-const debianTree = process.env.TEST_DEBIAN_TREE ?? join(homedir(), ".cache", "weir", "debian");
+const debianTree = process.env.TEST_DEBIAN_TREE ?? join(cacheHome, "weir", "debian");
 const hasDebianTree = existsSync(join(debianTree, "bin", "sh"));
 const canChroot = isRoot && hasTool("unshare") && hasTool("chroot") && hasTool("ldd");
 const noChroot = "needs root, unshare and chroot";

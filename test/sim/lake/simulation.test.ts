@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Fixed seeds of the scenarios with Iceberg tables. `scripts/soak.ts --tables` runs fresh ones. */
 import { expect, test } from "bun:test";
 import { LakeTally } from "../checkers/lake-model.ts";

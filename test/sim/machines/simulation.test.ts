@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Fixed seeds of the scenarios with hosts. `scripts/soak.ts --machines` runs fresh ones, and every scenario. */
 import { expect, test } from "bun:test";
 import { expectNothingFound } from "../expect-nothing-found.ts";

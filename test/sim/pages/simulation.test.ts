@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** Fixed seeds of the scenarios with tiny pages. `scripts/soak.ts --pages` runs fresh ones. */
 import { expect, test } from "bun:test";
 import { PageTally } from "../checkers/page-tallies.ts";

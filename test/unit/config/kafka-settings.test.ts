@@ -2,16 +2,16 @@
 /** Kafka's settings against ConfigDef of Kafka's published jars (needs a JDK and the jars; visibly skipped otherwise). */
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { dumpConfig, limitsOf, renderBrokerSettings, renderGroupSettings } from "../../../scripts/generate-kafka-settings.ts";
 import { KAFKA_SETTINGS } from "../../../src/config/kafka-settings.ts";
 import { KAFKA_MEANINGS, SETTINGS } from "../../../src/config/settings.ts";
 import { describeExpected, normaliseValue } from "../../../src/config/values.ts";
 import { WEIR_SETTINGS } from "../../../src/config/weir-settings.ts";
+import { kafkaPeerHome } from "../../support/installed-tools.ts";
 
 /** Where Kafka's jars may lie: named by the environment, or where the peer that the conformance tests run was unpacked. */
-const library = [process.env.KAFKA_LIB_DIR, join(homedir(), ".cache/kafka-peer/broker-lib")].find(
+const library = [process.env.KAFKA_LIB_DIR, join(kafkaPeerHome, "broker-lib")].find(
   (folder) => folder !== undefined && existsSync(join(folder, "kafka_2.13-4.4.0.jar")),
 );
 const oracleMissing =

@@ -1,3 +1,4 @@
+// Slow: `npm test` leaves this file to CI.
 /** The `weir` command of `npm install -g GIT-URL`: what npm packs is complete, and scripts/weir.sh builds the executable once and then becomes it. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

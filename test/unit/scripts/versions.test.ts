@@ -16,9 +16,9 @@ test("a release adds at most one cluster format", () => {
 });
 
 test("the upgrade page has each release with its commit and format, and each has a fixture", () => {
-  const rows = [...read("docs/upgrade.md").matchAll(/^\| (\d+\.\d+\.\d+) \| (\w+) \| (\d+) \|/gm)];
+  const rows = [...read("docs/upgrade.md").matchAll(/^\| (\d+\.\d+\.\d+) \| ([^|]+) \| (\d+) \|/gm)];
   const listed = rows.map(([, version, commit, level]) => ({ version, commit, formatLevel: Number(level) }));
-  expect(listed.reverse()).toEqual([...RELEASES, { version: VERSION, commit: "unreleased", formatLevel: NEWEST_FORMAT }]);
+  expect(listed.reverse()).toEqual([...RELEASES, { version: VERSION, commit: `the tag \`v${VERSION}\``, formatLevel: NEWEST_FORMAT }]);
   const hasFixture = (commit: string) =>
     [7, 8].some((digits) => existsSync(join(repositoryRoot, `test/fixtures/release-${commit.slice(0, digits)}`)));
   expect(RELEASES.filter(({ commit }) => !hasFixture(commit))).toEqual([]);
