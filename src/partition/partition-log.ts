@@ -18,7 +18,7 @@ import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/r
 import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
 import { addToSequence, patchOffsetAndEpoch, type StoredBatch, toEntryTime, viewOf } from "./batch/batch-layout.ts";
 import type { CheckedBatch } from "./batch/batch-validation.ts";
-import { makeMarker, readMarker } from "./batch/control-batch.ts";
+import { chooseMarkerTime, makeMarker, readMarker } from "./batch/control-batch.ts";
 import { checkpointBytesAtMost, encodeCheckpoint, type PartitionCheckpoint } from "./checkpoint-format.ts";
 import { CHECKPOINT_BATCHES, CheckpointPace } from "./checkpoint-pace.ts";
 import type { CopiedBatch } from "./copies/copied-batch.ts";
@@ -447,10 +447,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     const isRepeated = entry?.transactionFirstOffset === NO_OFFSET || producerEpoch === MAX_EPOCH;
     if (marker.transactionVersion >= 2 && producerEpoch === lastEpoch && !isRepeated) return STALE_EPOCH;
     if (entry !== undefined && entry.coordinatorEpoch > marker.coordinatorEpoch) return COORDINATOR_FENCED;
-    const bytes = makeMarker(marker, nowMs, this.#isLogAppendTime(), this.#crc32c);
+    const timestampMs = chooseMarkerTime(marker, nowMs);
     const offset = this.stream.nextOffset;
-    this.#write(bytes, offset, nowMs, reservation);
-    this.#noteMarker(marker, offset, nowMs, nowMs);
+    this.#write(makeMarker(marker, timestampMs, this.#isLogAppendTime(), this.#crc32c), offset, timestampMs, reservation);
+    this.#noteMarker(marker, offset, timestampMs, nowMs);
     return { kind: "appended", offset };
   }
 

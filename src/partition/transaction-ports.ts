@@ -16,6 +16,8 @@ export interface TransactionMarker {
   readonly coordinatorEpoch: number;
   /** 2: markers carry the raised epoch, and one with the epoch of an open transaction's batches is refused (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;
+  /** The time of the coordinator's PrepareCommit record. By it, a backup recognizes the markers of one transaction. Release 0.1 sends none. */
+  readonly commitMs?: number | undefined;
   /** Never set by a coordinator: the marker ends only the transaction that began at this offset. */
   readonly onlyFirstOffset?: number;
   /** Set by an operator's abort. It must not decide a transaction that is open at a gap, whose commit may be lost. */

@@ -61,6 +61,8 @@ export interface TransactionFields {
   readonly clientVersion: TransactionVersion;
 }
 
+/** Each commit of an id has a later time than the one before, and is recognized by it. Only a clock that was set back further breaks that. */
+const MAX_AHEAD_MS = 10_000;
 const NO_PARTITIONS: ReadonlyMap<string, TopicPartition> = new Map();
 
 export function partitionKey({ topic, partition }: TopicPartition): string {
@@ -201,6 +203,8 @@ export class TransactionEntry {
     assert(this.#pending === undefined, "one change at a time");
     assert(PREVIOUS[changes.state].includes(now.state), `a transaction does not go from ${now.state} to ${changes.state}`);
     const next = { ...now, previousProducerId: now.producerId, ...changes };
+    const leastMs = now.lastUpdateTimestampMs + (changes.state === "PrepareCommit" ? 1 : 0);
+    if (next.lastUpdateTimestampMs > leastMs - MAX_AHEAD_MS) next.lastUpdateTimestampMs = Math.max(next.lastUpdateTimestampMs, leastMs);
     assert(next.producerId >= 0, "a producer id is not negative");
     if (next.producerId !== now.producerId) assert(next.producerEpoch === 0, "a new producer id begins at epoch 0");
     else assert(next.producerEpoch >= now.producerEpoch && next.producerEpoch <= now.producerEpoch + 1, "an epoch stays, or rises by one");

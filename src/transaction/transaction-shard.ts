@@ -336,10 +336,11 @@ export class TransactionShard implements LogShard {
   /** Writes the markers of what is decided, however long it takes, then CompleteX. Does not reject. */
   async #finish(entry: TransactionEntry, complete: TransactionFields): Promise<void> {
     const { clock, markers, metrics } = this.#options;
-    const { producerId, producerEpoch, clientVersion, state } = entry.fields;
+    const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;
     const isCommit = state === "PrepareCommit";
     const coordinatorEpoch = this.#log.log.term;
-    const marker = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion: clientVersion };
+    const commitMs = isCommit ? lastUpdateTimestampMs : undefined;
+    const marker = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion: clientVersion, commitMs };
     let left: readonly TopicPartition[] = [...entry.fields.partitions.values()];
     while (left.length > 0) {
       const results = await markers.write(marker, left, this.#closing.signal);

@@ -37,6 +37,13 @@ export const MARKER_BYTES = BATCH_HEADER_BYTES + RECORD_BYTES;
 const KEY_AT = 5;
 const VALUE_AT = KEY_AT + 4 + 1;
 
+/** A wrong clock of a coordinator must not change the retention of a partition by more. */
+const MAX_COMMIT_DISTANCE_MS = 900_000;
+
+export function chooseMarkerTime({ commitMs }: TransactionMarker, nowMs: number): number {
+  return commitMs !== undefined && Math.abs(commitMs - nowMs) <= MAX_COMMIT_DISTANCE_MS ? commitMs : nowMs;
+}
+
 /** The batch without base offset and leader epoch, which the append patches in. */
 export function makeMarker(marker: TransactionMarker, timestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): Uint8Array {
   const bytes = new Uint8Array(MARKER_BYTES);

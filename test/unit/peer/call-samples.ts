@@ -238,7 +238,15 @@ export const CALL_SAMPLES: readonly CallSample[] = [
   asked(
     MARKERS,
     {
-      marker: { ...producer, isCommit: true, coordinatorEpoch: 4, transactionVersion: 2, onlyFirstOffset: 10, waitsAtGap: true },
+      marker: {
+        ...producer,
+        isCommit: true,
+        coordinatorEpoch: 4,
+        transactionVersion: 2,
+        commitMs: 1_000,
+        onlyFirstOffset: 10,
+        waitsAtGap: true,
+      },
       partitions: [{ topic: "orders", partition: 3 }],
     },
     ["written", "gone", "not-owner", "stale-epoch", "coordinator-fenced", "not-now"],
