@@ -24,11 +24,12 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
   const server = ["api", ...api];
   const broker = ["client", "server", "console", "maintenance", "machine", "cloud", ...server];
   const recovery = ["broker", ...broker];
-  const cli = ["audit", "recovery", ...recovery];
+  const cli = ["backup", "audit", "recovery", ...recovery];
   return {
     main: ["cli", ...cli],
     cli,
     recovery,
+    backup: ["audit", "group", "transaction", ...group],
     broker,
     client: ["schema", ...serving],
     server: ["console", ...server],

@@ -44,13 +44,6 @@ export function renderFields(fields: readonly (readonly [string, Cell])[]): stri
   return fields.map(([name, value]) => `${name.padEnd(width)}  ${show(value)}\n`).join("");
 }
 
-/** "1.5 GiB", "87 B". */
-export function renderBytes(bytes: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${power === 0 ? bytes : (bytes / 1024 ** power).toFixed(1)} ${units[power]}`;
-}
-
 /** "$12.50", "$0.0031", "-$4.00"; "-" for null. */
 export function renderDollars(dollars: number | null): string {
   if (dollars === null) return "-";

@@ -12,6 +12,7 @@ import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/securit
 import { deferCompiling } from "../machine/compiler.ts";
 import { warnOfDoubtfulNames } from "./doubtful-names.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
+import { addBackupVerbs } from "./offline/backup-verbs.ts";
 import type { WalCommandArguments } from "./offline/wal-command.ts";
 import { parseOutput } from "./output.ts";
 import { addBrokerVerbs } from "./remote/broker-verbs.ts";
@@ -57,13 +58,6 @@ Examples:
   weir doctor --config /etc/weir/weir.properties --output json | jq '.[] | select(.verdict != "ok")'
 
 The exit code is 1 if a check failed. Warnings do not change it.`;
-
-const RESTORE_EXAMPLES = `
-Examples:
-  weir restore --config /etc/weir/weir.properties    show what is lost; nothing is changed
-  weir restore --config /etc/weir/weir.properties --accept-data-loss
-
-Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
 
 const AUDIT_EXAMPLES = `
 Examples:
@@ -289,22 +283,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
       const { runDoctor } = await import("./doctor/doctor-command.ts");
       finish(await runDoctor({ configFile: flags.config, overrides: flags.override, inMemory: false }, output));
     });
-  program
-    .command("restore")
-    .description("restore a cluster from its bucket after its machines were lost")
-    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
-    .option("--force", "continue although it cannot be checked that a broker has ended or that a WAL is gone", false)
-    .option("--config <file>", "the properties file of the new broker")
-    .option("--override <key=value>", "set one key; can be repeated", collect, [])
-    .option("--output <form>", "table or json", "table")
-    .addHelpText("after", RESTORE_EXAMPLES)
-    .action(async (flags: Omit<StartFlags, "memory"> & OutputFlags & { acceptDataLoss: boolean; force: boolean }) => {
-      const { runRestore } = await import("./offline/restore-command.ts");
-      const start = { configFile: flags.config, overrides: flags.override, inMemory: false };
-      finish(
-        await runRestore({ ...start, isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output: parseOutput(flags.output) }),
-      );
-    });
+  addBackupVerbs(program, finish);
   program
     .command("audit")
     .description("compare the bucket with the metadata: missing, orphaned and corrupt objects")

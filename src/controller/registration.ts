@@ -7,28 +7,24 @@ import { assert } from "../base/assert.ts";
 import { Trouble } from "../base/trouble.ts";
 import { markNote, markRemovals } from "../metadata/balance/marks.ts";
 import { readQuarantine } from "../metadata/balance/quarantines.ts";
-import { hasLeft, isRunning } from "../metadata/broker-status.ts";
+import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts";
 import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import type { MetadataRecord } from "../metadata/records.ts";
 import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES } from "../metadata/tables/broker-notes.ts";
 import { endedEpochNote } from "../metadata/tables/ended-epochs.ts";
 import { listRebootNotes } from "../metadata/tables/reboots.ts";
 import { settledCountRecord } from "../metadata/tables/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../metadata/tables/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
-import type { BrokerRegistration, Request, Verdict } from "./changes.ts";
+import type { BrokerRegistration, LeaveReason, Request, Verdict } from "./changes.ts";
 import { wasNodeIdUsed } from "./node-id.ts";
-import { forgetWal } from "./removal-rules.ts";
+import { forgetBroker, forgetWal, type RecordEditor } from "./removal-rules.ts";
 import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
 
 /** The part of an `Evaluation` that registrations use. */
-export interface DraftEditor {
-  readonly draft: ImageDraft;
-  /** Applies the record to the draft, and keeps it for the slot. */
-  add(record: MetadataRecord): void;
+export interface DraftEditor extends RecordEditor {
   moveToWal(fromWalId: string, nodeId: number, walId: string): void;
 }
 
@@ -125,6 +121,14 @@ function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string)
   for (const other of stopped) {
     assert(!isRunning(other), `broker ${nodeId} adopts the partitions of broker ${other.nodeId}, which runs`);
     evaluation.moveToWal(other.walId, nodeId, walId);
+    if (!other.walId.startsWith(RESTORE_WAL_ID)) continue;
+    evaluation.add({
+      type: "broker-ended",
+      nodeId: other.nodeId,
+      brokerEpoch: other.brokerEpoch,
+      reason: "evacuated" satisfies LeaveReason,
+    });
+    forgetBroker(evaluation, other.nodeId);
   }
 }
 

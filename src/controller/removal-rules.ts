@@ -15,15 +15,16 @@ import { ALL_SIDES, getDeadSideLimit, readSweepNote, SWEEP_NOTES, type SweepNote
 import type { WalCustody } from "../metadata/takeovers/takeover-state.ts";
 import { type ChangeOutcome, type LeaveReason, refused } from "./changes.ts";
 
-interface Editor {
+export interface RecordEditor {
   readonly draft: ImageDraft;
+  /** Applies the record to the draft, and keeps it for the slot. */
   add(record: MetadataRecord): void;
 }
 
 type Dependents = Pick<ClusterImage, "getWal" | "getBroker" | "hasPartitionsOf" | "wals">;
 
 /** A report that is behind the log changes nothing. Two brokers may have made the same sweep. */
-export function noteSweep(editor: Editor, walId: string, note: SweepNote): ChangeOutcome {
+export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote): ChangeOutcome {
   const custody = editor.draft.takeovers.custodies.get(walId);
   if (custody === undefined || note.belowSide > getDeadSideLimit(custody)) return { kind: "done" };
   const before = readSweepNote(editor.draft, walId);
@@ -47,7 +48,7 @@ export function isStillNeeded(image: Dependents, custodies: Iterable<WalCustody>
   return isRunning(broker) || hasPartitions || listHeldBy(custodies, nodeId).length > 0;
 }
 
-export function removeWal(editor: Editor, walId: string): ChangeOutcome {
+export function removeWal(editor: RecordEditor, walId: string): ChangeOutcome {
   const { draft } = editor;
   if (!isSweptTwice(readSweepNote(draft, walId))) return refused("wal-not-swept", `WAL ${walId} has not been swept twice`);
   if (isStillNeeded(draft, draft.takeovers.custodies.values(), walId))
@@ -64,7 +65,7 @@ export function removeWal(editor: Editor, walId: string): ChangeOutcome {
 }
 
 /** The broker has left, and owns no partitions. */
-export function forgetBroker(editor: Editor, nodeId: number): void {
+export function forgetBroker(editor: RecordEditor, nodeId: number): void {
   editor.add({ type: "broker-removed", nodeId });
   for (const record of markRemovals(editor.draft, nodeId)) editor.add(record);
   EMPTY_WAL_NOTES.remove(editor, nodeId);
@@ -72,7 +73,7 @@ export function forgetBroker(editor: Editor, nodeId: number): void {
 }
 
 /** No partition and no registration refers to the WAL. */
-export function forgetWal(editor: Editor, walId: string): void {
+export function forgetWal(editor: RecordEditor, walId: string): void {
   FORMER_WAL_PLACES.remove(editor, walId);
   editor.add({ type: "wal-removed", walId });
 }

@@ -66,3 +66,6 @@ export function findPeerListener(member: MemberInfo | undefined): PeerListener |
   if (member === undefined || member.peerPort === NO_PEER_LISTENER.peerPort) return undefined;
   return { host: member.peerHost, port: member.peerPort, fingerprint: member.fingerprint };
 }
+
+/** The beginning of the WAL id of the registration that holds the partitions of a restored backup, until a broker starts. No such WAL exists. */
+export const RESTORE_WAL_ID = "restore-";

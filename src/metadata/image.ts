@@ -95,6 +95,11 @@ export class ClusterImage implements ImageView {
     return this.parts.clusterId;
   }
 
+  /** The hash does not cover the id. */
+  withClusterId(clusterId: string): ClusterImage {
+    return new ClusterImage({ ...this.parts, clusterId });
+  }
+
   get slot(): number {
     return this.parts.slot;
   }

@@ -3,6 +3,8 @@
  * assigned again. A gap is stored as batches without records, under a leader epoch of its own. Markers of committed transactions may follow
  * under that epoch. A gap has no other trace in the bucket.
  */
+import type { ClusterImage } from "../metadata/image.ts";
+import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { type Gap, SHORTEST_GAP } from "../protocol/lag/lag-report.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { CommittedRange } from "../storage/ports.ts";
@@ -13,6 +15,18 @@ import { MAX_PRODUCERS_PER_PARTITION } from "./producer-state.ts";
 
 /** The length of a gap. It is more than a WAL can hold of one partition, and more than a partition grows during one transaction. */
 export const SKIPPED_OFFSETS = SHORTEST_GAP;
+
+/** The length of the gap that a partition gets if its tail is lost now. */
+export function countSkippedOffsets(image: ClusterImage, topicId: string, partition: number): number {
+  const entry = LINKED_TOPICS.get(image, topicId);
+  // A copy fetches the lost records again, at the same offsets.
+  if (hasOnlyCopies(entry)) return 0;
+  const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
+  if (state !== "failed-over") return SKIPPED_OFFSETS;
+  // The WAL may have held copies up to the source's end, the gap of the failover, and records behind it.
+  const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
+  return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
+}
 
 export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: StoredBatch): boolean {
   return recordCount === 0 && producerId < 0 && lastOffset - baseOffset + 1 === MAX_EMPTY_OFFSETS;

@@ -22,7 +22,6 @@ import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { listServing } from "../metadata/broker-status.ts";
 import type { WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { hasOnlyCopies, LINKED_TOPICS } from "../metadata/links/link-tables.ts";
 import { isEmptyWalNoted } from "../metadata/tables/broker-notes.ts";
 import { findWalPlace } from "../metadata/tables/wal-places.ts";
 import { isInUse } from "../metadata/takeovers/custody.ts";
@@ -30,7 +29,7 @@ import { patchOffsetAndEpoch } from "../partition/batch/batch-layout.ts";
 import { makeMarker } from "../partition/batch/control-batch.ts";
 import { MAX_EMPTY_OFFSETS, makeEmptyBatch, NO_TIMESTAMP } from "../partition/batch/empty-batch.ts";
 import { BATCH_PARTITIONS } from "../partition/hand-over.ts";
-import { SKIPPED_OFFSETS } from "../partition/offset-gap.ts";
+import { countSkippedOffsets } from "../partition/offset-gap.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
 import { type StreamId, type StreamKey, streamKey, toWalPosition } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
@@ -209,17 +208,6 @@ export function listPartitions(image: ClusterImage, walId: string): readonly Los
         : [],
     ),
   );
-}
-
-function countSkippedOffsets(image: ClusterImage, topicId: string, partition: number): number {
-  const entry = LINKED_TOPICS.get(image, topicId);
-  // A copy fetches the lost records again, at the same offsets.
-  if (hasOnlyCopies(entry)) return 0;
-  const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
-  if (state !== "failed-over") return SKIPPED_OFFSETS;
-  // The WAL may have held copies up to the source's end, the gap of the failover, and records behind it.
-  const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
-  return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
 }
 
 /** Partitions that depend on another WAL of the broker count too. */

@@ -6,7 +6,8 @@
  * Each row shows the last sample of its days, and the worst overhead and the most ranges of all their samples.
  */
 import { parseArgs } from "node:util";
-import { type Cell, renderBytes, renderTable } from "../../src/cli/output.ts";
+import { renderBytes } from "../../src/base/text/render-bytes.ts";
+import { type Cell, renderTable } from "../../src/cli/output.ts";
 import { findOverhead, type MonthSample, simulateMonth } from "./storage-cost/month.ts";
 
 const { values: flags } = parseArgs({

@@ -1,5 +1,6 @@
 /** `weir doctor` and a WAL with a remote side: the side's bucket, those of `zone.buckets`, and what `peer:` needs of the device. Probe objects are deleted. */
 import { rmSync } from "node:fs";
+import { renderBytes } from "../../base/text/render-bytes.ts";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
@@ -14,7 +15,6 @@ import { openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import { GP3_BASELINE } from "../../storage/wal/volume/allowance.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
-import { renderBytes } from "../output.ts";
 import { checkConditionalWrites, inTime } from "./doctor-checks.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 

@@ -5,8 +5,10 @@ import { SystemRandom } from "../../base/system/system-random.ts";
 import { mistake } from "../../base/trouble.ts";
 import { parseObjectStore } from "../../config/places.ts";
 import { loadAddon } from "../../native/load-addon.ts";
+import type { BodyParts, StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { openObjectStore, openSideStore } from "../../objectstore/open-store.ts";
+import type { BlockCodecs } from "../../protocol/compression.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { PrometheusMetrics } from "../../telemetry/prometheus-metrics.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
@@ -19,32 +21,53 @@ export interface BucketSession {
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
 }
 
+export type OpenStore = (place: StorePlace, parts: Pick<BodyParts, "isReadOnly" | "s3Access">) => Promise<ObjectStore>;
+
+interface Stores {
+  readonly world: AuditWorld & { readonly blockCodecs: BlockCodecs };
+  /** What it opens is closed at the end. */
+  readonly open: OpenStore;
+}
+
 /** Gives what `body` gives. Rejects with a Trouble. */
-export async function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
+export function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
   const { objectStore } = readConfig(options).config;
-  if (objectStore.keptIn === "memory") {
-    throw mistake(
-      "bucket-not-readable",
-      "object.store=memory: the objects are in the memory of the broker, where no other process can read them",
-      "name the configuration of a broker that uses a bucket or a directory",
-    );
-  }
-  const addon = loadAddon();
-  const { crc32c } = addon;
-  // A pause between two tries must not be taken for the end of the program.
-  const clock = new SystemClock({ holdsProcess: true });
-  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
-  const world = { clock, random: new SystemRandom(), logger, crc32c, jobs: addon };
-  const parts = { ...world, metrics: new PrometheusMetrics(), isReadOnly: true };
-  const bucket = await openObjectStore(objectStore, parts);
-  try {
-    return await body({
-      cluster: await openAuditedCluster(bucket, world),
+  refuseMemory(objectStore);
+  return withStores(async ({ world, open }) => {
+    const parts = { ...world, metrics: new PrometheusMetrics(), isReadOnly: true };
+    return body({
+      cluster: await openAuditedCluster(await open(objectStore, { isReadOnly: true }), world),
       world,
       openSideStore: (store) => openSideStore(parseObjectStore(store, "wal"), parts),
     });
+  });
+}
+
+export function refuseMemory({ keptIn }: StorePlace): void {
+  if (keptIn !== "memory") return;
+  throw mistake(
+    "bucket-not-readable",
+    "object.store=memory: the objects are in the memory of the broker, where no other process can read them",
+    "name the configuration of a broker that uses a bucket or a directory",
+  );
+}
+
+export async function withStores<T>(body: (stores: Stores) => Promise<T>): Promise<T> {
+  const addon = loadAddon();
+  // A pause between two tries must not be taken for the end of the program.
+  const clock = new SystemClock({ holdsProcess: true });
+  const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line) => writeLine(2, line) });
+  const world = { clock, random: new SystemRandom(), logger, crc32c: addon.crc32c, jobs: addon, blockCodecs: addon };
+  const opened: ObjectStore[] = [];
+  const open: OpenStore = async (place, parts) => {
+    const store = await openObjectStore(place, { ...world, ...parts, metrics: new PrometheusMetrics() });
+    opened.push(store);
+    return store;
+  };
+  try {
+    return await body({ world, open });
   } finally {
-    await bucket.close();
+    for (const store of opened) await store.close();
     logger.flush();
   }
 }

@@ -1,8 +1,10 @@
 /** `weir topic undelete`, `weir topic list --deleted` and `weir topic delete --purge --id`. */
+
+import { renderBytes } from "../../base/text/render-bytes.ts";
 import { findDeleted, listDeleted, purgeDeleted, undeleteTopic } from "../../client/admin/deleted-topics.ts";
 import { findPurgeLoss } from "../../client/admin/table-loss.ts";
 import type { DeletedTopic } from "../../protocol/deleted-topics.ts";
-import { renderBytes, renderJson, renderTable } from "../output.ts";
+import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 import { parseTopicConfig } from "./topic-command.ts";

@@ -1,12 +1,12 @@
 /** The slot that ends the copy of `_schemas` also gives the topic to Weir's registry, so no crash can come between the two. */
 import type { LinkedState } from "../../metadata/links/link-tables.ts";
 import { REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
-import type { DraftEditor } from "../registration.ts";
+import type { RecordEditor } from "../removal-rules.ts";
 
 /** A lost source may have assigned ids that were not copied, and records carry them. */
-const IDS_SKIPPED_AT_FAILOVER = 10_000;
+export const IDS_SKIPPED_AT_FAILOVER = 10_000;
 
-export function adoptSchemas(editor: DraftEditor, topicId: string, state: LinkedState): void {
+export function adoptSchemas(editor: RecordEditor, topicId: string, state: LinkedState): void {
   const topic = editor.draft.getTopic(topicId);
   if (topic?.name !== SCHEMAS_TOPIC || topic.partitions.length !== 1) return;
   for (const [name, value] of Object.entries({ "cleanup.policy": "compact", [REGISTRY_SETTING]: "true" })) {

@@ -1,4 +1,5 @@
 /** Decides the changes of links (`metadata/links/link-edits.ts`) against a draft of the next image. */
+import { assert } from "../../base/assert.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { NewTopic, TopicFork } from "../../metadata/cluster-metadata.ts";
 import type { LinkEdit, LinkedTopicEdit } from "../../metadata/links/link-edits.ts";
@@ -22,6 +23,7 @@ import {
 import { isResourceOfLink, LINKED_RIGHTS } from "../../metadata/links/linked-rights.ts";
 import { type ChangeOutcome, refused, refusedByFormat } from "../changes.ts";
 import type { DraftEditor } from "../registration.ts";
+import type { RecordEditor } from "../removal-rules.ts";
 import { adoptSchemas } from "./adopt-schemas.ts";
 import { beginResync, cancelResync, finishResync } from "./resync-rules.ts";
 
@@ -71,7 +73,7 @@ export function raiseFirstTerms(editor: DraftEditor, topicId: string, first: num
 }
 
 /** For a WAL that this slot abandons, before its partitions move. */
-export function noteLostWal(editor: DraftEditor, walId: string): void {
+export function noteLostWal(editor: RecordEditor, walId: string): void {
   const afterLoss = (entry: LinkedTopic): LinkedTopic => {
     const { followingAtMs: _, resync, ...kept } = entry;
     const held = resync && { resync: { ...resync, before: resync.before && afterLoss(resync.before) } };
@@ -82,6 +84,19 @@ export function noteLostWal(editor: DraftEditor, walId: string): void {
     const isAffected = editor.draft.getTopic(topicId)?.partitions.some(({ ownerWalId }) => ownerWalId === walId);
     if (entry !== undefined && isAffected) editor.add(LINKED_TOPICS.record(topicId, afterLoss(entry)));
   }
+}
+
+/** For a restored backup, which must neither copy from the original's sources nor forward to them. */
+export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): void {
+  const { draft } = editor;
+  for (const topicId of [...LINKED_TOPICS.resources(draft)]) {
+    const attemptId = LINKED_TOPICS.get(draft, topicId)?.resync?.attemptId;
+    if (attemptId !== undefined) cancelResync(editor, { op: "cancel-resync", topicId, attemptId });
+    const revision = findCopy(draft, topicId)?.revision;
+    if (revision !== undefined)
+      changeTopics(editor, { op: "change-topics", edits: [{ topicId, revision, set: { state: "failed-over" } }], nowMs });
+  }
+  for (const { name } of listLinks(draft)) assert(deleteLink(editor, name).kind === "done", "a link without copies can be deleted", name);
 }
 
 /** For a topic that this slot deletes. */
@@ -126,7 +141,7 @@ function createLink(editor: DraftEditor, { link, producerIdFloor }: Edit<"create
   return DONE;
 }
 
-function updateLink(editor: DraftEditor, { name, set, copiedAgain = [] }: Omit<Edit<"update">, "op">): ChangeOutcome {
+function updateLink(editor: RecordEditor, { name, set, copiedAgain = [] }: Omit<Edit<"update">, "op">): ChangeOutcome {
   const link = LINKS.get(editor.draft, name);
   if (link === undefined) return unknownLink(name);
   editor.add(LINKS.record(name, { ...link, ...set }));
@@ -134,7 +149,7 @@ function updateLink(editor: DraftEditor, { name, set, copiedAgain = [] }: Omit<E
   return DONE;
 }
 
-function deleteLink(editor: DraftEditor, name: string): ChangeOutcome {
+function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   const { draft } = editor;
   if (LINKS.get(draft, name) === undefined) return unknownLink(name);
   const topics = listLinkedTopics(draft, name);
@@ -166,7 +181,7 @@ function addTopic(editor: DraftEditor, edit: Edit<"add-topic">, maker: TopicMake
   return DONE;
 }
 
-function changeTopics(editor: DraftEditor, { edits, nowMs }: Edit<"change-topics">): ChangeOutcome {
+function changeTopics(editor: RecordEditor, { edits, nowMs }: Edit<"change-topics">): ChangeOutcome {
   const { draft } = editor;
   const late = edits.find(({ topicId, revision }) => {
     const copy = findCopy(draft, topicId);

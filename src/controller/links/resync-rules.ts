@@ -12,6 +12,7 @@ import { GROWTHS } from "../../metadata/tables/topic-past.ts";
 import { type ChangeOutcome, refused } from "../changes.ts";
 import { findForkError } from "../fork-check.ts";
 import type { DraftEditor } from "../registration.ts";
+import type { RecordEditor } from "../removal-rules.ts";
 
 interface Topics {
   create(topicId: string, topic: NewTopic): ChangeOutcome;
@@ -42,7 +43,7 @@ export function beginResync(editor: DraftEditor, edit: Extract<ResyncEdit, { op:
   return DONE;
 }
 
-export function cancelResync(editor: DraftEditor, { topicId, attemptId }: Extract<ResyncEdit, { op: "cancel-resync" }>): ChangeOutcome {
+export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extract<ResyncEdit, { op: "cancel-resync" }>): ChangeOutcome {
   const entry = LINKED_TOPICS.get(editor.draft, topicId);
   if (entry?.resync?.attemptId !== attemptId) return DONE;
   const { before } = entry.resync;

@@ -67,10 +67,8 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
     const clusterId = remains.length > 0 ? chooseRemains(remains, options) : found.clusterId;
     if (remains.length === 0) refuseToFound(options);
     found = undefined;
-    const writer = beginChecked(MAGIC, VERSION);
-    writer.uuid(clusterId);
     try {
-      const { outcome } = await store.createOnce(CLUSTER_KEY, sealChecked(writer, crc32c));
+      const { outcome } = await store.createOnce(CLUSTER_KEY, encodeClusterId(clusterId, crc32c));
       if (outcome === "created" && remains.length > 0) options.onRestored?.(clusterId);
       if (outcome === "created") return { clusterId, isNew: remains.length === 0 };
     } catch (error) {
@@ -95,6 +93,12 @@ function chooseRemains(remains: readonly string[], options: ClusterIdOptions): s
   if (askedId === undefined || !remains.includes(askedId)) throw remainsTrouble(store, remains);
   refuseForeign(askedId, options);
   return askedId;
+}
+
+export function encodeClusterId(clusterId: string, crc32c: Crc32c): Uint8Array {
+  const writer = beginChecked(MAGIC, VERSION);
+  writer.uuid(clusterId);
+  return sealChecked(writer, crc32c);
 }
 
 function decode(bytes: Uint8Array, crc32c: Crc32c): string {

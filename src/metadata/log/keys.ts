@@ -18,6 +18,10 @@
 import { assertSafe } from "../../base/assert.ts";
 
 export const CLUSTER_KEY = "weir.cluster";
+/** Beside `weir.cluster`, while `weir restore --from` fills the prefix. */
+export const RESTORE_KEY = "weir.restore";
+/** In the place of `weir.cluster`, below the URL of a backup (`backup/point-format.ts`). */
+export const BACKUP_KEY = "weir.backup";
 export const ASKED_ID_KEY = "meta/asked-id";
 const DIGITS = 16;
 

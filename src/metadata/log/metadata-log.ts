@@ -123,8 +123,10 @@ export class MetadataLog {
     return (await this.#store.head(key)) === undefined ? key : undefined;
   }
 
-  onImage(listener: ImageListener): void {
+  /** The listener is called until the result is disposed. */
+  onImage(listener: ImageListener): Disposable {
     this.#listeners.push(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.splice(this.#listeners.indexOf(listener), 1) };
   }
 
   /** Applies every slot that exists now. Rejects with a Trouble. */

@@ -17,18 +17,17 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 import { DamagedBytes } from "../byte-codec.ts";
 import type { ClusterImage } from "../image.ts";
 import type { Floor } from "./floor.ts";
-import { ImageLoader } from "./image-loader.ts";
 import { chunkKey, LOG_PREFIX, manifestKey, SNAPSHOT_PREFIX, slotKey, snapshotSlotOf } from "./keys.ts";
 import { troubleOf } from "./log-batch.ts";
 import {
   chunkHash,
-  decodeChunk,
   decodeManifest,
   encodeChunks,
   encodeManifest,
   type SnapshotChunkRef,
   type SnapshotManifest,
 } from "./snapshot-format.ts";
+import { readSnapshot, requireObject } from "./snapshot-reader.ts";
 
 export interface SnapshotsDependencies {
   readonly store: ObjectStore;
@@ -47,8 +46,6 @@ interface Listing {
 
 const WHOLE_KEPT = 2;
 const LOAD_ATTEMPTS = 3;
-/** So many bytes of chunks are read ahead of the one that is decoded. */
-const READ_AHEAD_BYTES = 32 * 1024 * 1024;
 
 export class Snapshots {
   readonly #deps: SnapshotsDependencies;
@@ -160,53 +157,17 @@ export class Snapshots {
   }
 
   async #loadImage(clusterId: string, manifest: SnapshotManifest): Promise<ClusterImage> {
-    const { floor, crc32c } = this.#deps;
-    const key = manifestKey(manifest.slot);
-    const loader = new ImageLoader(clusterId);
-    for await (const [chunk, bytes] of this.#readChunks(manifest.chunks)) {
-      decodeChunk(bytes, chunk.key, crc32c, (kind, reader) => loader.add(kind, reader));
-    }
-    try {
-      if (manifest.clusterId !== clusterId) throw new DamagedBytes(`it is of cluster ${manifest.clusterId}`);
-      const image = loader.finish(manifest.slot, manifest.imageHash);
-      floor.startFrom(manifest.floorStep, manifest.floor);
-      return image;
-    } catch (error) {
-      throw troubleOf(error, key);
-    }
+    const { store, floor, crc32c } = this.#deps;
+    if (manifest.clusterId !== clusterId)
+      throw troubleOf(new DamagedBytes(`it is of cluster ${manifest.clusterId}`), manifestKey(manifest.slot));
+    const image = await readSnapshot(store, manifest, crc32c);
+    floor.startFrom(manifest.floorStep, manifest.floor);
+    return image;
   }
 
   async #readManifest(slot: number): Promise<SnapshotManifest> {
     const key = manifestKey(slot);
-    return decodeManifest(await this.#require(key), key, this.#deps.crc32c);
-  }
-
-  async *#readChunks(chunks: readonly SnapshotChunkRef[]): AsyncGenerator<[SnapshotChunkRef, Uint8Array]> {
-    const reads: Promise<Uint8Array>[] = [];
-    let [begunCount, aheadBytes] = [0, 0];
-    for (const chunk of chunks) {
-      for (; begunCount < chunks.length && aheadBytes < READ_AHEAD_BYTES; begunCount++) {
-        const read = this.#readChunk(chunks[begunCount]!);
-        // It is awaited in its turn, unless an earlier one fails.
-        read.catch(() => {});
-        reads.push(read);
-        aheadBytes += chunks[begunCount]!.sizeBytes;
-      }
-      yield [chunk, await reads.shift()!];
-      aheadBytes -= chunk.sizeBytes;
-    }
-  }
-
-  async #readChunk(chunk: SnapshotChunkRef): Promise<Uint8Array> {
-    const bytes = await this.#require(chunk.key);
-    if (bytes.length === chunk.sizeBytes && chunkHash(bytes) === chunk.hash) return bytes;
-    throw troubleOf(new DamagedBytes("is not the chunk that its manifest names"), chunk.key);
-  }
-
-  async #require(key: string): Promise<Uint8Array> {
-    const bytes = await this.#deps.store.get(key);
-    if (bytes === undefined) throw troubleOf(new DamagedBytes("is missing"), key);
-    return bytes;
+    return decodeManifest(await requireObject(this.#deps.store, key), key, this.#deps.crc32c);
   }
 
   /** Undefined: damaged, or removed since it was listed. */

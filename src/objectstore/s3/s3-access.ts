@@ -8,6 +8,8 @@ export interface S3Access {
   /** Of `AWS_CA_BUNDLE`, as PEM. */
   authorities?: string | undefined;
   credentials?: Credentials;
+  /** It takes the place of `AWS_PROFILE`, and of keys in the environment. */
+  readonly profile?: string | undefined;
   /** Of the default chain. It is not looked up again. */
   region?: string;
   /** The content of Google's credential file. */

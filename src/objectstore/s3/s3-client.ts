@@ -42,9 +42,10 @@ export function askChain(
   const ca = recallAuthorities(access);
   // The client for STS inherits the handler of S3's client. Those for SSO do not.
   const trust = ca === undefined ? {} : { clientConfig: { requestHandler: new S3HttpHandler(ca) } };
+  const profile = access.profile === undefined ? {} : { profile: access.profile };
   return async (context) => {
     try {
-      access.credentials = await defaultProvider({ ignoreCache: true, ...trust })(
+      access.credentials = await defaultProvider({ ignoreCache: true, ...trust, ...profile })(
         context as Parameters<ReturnType<typeof defaultProvider>>[0],
       );
     } catch (error) {

@@ -2,6 +2,7 @@
  * Checks every byte of a segment object: CRCs, places, directories, and that no byte lies outside of them. It finds all damaged
  * parts, for `weir audit` and `weir object inspect`.
  */
+import { allocateUnfilled, freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { BlockJobs } from "../../base/jobs.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -44,6 +45,7 @@ export async function checkSegment(objectKey: string, bytes: Uint8Array, crc32c:
 
   const opened = index;
   let position = format.HEADER_BYTES;
+  let memory: Uint8Array = new Uint8Array(0);
   const streams: StreamEntry[] = Array.from({ length: opened.streamCount }, (_, i) => opened.getStream(i));
   for (const { stream, firstBlock, blockCount } of streams) {
     for (let number = firstBlock; number < firstBlock + blockCount; number += 1) {
@@ -51,12 +53,14 @@ export async function checkSegment(objectKey: string, bytes: Uint8Array, crc32c:
       const isWhole = await attempt(async () => {
         if (entry.position !== position) throw misplaced(objectKey, describeBlock(stream, entry));
         const stored = bytes.subarray(entry.position, entry.position + entry.storedBytes);
-        await openBlock(stream, { objectKey, entry, stored }, jobs);
+        if (memory.length < entry.rawBytes) memory = allocateUnfilled(Math.max(entry.rawBytes, 2 * memory.length));
+        await openBlock(stream, { objectKey, entry, stored }, jobs, memory);
       });
       if (!isWhole) damagedBlocks.add(number);
       position = entry.position + entry.storedBytes;
     }
   }
+  freeNow(memory);
   for (const [i, { stream, checkpoint }] of streams.entries()) {
     if (checkpoint === undefined) continue;
     const part = `checkpoint of ${streamKey(stream)}`;

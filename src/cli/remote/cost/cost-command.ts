@@ -1,7 +1,9 @@
 /** `weir cluster cost`: the figures of `client/admin/costs.ts` as tables. */
+
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
 import type { Spent, ZoneBucketCosts } from "../../../client/admin/zone-bucket-costs.ts";
-import { renderBytes, renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
+import { renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { renderZoneCosts } from "./render-zone-costs.ts";
 

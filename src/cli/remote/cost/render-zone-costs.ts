@@ -1,8 +1,10 @@
 /** The tables of `weir cluster cost` about zones. */
+
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import type { WalChoice } from "../../../client/admin/zone-bucket-costs.ts";
 import type { Relaying, ZoneCosts } from "../../../client/admin/zone-costs.ts";
 import { addPaths } from "../../../protocol/cost-report.ts";
-import { renderBytes, renderDollars, renderFields, renderTable } from "../../output.ts";
+import { renderDollars, renderFields, renderTable } from "../../output.ts";
 
 export function renderZoneCosts({ dollarsPerMonth, uncountedBrokers, pairs, topics, allTopics, producers, wal }: ZoneCosts): string {
   const fields = renderFields([

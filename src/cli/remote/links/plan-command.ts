@@ -1,8 +1,10 @@
 /** `weir link create` and `update`, and their dry runs. */
+
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import type { LinkPlan } from "../../../protocol/links/link-reports.ts";
-import { renderBytes, renderFields, renderTable } from "../../output.ts";
+import { renderFields, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { askChange } from "./ask-change.ts";
 import { counted, renderLinkJson, renderNext, renderProblem, renderSeconds, reportFailure } from "./link-words.ts";

@@ -1,10 +1,12 @@
 /** `weir link status`, and its wait until every topic is following. */
+
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askLinks } from "../../../client/links/ask-links.ts";
 import { isSwitched } from "../../../client/links/link-sides.ts";
 import type { CopyProgress, LinkedTopicStatus, LinkStatus } from "../../../protocol/links/link-reports.ts";
-import { type Cell, renderBytes, renderFields, renderTable } from "../../output.ts";
+import { type Cell, renderFields, renderTable } from "../../output.ts";
 import { drawStatusLine, hasStatusLine } from "../../status-line.ts";
 import { writeLine } from "../../terminal.ts";
 import type { BrokerSession } from "../broker-session.ts";

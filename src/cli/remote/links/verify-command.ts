@@ -1,7 +1,9 @@
 /** `weir link verify`. The comparison is in `client/links/verify-link.ts`. */
+
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { type Verification, type VerifyProgress, verifyLink } from "../../../client/links/verify-link.ts";
-import { renderBytes, renderTable } from "../../output.ts";
+import { renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { parseTime } from "../records/places.ts";
 import { counted, describeSubject, renderFindings, renderLinkJson, renderNext, renderShare } from "./link-words.ts";

@@ -1,12 +1,13 @@
 /** `weir table list`, `describe`, `resume` and `drop`. */
 import { formatHostAndPort } from "../../../base/ip-address.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";
+import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { escapeControls } from "../../../base/trouble.ts";
 import { writeReaderLines } from "../../../client/admin/table-lines.ts";
 import { describeDrop, describeTable, dropTable, listTables, losesRows, resumeTable } from "../../../client/admin/tables.ts";
 import type { CatalogDoor } from "../../../protocol/tables/table-calls.ts";
 import type { TableFields } from "../../../protocol/tables/table-report.ts";
-import { type Cell, escapeHighControls, lossNotAccepted, renderBytes, renderFields, renderJson, renderTable } from "../../output.ts";
+import { type Cell, escapeHighControls, lossNotAccepted, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
 const NO_DOOR = "This broker does not serve the catalog, because http.listener is empty or console.access is off.\n";

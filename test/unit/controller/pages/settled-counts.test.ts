@@ -108,7 +108,7 @@ test("a key that has met a full queue is written off, unless its job sends it ag
     if (change.kind === "write-off-object") writtenOff.push(change.objectKey);
     return { kind: "done" };
   };
-  const log = { image: broker.image, onImage: () => {} };
+  const log = { image: broker.image, onImage: () => new DisposableStack() };
   const writer = { brokerEpoch: broker.brokerEpoch, walId: "wal-1" };
   const keys = new KeyLedger({ log, channel: { submit }, writer, clock, logger, random: new SeededRandom(1), metrics: NO_METRICS, onBug });
   const send = (objectKey: string) =>

@@ -1,0 +1,9 @@
+/** What the commands of this room are given. The simulator replaces all of it. */
+import type { AuditWorld } from "../audit/audited-cluster.ts";
+import type { BlockCodecs } from "../protocol/compression.ts";
+
+export interface BackupWorld extends AuditWorld {
+  readonly blockCodecs: BlockCodecs;
+  /** It may be called for each object. */
+  readonly onProgress: (text: () => string) => void;
+}

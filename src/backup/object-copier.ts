@@ -1,0 +1,238 @@
+/**
+ * Reads the objects that an image refers to, verifies them, and writes those that the target lacks. It serves a backup, its verification and
+ * a restore. It holds only the objects and pages on its way.
+ *
+ * Invariant: a page is written after all its members. So a page in the target stands for everything below it.
+ */
+import { describeReference, findReferences } from "../audit/references.ts";
+import { BufferPool } from "../base/buffer-pool.ts";
+import { forEachAtOnce } from "../base/collections/lists.ts";
+import { renderBytes } from "../base/text/render-bytes.ts";
+import { Trouble, unlessTrouble } from "../base/trouble.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { encodePage } from "../metadata/pages/page-format.ts";
+import type { PageMember } from "../metadata/pages/page-members.ts";
+import { PAGE_DAMAGED, readPage } from "../metadata/pages/page-reader.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { MemoryBudget } from "../storage/cache/memory-budget.ts";
+import { checkSegment } from "../storage/segment/check-segment.ts";
+import type { BackupWorld } from "./backup-world.ts";
+
+export interface CopyOptions {
+  readonly from: ObjectStore;
+  /** Undefined: the objects are only verified. */
+  readonly to: ObjectStore | undefined;
+  /** True: the target has this object and all below it, so nothing is asked. */
+  readonly isKnown?: (object: SegmentObject) => boolean;
+  /**
+   * What else is taken as present. "pages" (the default): an object of the right size, with all below it. "sizes": each object of the right
+   * size. "checksums": each object that was read back.
+   */
+  readonly trusts?: "pages" | "sizes" | "checksums";
+  /** True: a page is written although members are faulty. */
+  readonly acceptsFaults?: boolean;
+}
+
+/** An object that the source lacks, or has damaged. */
+export interface Fault {
+  readonly object: SegmentObject;
+  /** Undefined: it is missing. */
+  readonly damage: string | undefined;
+  /** The object of the image that is, or leads to, this one. */
+  readonly root: SegmentObject;
+  /** As its page lists it. */
+  readonly member: PageMember | undefined;
+}
+
+export interface CopyResult {
+  /** Of the objects that were read from the source. */
+  readonly objects: number;
+  readonly bytes: number;
+  readonly faultCount: number;
+  readonly faultyBytes: number;
+  /** The first ones. */
+  readonly faults: readonly Fault[];
+}
+
+/** For the objects on their way. A larger object passes alone. */
+const BUDGET_BYTES = 128 * 1024 * 1024;
+/** What each request counts as at least, which allows 64 at once. */
+const REQUEST_BYTES = BUDGET_BYTES / 64;
+const OBJECTS_AT_ONCE = 64;
+const PAGES_AT_ONCE = 4;
+const MAX_FAULTS = 10_000;
+
+export class ObjectCopier {
+  readonly #options: CopyOptions;
+  readonly #world: BackupWorld;
+  readonly #budget = new MemoryBudget(BUDGET_BYTES);
+  readonly #pool: BufferPool;
+  /** The numbers of the objects of images that this copier has finished. */
+  readonly #finished = new Set<number>();
+  #result = newResult();
+  #passedBytes = 0;
+  #failure: unknown;
+
+  constructor(options: CopyOptions, world: BackupWorld) {
+    this.#options = options;
+    this.#world = world;
+    this.#pool = new BufferPool({ clock: world.clock, retainedBytes: BUDGET_BYTES / 4, idleMs: 1_000 });
+  }
+
+  /** One call at a time. Rejects with a Trouble of a store, after all its requests have ended. */
+  async copy(image: ClusterImage): Promise<CopyResult> {
+    [this.#result, this.#passedBytes, this.#failure] = [newResult(), 0, undefined];
+    const total = renderBytes(measureImage(image).bytes);
+    const verb = this.#options.to === undefined ? "verified" : "copied";
+    const describe = (): string => `${renderBytes(this.#passedBytes)} of ${total} done; ${this.#result.objects} objects ${verb}`;
+    await visitAll(
+      () => listReferenced(image),
+      (object) => object,
+      async (object) => {
+        if (await this.#visit(object, object, undefined, describe)) this.#finished.add(object.number);
+      },
+    );
+    if (this.#failure !== undefined) throw this.#failure;
+    return this.#result;
+  }
+
+  /** Resolves with whether the target has the object and all below it. */
+  async #visit(object: SegmentObject, root: SegmentObject, member: PageMember | undefined, describe: () => string): Promise<boolean> {
+    if (this.#failure !== undefined) return false;
+    try {
+      if (await this.#isPresent(object)) {
+        this.#passedBytes += object.sizeBytes + (object.page?.storedBytes ?? 0);
+        return true;
+      }
+      const outcome = object.page === undefined ? await this.#copySegment(object) : await this.#copyPage(object, root, describe);
+      this.#passedBytes += object.sizeBytes;
+      if (typeof outcome === "boolean") return outcome;
+      this.#result.faultCount += 1;
+      this.#result.faultyBytes += object.sizeBytes;
+      if (this.#result.faults.length < MAX_FAULTS) this.#result.faults.push({ object, root, member, ...outcome });
+    } catch (error) {
+      this.#failure ??= error;
+    } finally {
+      this.#world.onProgress(describe);
+    }
+    return false;
+  }
+
+  async #isPresent(object: SegmentObject): Promise<boolean> {
+    const { to, isKnown, trusts = "pages" } = this.#options;
+    if (to === undefined) return false;
+    if (this.#finished.has(object.number) || isKnown?.(object) === true) return true;
+    if (object.page !== undefined && trusts !== "pages") return false;
+    if ((await to.head(object.key))?.sizeBytes !== object.sizeBytes) return false;
+    return trusts !== "checksums" || (await this.#withSegment(to, object, async () => {})) === true;
+  }
+
+  #copySegment(object: SegmentObject): Promise<true | Pick<Fault, "damage">> {
+    return this.#withSegment(this.#options.from, object, (bytes) => this.#write(object, bytes));
+  }
+
+  async #copyPage(page: SegmentObject, root: SegmentObject, describe: () => string): Promise<boolean | Pick<Fault, "damage">> {
+    const { from, acceptsFaults = false } = this.#options;
+    const { crc32c } = this.#world;
+    const members = await unlessTrouble(
+      readPage(from, crc32c, page.key, page.page!.hash).then((found) => found ?? null),
+      PAGE_DAMAGED,
+    );
+    if (members === undefined) return { damage: "its list is not the one that the image knows" };
+    if (members === null) return { damage: undefined };
+    let isWhole = true;
+    await visitAll(
+      () => members,
+      ({ object }) => object,
+      async (member) => {
+        if (!(await this.#visit(member.object, root, member, describe))) isWhole = false;
+      },
+    );
+    if (isWhole || (acceptsFaults && this.#failure === undefined)) await this.#write(page, encodePage(members, crc32c));
+    return isWhole;
+  }
+
+  async #write({ key }: SegmentObject, bytes: Uint8Array): Promise<void> {
+    await this.#options.to?.put(key, bytes);
+    this.#result.objects += 1;
+    this.#result.bytes += bytes.length;
+  }
+
+  /** `use` gets the object if it is whole. What was damaged on its way here is whole when it is read again. */
+  async #withSegment(
+    store: ObjectStore,
+    object: SegmentObject,
+    use: (bytes: Uint8Array) => Promise<void>,
+  ): Promise<true | Pick<Fault, "damage">> {
+    const { key, sizeBytes } = object;
+    const lease = await this.#budget.acquire(Math.max(REQUEST_BYTES, sizeBytes));
+    const memory = this.#pool.take(sizeBytes);
+    try {
+      for (let reads = 1; ; reads++) {
+        if (this.#failure !== undefined) throw this.#failure;
+        const bytes = await readWhole(store, object, memory.subarray(0, sizeBytes));
+        if (!(bytes instanceof Uint8Array)) return bytes;
+        const [damage] = (await checkSegment(key, bytes, this.#world.crc32c, this.#world.jobs)).damage;
+        if (damage === undefined) return await use(bytes).then(() => true);
+        if (reads === 2) return { damage: damage.message.replace(`segment object ${key}: `, "") };
+      }
+    } finally {
+      this.#pool.give(memory);
+      lease.release();
+    }
+  }
+}
+
+function newResult() {
+  return { objects: 0, bytes: 0, faultCount: 0, faultyBytes: 0, faults: [] as Fault[] };
+}
+
+async function readWhole(
+  store: ObjectStore,
+  { key, sizeBytes }: SegmentObject,
+  into: Uint8Array,
+): Promise<Uint8Array | Pick<Fault, "damage">> {
+  try {
+    return (await store.get(key, { start: 0, end: sizeBytes }, { into })) ?? { damage: undefined };
+  } catch (error) {
+    const found = error instanceof Trouble && !error.retryable ? await store.head(key) : undefined;
+    if (found === undefined || found.sizeBytes === sizeBytes) throw error;
+    return { damage: `it has ${found.sizeBytes} bytes instead of ${sizeBytes}` };
+  }
+}
+
+/** Few pages are open at a time, because each of them starts many requests. */
+async function visitAll<Item>(list: () => Iterable<Item>, objectOf: (item: Item) => SegmentObject, visit: (item: Item) => Promise<void>) {
+  const select = (isPage: boolean) => Iterator.from(list()).filter((item) => (objectOf(item).page !== undefined) === isPage);
+  await forEachAtOnce(select(false), OBJECTS_AT_ONCE, visit);
+  await forEachAtOnce(select(true), PAGES_AT_ONCE, visit);
+}
+
+export function* listReferenced(image: ClusterImage): Generator<SegmentObject> {
+  for (const { object, references } of image.objects()) if (references > 0) yield object;
+}
+
+/** With the members of pages. */
+export function measureImage(image: ClusterImage): { readonly objects: number; readonly bytes: number } {
+  let [objects, bytes] = [0, 0];
+  for (const { sizeBytes, page } of listReferenced(image)) {
+    objects += 1 + (page?.objectCount ?? 0);
+    bytes += sizeBytes + (page?.storedBytes ?? 0);
+  }
+  return { objects, bytes };
+}
+
+/** One line for each: the object, and the offsets that it holds. */
+export function describeFaults(image: ClusterImage, faults: readonly Fault[]): readonly string[] {
+  const references = findReferences(image, new Set(faults.map(({ root }) => root.key)));
+  return faults.map(({ object, damage, root, member }) => {
+    const held = (references.get(root.key) ?? []).flatMap((whole) => {
+      if (member === undefined) return whole;
+      const [baseOffset, endOffset] = [Math.max(whole.baseOffset, member.baseOffset), Math.min(whole.endOffset, member.endOffset)];
+      return baseOffset < endOffset ? { ...whole, baseOffset, endOffset } : [];
+    });
+    const state = damage === undefined ? "is missing" : `is damaged (${damage})`;
+    return `${object.key} ${state}; it holds ${held.map(describeReference).join(", ") || "no records that are still read"}`;
+  });
+}

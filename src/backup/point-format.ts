@@ -1,0 +1,97 @@
+/**
+ * What a backup stores. Keys are below its URL, and numbers are padded as in `metadata/log/keys.ts`.
+ *
+ *   weir.backup                   the id of the cluster, as JSON. Created once
+ *   points/<number>               the manifest of a point. Created once, and last
+ *   images/<number>-<hash>        a chunk of an image (`metadata/log/snapshot-format.ts`), first written for that point
+ *   data/...                      segment objects and pages, under their keys in the cluster
+ *   data/0-p<number>-...          segment objects that were made for that point (`transactions/complete-commits.ts`)
+ *
+ * | offset | bytes | field of a manifest                                             |
+ * |--------|-------|-----------------------------------------------------------------|
+ * | 0      | 8     | magic "WEIRPOIN"                                                |
+ * | 8      | 4     | format version, 1                                               |
+ * | 12     | 4     | CRC32C of the rest                                              |
+ * | 16     |       | `PointFacts` as JSON, then a snapshot's manifest. Each follows its length as a varint |
+ */
+import type { Crc32c } from "../base/crc32c.ts";
+import { padNumber, parseWriterKey } from "../metadata/log/keys.ts";
+import { beginChecked, openChecked, sealChecked, troubleOf } from "../metadata/log/log-batch.ts";
+import { decodeManifest, encodeManifest, type SnapshotManifest } from "../metadata/log/snapshot-format.ts";
+
+export const POINT_PREFIX = "points/";
+export const IMAGE_PREFIX = "images/";
+
+const MAGIC = "WEIRPOIN";
+const VERSION = 1;
+
+/** Committed transactions of one producer, of which a point may have only a part. */
+export interface PartialTransactions {
+  /** null: no uploaded record of a coordinator names the producer. */
+  readonly transactionalId: string | null;
+  readonly producerId: number;
+  /** The commit times of the first and the last one. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** As `TOPIC-PARTITION`: where their records may be missing. Empty: unknown. */
+  readonly partitions: readonly string[];
+}
+
+export interface PointFacts {
+  readonly number: number;
+  /** The number of the oldest point that is kept. Older ones may have lost objects. */
+  readonly floor: number;
+  /** When the image was read. */
+  readonly timeMs: number;
+  readonly topics: number;
+  /** Of all objects that the point needs. Points share most of them. */
+  readonly objects: number;
+  readonly bytes: number;
+  /** The cluster's image, before the backup has changed it. */
+  readonly source: { readonly slot: number; readonly hash: string; readonly nextObjectNumber: number };
+  readonly partialTransactions: readonly PartialTransactions[];
+}
+
+export interface Point extends PointFacts {
+  readonly snapshot: SnapshotManifest;
+}
+
+export function pointKey(number: number): string {
+  return POINT_PREFIX + padNumber(number);
+}
+
+export function imageKey(number: number, hash: bigint): string {
+  return `${IMAGE_PREFIX}${padNumber(number)}-${hash.toString(16).padStart(16, "0")}`;
+}
+
+/** What the keys of a point's own segment objects have in the place of a WAL's id. */
+export function pointWriter(number: number): string {
+  return `p${number}`;
+}
+
+/** The point that a key was written for. Undefined: the key is one of the cluster, or a foreign one. */
+export function pointNumberOf(key: string): number | undefined {
+  const writer = parseWriterKey(key);
+  const match = writer?.brokerEpoch === 0 ? /^p(\d+)$/.exec(writer.walPart) : /^(?:points|images)\/(\d{16})(?:-[0-9a-f]{16})?$/.exec(key);
+  return match === null ? undefined : Number(match[1]);
+}
+
+export function encodePoint({ snapshot, ...facts }: Point, crc32c: Crc32c): Uint8Array {
+  const writer = beginChecked(MAGIC, VERSION);
+  writer.string(JSON.stringify(facts));
+  writer.bytes(encodeManifest(snapshot, crc32c));
+  return sealChecked(writer, crc32c);
+}
+
+/** Throws Trouble "metadata-damaged" or "metadata-format-unknown". */
+export function decodePoint(bytes: Uint8Array, key: string, crc32c: Crc32c): Point {
+  try {
+    const reader = openChecked(bytes, MAGIC, VERSION, crc32c);
+    const facts = JSON.parse(reader.string()) as PointFacts;
+    const snapshot = decodeManifest(reader.bytes(), key, crc32c);
+    reader.expectEnd();
+    return { ...facts, snapshot };
+  } catch (error) {
+    throw troubleOf(error, key);
+  }
+}

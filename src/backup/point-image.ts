@@ -1,0 +1,42 @@
+/** The image that a point stores: the cluster's, without the objects that nothing refers to. */
+import { ObjectEdits } from "../metadata/edits/object-edits.ts";
+import { ClusterImage } from "../metadata/image.ts";
+import { ImageDraft } from "../metadata/image-draft.ts";
+import { ImageHash } from "../metadata/image-hash.ts";
+import { chunkHash, encodeChunks, type SnapshotChunkRef, type SnapshotManifest } from "../metadata/log/snapshot-format.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { imageKey } from "./point-format.ts";
+
+/** Without the garbage, a restored cluster misses neither the objects nor the pages of deleted records. */
+export function makePointImage(source: ClusterImage, additions: readonly MetadataRecord[]): ClusterImage {
+  const draft = new ImageDraft(source);
+  for (const record of additions) draft.apply(record);
+  const { parts } = draft.done();
+  const hash = new ImageHash(parts.hash);
+  const objects = new ObjectEdits(parts, hash);
+  for (const key of parts.garbage.keys()) objects.remove(key);
+  return new ClusterImage({ ...parts, ...objects.done(), hash: hash.value });
+}
+
+/** `stored`: the chunks of the point before. Only those may be named again, which pruning relies on. */
+export async function writePointImage(
+  image: ClusterImage,
+  { store, number, stored }: { readonly store: ObjectStore; readonly number: number; readonly stored: readonly SnapshotChunkRef[] },
+  world: BackupWorld,
+): Promise<SnapshotManifest> {
+  const known = new Map(stored.map((chunk) => [chunk.hash, chunk]));
+  const chunks: SnapshotChunkRef[] = [];
+  for (const bytes of encodeChunks(image, world.crc32c)) {
+    if (bytes === undefined) continue;
+    const hash = chunkHash(bytes);
+    const same = known.get(hash);
+    // A lifecycle rule may have removed it.
+    const isStored = same !== undefined && (await store.head(same.key))?.sizeBytes === bytes.length;
+    const chunk = isStored ? same : { key: imageKey(number, hash), sizeBytes: bytes.length, hash };
+    if (!isStored) await store.put(chunk.key, bytes);
+    chunks.push(chunk);
+  }
+  return { clusterId: image.clusterId, slot: image.slot, imageHash: image.hash, floorStep: 0, floor: 0, chunks };
+}

@@ -1,0 +1,172 @@
+/**
+ * Makes a new cluster from a point: `weir restore --from`. It needs no WAL and no broker, and knows nothing of the original's buckets.
+ *
+ * `weir.restore` in the target names the point and all choices. So a repeated or concurrent command writes the same bytes, and no broker
+ * starts there. `weir.cluster` is written last.
+ */
+import { randomUuid } from "../../base/random.ts";
+import { isObject, tryParseJson } from "../../base/text/json.ts";
+import { ignoreTrouble, mistake, Trouble } from "../../base/trouble.ts";
+import { readTableMode } from "../../config/tables/topic-table.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { ImageDraft } from "../../metadata/image-draft.ts";
+import { listLinks } from "../../metadata/links/link-tables.ts";
+import { encodeClusterId } from "../../metadata/log/cluster-id.ts";
+import { Floor } from "../../metadata/log/floor.ts";
+import { ImpatientStore } from "../../metadata/log/impatient-store.ts";
+import { CLUSTER_KEY, RESTORE_KEY } from "../../metadata/log/keys.ts";
+import { Snapshots } from "../../metadata/log/snapshots.ts";
+import { createOrRead } from "../../objectstore/create-or-read.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { MAX_EMPTY_OFFSETS, makeEmptyBatch } from "../../partition/batch/empty-batch.ts";
+import { countSkippedOffsets } from "../../partition/offset-gap.ts";
+import type { Backup } from "../backup.ts";
+import type { BackupWorld } from "../backup-world.ts";
+import { describeFaults, ObjectCopier } from "../object-copier.ts";
+import type { Point } from "../point-format.ts";
+import { SegmentBuilder } from "../segment-builder.ts";
+import { draftRestoredImage, type NewCluster } from "./restored-image.ts";
+
+export interface RestoreOptions {
+  readonly backup: Backup;
+  /** Undefined: the newest point, or that of an unfinished restore. */
+  readonly atMs: number | undefined;
+  /** The new `object.store`. */
+  readonly target: ObjectStore;
+  readonly nodeId: number;
+  /** True: missing and damaged objects are left out. */
+  readonly isForced: boolean;
+  /** Asked before anything is written. False: nothing is. */
+  readonly accept: (plan: RestorePlan) => boolean;
+}
+
+export interface RestorePlan {
+  readonly point: Point;
+  /** They are failed over and deleted. */
+  readonly links: readonly string[];
+  /** The topics whose tables are turned off. */
+  readonly tables: readonly string[];
+}
+
+export interface Restored {
+  readonly clusterId: string;
+  /** What `isForced` has left out. */
+  readonly faults: readonly string[];
+}
+
+/** The content of `weir.restore`, as JSON. */
+interface Claim extends NewCluster {
+  readonly sourceClusterId: string;
+  readonly pointNumber: number;
+  readonly pointMs: number;
+}
+
+const FAULTS_NAMED = 20;
+
+/** Undefined: the plan was not accepted. Rejects with a Trouble, and then the target holds no cluster of this restore. */
+export async function restorePoint(options: RestoreOptions, world: BackupWorld): Promise<Restored | undefined> {
+  const { backup, target, nodeId, isForced, accept } = options;
+  const earlier = await findClaim(target);
+  const point = await choosePoint(earlier, options);
+  const image = await backup.loadImage(point);
+  const tables = [...image.topics()].filter(({ configs }) => readTableMode(configs) !== undefined).map(({ name }) => name);
+  if (
+    !accept({
+      point,
+      links: listLinks(image)
+        .map(({ name }) => name)
+        .sort(),
+      tables: tables.sort(),
+    })
+  )
+    return undefined;
+
+  const choices = { clusterId: randomUuid(world.random), nodeId, timeMs: world.clock.wallMs() };
+  const wanted: Claim = { ...choices, sourceClusterId: backup.clusterId, pointNumber: point.number, pointMs: point.timeMs };
+  const claim = earlier ?? decodeClaim(target, await createOrRead(target, RESTORE_KEY, Buffer.from(`${JSON.stringify(wanted)}\n`)));
+  if (claim.sourceClusterId !== backup.clusterId || claim.pointNumber !== point.number) throw otherRestore(target, claim);
+  const store = new ScopedStore(target, claim.clusterId);
+
+  const copying = { from: backup.store, to: store, acceptsFaults: isForced };
+  const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
+  if (faultCount > 0) await backup.refusePruned(point);
+  const described = describeFaults(image, faults);
+  if (faultCount > 0 && !isForced) {
+    throw new Trouble({
+      code: "backup-damaged",
+      message: `point ${point.number} lacks ${faultCount} of its objects: ${described.slice(0, FAULTS_NAMED).join(". ")}`,
+      remedy: "add --force to restore without them, or empty object.store and choose another point with --at",
+      retryable: false,
+    });
+  }
+
+  const draft = draftRestoredImage(image, claim);
+  await commitGaps(image, draft, { store, claim }, world);
+  const restored = draft.done();
+  const floor = new Floor(new ImpatientStore(store, world.clock), world.crc32c);
+  await floor.raise(restored.slot + 1);
+  await new Snapshots({ ...world, store, floor }).write(restored);
+  const clusterObject = encodeClusterId(claim.clusterId, world.crc32c);
+  if (Buffer.compare(await createOrRead(target, CLUSTER_KEY, clusterObject), clusterObject) !== 0) throw notEmpty(target, CLUSTER_KEY);
+  // If it stays, it means nothing beside `weir.cluster`.
+  await target.delete([RESTORE_KEY]).catch(ignoreTrouble);
+  return { clusterId: claim.clusterId, faults: described };
+}
+
+/** Undefined: the target is empty. */
+async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
+  const [other] = (await target.list("")).objects;
+  const bytes = await target.get(RESTORE_KEY);
+  if ((await target.head(CLUSTER_KEY)) !== undefined) throw notEmpty(target, CLUSTER_KEY);
+  if (bytes === undefined && other !== undefined) throw notEmpty(target, other.key);
+  return bytes && decodeClaim(target, bytes);
+}
+
+async function choosePoint(earlier: Claim | undefined, { backup, atMs, target }: RestoreOptions): Promise<Point> {
+  if (earlier === undefined) return backup.find(atMs);
+  const isKept = earlier.sourceClusterId === backup.clusterId && (await backup.readFloor()) <= earlier.pointNumber;
+  const point = !isKept ? undefined : atMs === undefined ? await backup.tryRead(earlier.pointNumber) : await backup.find(atMs);
+  if (point?.number !== earlier.pointNumber) throw otherRestore(target, earlier);
+  return point;
+}
+
+/** Consumers may have read the original's later records, so their offsets are never assigned again (`partition/offset-gap.ts`). */
+async function commitGaps(
+  image: ClusterImage,
+  draft: ImageDraft,
+  { store, claim }: { readonly store: ObjectStore; readonly claim: Claim },
+  { crc32c }: BackupWorld,
+): Promise<void> {
+  const nonce = Buffer.from(claim.clusterId, "base64url").toString("hex", 0, 8);
+  const builder = new SegmentBuilder({ store, crc32c, writer: "restore", nonce });
+  // A draft's order of topics is not fixed.
+  for (const { topicId, partitions } of [...draft.topics()].sort((left, right) => (left.topicId < right.topicId ? -1 : 1))) {
+    for (const [partition, { term, committedEndOffset }] of partitions.entries()) {
+      const endOffset = committedEndOffset + countSkippedOffsets(image, topicId, partition);
+      for (let baseOffset = committedEndOffset; baseOffset < endOffset; baseOffset += MAX_EMPTY_OFFSETS) {
+        const bytes = makeEmptyBatch({ baseOffset, offsets: MAX_EMPTY_OFFSETS, term }, crc32c);
+        const lastOffset = baseOffset + MAX_EMPTY_OFFSETS - 1;
+        await builder.add({ topicId, partition }, term, { bytes, baseOffset, lastOffset, maxTimestampMs: claim.timeMs });
+      }
+    }
+  }
+  for (const record of await builder.finish()) draft.apply(record);
+}
+
+function decodeClaim(target: ObjectStore, bytes: Uint8Array): Claim {
+  const claim = tryParseJson(new TextDecoder().decode(bytes));
+  const hasNumbers = isObject(claim) && [claim.nodeId, claim.timeMs, claim.pointNumber, claim.pointMs].every(Number.isSafeInteger);
+  if (hasNumbers && typeof claim.clusterId === "string" && /^[\w-]{22}$/.test(claim.clusterId)) return claim as unknown as Claim;
+  throw notEmpty(target, RESTORE_KEY);
+}
+
+function notEmpty(target: ObjectStore, key: string): Trouble {
+  const found = key === CLUSTER_KEY ? "holds a cluster already" : `is not empty: it has ${key}`;
+  return mistake("restore-not-empty", `object.store ${target.description} ${found}`, "a backup is restored to an empty bucket or prefix");
+}
+
+function otherRestore(target: ObjectStore, { sourceClusterId, pointMs }: Claim): Trouble {
+  const message = `object.store ${target.description} has an unfinished restore of cluster ${sourceClusterId} as of ${new Date(pointMs).toISOString()}`;
+  return mistake("restore-not-empty", message, "continue it with that backup and time if the point is still listed, or empty object.store");
+}

@@ -1,0 +1,113 @@
+/**
+ * Turns the image of a point into that of a new cluster, which has nothing to do with the original's machines, sources and tables. Pure.
+ *
+ * All partitions belong to one registration that has signed off with an empty WAL, so the first broker that starts takes them.
+ */
+import { readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
+import { IDS_SKIPPED_AT_FAILOVER } from "../../controller/links/adopt-schemas.ts";
+import { failOverAndDeleteLinks, noteLostWal } from "../../controller/links/link-rules.ts";
+import { forgetBroker, forgetWal, type RecordEditor } from "../../controller/removal-rules.ts";
+import { hasLeft, RESTORE_WAL_ID } from "../../metadata/broker-status.ts";
+import { allows } from "../../metadata/cluster-format.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { ImageDraft } from "../../metadata/image-draft.ts";
+import { OwnResourceType } from "../../metadata/own-resources.ts";
+import { isRegistryTopic, REGISTRY_NOTES } from "../../metadata/registry-notes.ts";
+import { EMPTY_WAL_NOTES } from "../../metadata/tables/broker-notes.ts";
+import { isInUse } from "../../metadata/takeovers/custody.ts";
+
+export interface NewCluster {
+  readonly clusterId: string;
+  /** The `node.id` of the configuration that restores. */
+  readonly nodeId: number;
+  readonly timeMs: number;
+}
+
+/** The original goes on after the point. Clients that have seen its later leader epochs and producer ids must not meet them again here. */
+const SKIPPED_TERMS = 10_000;
+const SKIPPED_PRODUCER_IDS = 1_000_000_000;
+
+/** True: the entries describe the original's brokers or tables. Each new resource type needs a decision here. */
+const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
+  ACL: false,
+  USER: false,
+  CLIENT_QUOTA: false,
+  DELEGATION_TOKEN: false,
+  SCHEMA_REGISTRY: false,
+  TOPIC_PAST: false,
+  // Without them, the sweep of orphans would delete the members of pages.
+  ENDED_EPOCHS: false,
+  SETTLED_COUNT: false,
+  // Deleting the links leaves what a failover still needs.
+  LINK: false,
+  LINKED_TOPIC: false,
+  LINKED_GROUP: false,
+  LINKED_RIGHT: false,
+  BROKER_NOTE: true,
+  REPLICA_ASSIGNMENT: true,
+  FORMER_WAL: true,
+  WAL_SWEEP: true,
+  BROKER_MARK: true,
+  PIN: true,
+  REBOOT: true,
+  QUARANTINE: true,
+  PARCEL_BUCKET: true,
+  EVENT: true,
+  TABLE_POINTER: true,
+  TABLE_BINDING: true,
+  DROPPED_TABLE: true,
+  TABLE_HOLD: true,
+};
+
+/** The caller commits the gaps to the draft. Each partition has a new term for that. */
+export function draftRestoredImage(image: ClusterImage, { clusterId, nodeId, timeMs }: NewCluster): ImageDraft {
+  const draft = new ImageDraft(image.withClusterId(clusterId));
+  const editor: RecordEditor = { draft, add: (record) => draft.apply(record) };
+  for (const { walId } of image.wals()) noteLostWal(editor, walId);
+  failOverAndDeleteLinks(editor, timeMs);
+  dropEntries(editor);
+  for (const { topicId, configs } of image.topicsAndHidden()) {
+    if (readTableMode(configs) !== undefined) editor.add({ type: "topic-config", topicId, name: TABLE_SETTING, value: "off" });
+  }
+  if ([...draft.topics()].some(isRegistryTopic)) editor.add(REGISTRY_NOTES.record("ids-to-skip", IDS_SKIPPED_AT_FAILOVER));
+  editor.add({ type: "producer-id-block", firstId: draft.counters.nextProducerId, count: SKIPPED_PRODUCER_IDS, nodeId });
+  replaceBrokers(editor, nodeId, clusterId);
+  return draft;
+}
+
+function dropEntries(editor: RecordEditor): void {
+  const { draft } = editor;
+  for (const [type, resourceType] of Object.entries(OwnResourceType)) {
+    if (!IS_DROPPED[type as keyof typeof OwnResourceType]) continue;
+    for (const resourceName of [...draft.configuredResources(resourceType)]) {
+      for (const name of [...draft.getConfigs(resourceType, resourceName)!.keys()]) {
+        editor.add({ type: "config", resourceType, resourceName, name, value: undefined });
+      }
+    }
+  }
+}
+
+/** The format stays, so the release that wrote the point can open the cluster. Old formats cannot forget brokers or WALs. */
+function replaceBrokers(editor: RecordEditor, nodeId: number, clusterId: string): void {
+  const { draft } = editor;
+  const walId = RESTORE_WAL_ID + clusterId;
+  const formerWals = [...draft.wals()];
+  editor.add({ type: "broker-registered", nodeId, incarnation: clusterId, walId, rack: undefined, listeners: [] });
+  editor.add(EMPTY_WAL_NOTES.record(nodeId, draft.slot));
+  for (const { topicId, partitions } of [...draft.topics()]) {
+    for (const [partition, { term }] of [...partitions.entries()]) {
+      editor.add({ type: "partition-owner", topicId, partition, nodeId, walId, term: term + SKIPPED_TERMS });
+    }
+  }
+  if (!allows(draft, "members")) return;
+  for (const broker of [...draft.brokers()]) {
+    if (broker.nodeId === nodeId) continue;
+    if (!hasLeft(broker)) editor.add({ type: "broker-ended", nodeId: broker.nodeId, brokerEpoch: broker.brokerEpoch, reason: "evacuated" });
+    forgetBroker(editor, broker.nodeId);
+  }
+  if (!allows(draft, "sides")) return;
+  for (const wal of formerWals) {
+    if (isInUse(draft.takeovers.custodies.get(wal.walId))) editor.add({ type: "wal-retired", walId: wal.walId });
+    forgetWal(editor, wal.walId);
+  }
+}

@@ -1,0 +1,136 @@
+/** Appends batches to the partitions of an image that no broker serves: it writes segment objects, and makes the records that commit them. */
+import { assert } from "../base/assert.ts";
+import type { Crc32c } from "../base/crc32c.ts";
+import type { CommittedRangeRecord } from "../metadata/record-parts.ts";
+import type { MetadataRecord } from "../metadata/records.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { patchOffsetAndEpoch } from "../partition/batch/batch-layout.ts";
+import { DataBlock } from "../storage/segment/data-block.ts";
+import { BLOCK_TARGET_BYTES, CODEC_NONE, INDEX_MAX_BYTES } from "../storage/segment/segment-format.ts";
+import { type FinishedBlock, indexBytes, writeSegment } from "../storage/segment/segment-writer.ts";
+import { type StreamId, streamKey } from "../storage/types.ts";
+import { keyPrefixAt, yieldedKey } from "../storage/upload/object-keys.ts";
+
+export interface NewBatch {
+  /** The builder keeps it, and writes offset and term into it. */
+  readonly bytes: Uint8Array;
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly maxTimestampMs: number;
+}
+
+export interface SegmentBuilderOptions {
+  readonly store: ObjectStore;
+  readonly crc32c: Crc32c;
+  /** In keys, it stands in the place of a WAL's id. Their broker epoch is 0, which no broker has. */
+  readonly writer: string;
+  /** 16 hex digits. */
+  readonly nonce: string;
+}
+
+interface Section {
+  readonly stream: StreamId;
+  readonly term: number;
+  readonly blocks: NewBatch[][];
+  lastBlockBytes: number;
+}
+
+const OBJECT_BYTES = 16 * 1024 * 1024;
+
+export class SegmentBuilder {
+  readonly #options: SegmentBuilderOptions;
+  readonly #records: MetadataRecord[] = [];
+  readonly #sections = new Map<string, Section>();
+  #sizeBytes = 0;
+  #blockCount = 0;
+
+  constructor(options: SegmentBuilderOptions) {
+    this.#options = options;
+  }
+
+  /** The batches of a partition follow its committed end without a hole. `term` is the partition's. */
+  async add({ topicId, partition }: StreamId, term: number, batch: NewBatch): Promise<void> {
+    const stream = { topicId, partition };
+    const section = this.#sections.getOrInsertComputed(streamKey(stream), () => ({
+      stream,
+      term,
+      blocks: [],
+      lastBlockBytes: BLOCK_TARGET_BYTES,
+    }));
+    assert(section.term === term, "a partition has one term here");
+    if (section.lastBlockBytes >= BLOCK_TARGET_BYTES) {
+      section.blocks.push([]);
+      section.lastBlockBytes = 0;
+      this.#blockCount += 1;
+    }
+    patchOffsetAndEpoch(batch.bytes, batch.baseOffset, term);
+    section.blocks.at(-1)!.push(batch);
+    section.lastBlockBytes += batch.bytes.length;
+    this.#sizeBytes += batch.bytes.length;
+    if (this.#sizeBytes >= OBJECT_BYTES || indexBytes(this.#sections.size + 1, this.#blockCount + 1) > INDEX_MAX_BYTES) await this.#flush();
+  }
+
+  /** Resolves when all objects are stored. */
+  async finish(): Promise<readonly MetadataRecord[]> {
+    if (this.#sections.size > 0) await this.#flush();
+    return this.#records;
+  }
+
+  async #flush(): Promise<void> {
+    const { store, crc32c, writer, nonce } = this.#options;
+    const built = Array.from(this.#sections.values(), (section) => ({
+      range: toRange(section),
+      section: { stream: section.stream, blocks: section.blocks.map((batches) => toBlock(batches, section.term)), checkpoint: undefined },
+    }));
+    this.#sections.clear();
+    [this.#sizeBytes, this.#blockCount] = [0, 0];
+    const bytes = writeSegment(
+      built.map(({ section }) => section),
+      crc32c,
+    );
+    // By this suffix, a broker compresses the object later.
+    const objectKey = yieldedKey(`${keyPrefixAt(0, writer, this.#records.length + 1)}-${nonce}`);
+    await store.put(objectKey, bytes);
+    const ranges = built.map(({ range }) => range);
+    this.#records.push({
+      type: "object-committed",
+      objectKey,
+      sizeBytes: bytes.length,
+      nodeId: 0,
+      walId: writer,
+      walCommitted: undefined,
+      ranges,
+    });
+  }
+}
+
+function measure(batches: readonly NewBatch[]) {
+  return {
+    baseOffset: batches[0]!.baseOffset,
+    endOffset: batches.at(-1)!.lastOffset + 1,
+    maxTimestampMs: batches.reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), Number.NEGATIVE_INFINITY),
+    sizeBytes: batches.reduce((sum, { bytes }) => sum + bytes.length, 0),
+  };
+}
+
+function toRange({ stream, term, blocks }: Section): CommittedRangeRecord {
+  return { ...stream, term, ...measure(blocks.flat()), hasCheckpoint: false };
+}
+
+function toBlock(batches: readonly NewBatch[], term: number): FinishedBlock {
+  const { sizeBytes, ...span } = measure(batches);
+  const block = DataBlock.create(batches.length, sizeBytes);
+  for (const [index, { bytes, baseOffset, lastOffset, maxTimestampMs }] of batches.entries()) {
+    block.bytes.set(bytes, block.addBatch(index, baseOffset, lastOffset, maxTimestampMs, bytes.length));
+  }
+  const maxTimestampBaseOffset = batches.find(({ maxTimestampMs }) => maxTimestampMs === span.maxTimestampMs)!.baseOffset;
+  return {
+    ...span,
+    stored: block.bytes,
+    codec: CODEC_NONE,
+    rawBytes: block.bytes.length,
+    term,
+    maxTimestampBaseOffset,
+    batchCount: batches.length,
+  };
+}

@@ -1,0 +1,127 @@
+/**
+ * Decides which committed transactions belong to a point, and whether all their markers were seen. Pure.
+ *
+ * A transaction is named by its producer id and its commit time, which the coordinator's record and all its markers have. Each producer has a
+ * limit: its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit that the point's
+ * image shows anywhere. So clocks choose which other transactions belong to the point, but they cannot divide one.
+ */
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { partitionKey, type TransactionFields } from "../../transaction/transaction-entry.ts";
+import type { PartialTransactions } from "../point-format.ts";
+
+export interface LedgerOptions {
+  /** While the limits are open, commits up to this time raise them. A pipeline's later step is then not saved without its earlier one. */
+  readonly pointMs: number;
+  /** All markers from this time on are reported. */
+  readonly sinceMs: number;
+  /** The newest time in the partition, by the point's image. Undefined: no marker is expected there. */
+  readonly findNewestMs: (place: TopicPartition) => number | undefined;
+}
+
+interface Producer {
+  limitMs: number;
+  transactionalId: string | null;
+  /** The newest time in its coordinator's log. */
+  loggedMs: number;
+  /** By commit time. */
+  readonly commits: Map<number, readonly TopicPartition[]>;
+  /** By `partitionKey` and commit time: the offsets of its commit markers. */
+  readonly markers: Map<string, Map<number, number>>;
+}
+
+export class CommitLedger {
+  readonly #options: LedgerOptions;
+  readonly #producers = new Map<number, Producer>();
+  #areLimitsOpen = true;
+
+  constructor(options: LedgerOptions) {
+    this.#options = options;
+  }
+
+  /** False: nothing was committed shortly before the point, as far as its image shows. */
+  get hasRecentCommits(): boolean {
+    return this.#producers.values().some(({ limitMs }) => limitMs >= this.#options.sinceMs);
+  }
+
+  /** Otherwise a coordinator whose clock is behind would raise them for as long as it is behind. */
+  closeLimits(): void {
+    this.#areLimitsOpen = false;
+  }
+
+  /** A record of a coordinator. `isInImage`: the point's image has it. */
+  noteState(transactionalId: string, fields: TransactionFields, isInImage: boolean): void {
+    const { producerId, previousProducerId, state, lastUpdateTimestampMs: timeMs, partitions } = fields;
+    for (const id of previousProducerId < 0 ? [producerId] : [producerId, previousProducerId]) {
+      const producer = this.#get(id);
+      producer.transactionalId = transactionalId;
+      producer.loggedMs = Math.max(producer.loggedMs, timeMs);
+    }
+    if (state !== "PrepareCommit") return;
+    const producer = this.#get(producerId);
+    this.#raise(producer, timeMs, isInImage);
+    // A rewrite of the log repeats the record, without the partitions that have their marker in a WAL by then.
+    if (producer.commits.has(timeMs)) return;
+    const { sinceMs, findNewestMs } = this.#options;
+    // An old marker is taken as uploaded if its partition has anything as new.
+    const isExpected = (place: TopicPartition): boolean => {
+      const newestMs = findNewestMs(place);
+      return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
+    };
+    const expected = [...partitions.values()].filter(isExpected);
+    if (expected.length > 0) producer.commits.set(timeMs, expected);
+  }
+
+  noteMarker(place: TopicPartition, producerId: number, timeMs: number, offset: number, isInImage: boolean): void {
+    const producer = this.#get(producerId);
+    this.#raise(producer, timeMs, isInImage);
+    // A coordinator may write a marker twice.
+    producer.markers.getOrInsertComputed(partitionKey(place), () => new Map()).getOrInsert(timeMs, offset);
+  }
+
+  belongs(producerId: number, commitMs: number): boolean {
+    return commitMs <= (this.#producers.get(producerId)?.limitMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** By `partitionKey`: the offset behind the last marker of a transaction that belongs to the point. */
+  listEnds(): ReadonlyMap<string, number> {
+    const ends = new Map<string, number>();
+    for (const { limitMs, markers } of this.#producers.values()) {
+      for (const [key, offsets] of markers) {
+        for (const [timeMs, offset] of offsets) if (timeMs <= limitMs) ends.set(key, Math.max(ends.get(key) ?? 0, offset + 1));
+      }
+    }
+    return ends;
+  }
+
+  /** The transactions of the point that are not proven to be whole. */
+  listPartial(): readonly PartialTransactions[] {
+    return [...this.#producers].flatMap(([producerId, { limitMs, transactionalId, loggedMs, commits, markers }]) => {
+      const times: number[] = [];
+      const partitions = new Set<string>();
+      for (const [timeMs, places] of commits) {
+        const lacking = timeMs > limitMs ? [] : places.filter((place) => markers.get(partitionKey(place))?.has(timeMs) !== true);
+        if (lacking.length > 0) times.push(timeMs);
+        for (const { topic, partition } of lacking) partitions.add(`${topic}-${partition}`);
+      }
+      // Its coordinator has not uploaded the commit, so the partitions are unknown.
+      if (loggedMs < limitMs) times.push(limitMs);
+      if (times.length === 0) return [];
+      times.sort((left, right) => left - right);
+      return { transactionalId, producerId, fromMs: times[0]!, toMs: times.at(-1)!, partitions: [...partitions].sort() };
+    });
+  }
+
+  #raise(producer: Producer, timeMs: number, isInImage: boolean): void {
+    if (isInImage || (this.#areLimitsOpen && timeMs <= this.#options.pointMs)) producer.limitMs = Math.max(producer.limitMs, timeMs);
+  }
+
+  #get(producerId: number): Producer {
+    return this.#producers.getOrInsertComputed(producerId, () => ({
+      limitMs: Number.NEGATIVE_INFINITY,
+      transactionalId: null,
+      loggedMs: Number.NEGATIVE_INFINITY,
+      commits: new Map(),
+      markers: new Map(),
+    }));
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Finds the transactions of which an image has only a part, and waits until the brokers have uploaded the rest
+ * (docs/decisions/0044-a-point-completes-its-transactions.md). It only reads the cluster's bucket.
+ */
+import type { AuditedCluster } from "../../audit/audited-cluster.ts";
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { findSourceId } from "../../metadata/edits/topic-fork.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { SegmentObject } from "../../metadata/range-run.ts";
+import { readStoredBatch, type StoredBatch, viewOf } from "../../partition/batch/batch-layout.ts";
+import type { Decompress } from "../../partition/batch/batch-validation.ts";
+import { readMarker, type StoredMarker } from "../../partition/batch/control-batch.ts";
+import { decompress } from "../../protocol/compression.ts";
+import { CONTROL_BIT } from "../../protocol/record-batch.ts";
+import { TRANSACTIONS_TOPIC } from "../../transaction/transaction-coordinator.ts";
+import { partitionKey } from "../../transaction/transaction-entry.ts";
+import { replayTransactions } from "../../transaction/transaction-records.ts";
+import type { BackupWorld } from "../backup-world.ts";
+import { CommitLedger } from "./commit-ledger.ts";
+import { hasOwnTransactions, LaterRanges } from "./later-ranges.ts";
+import { groupByObject, objectGone, type PartitionRange, readBatches } from "./range-batches.ts";
+
+export interface SearchOptions {
+  readonly cluster: AuditedCluster;
+  /** When the log's present image was read. */
+  readonly pointMs: number;
+  readonly uploadIntervalMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface FoundCommits {
+  readonly ledger: CommitLedger;
+  /** As `LaterRanges.ranges`. The ledger has seen them all. */
+  readonly laterRanges: readonly PartitionRange[];
+}
+
+/** Markers are searched so far back, and awaited for so long. */
+const LEAST_WINDOW_MS = 60_000;
+const WINDOW_INTERVALS = 3;
+/** The coordinators' logs are read so far back. */
+const HISTORY_MS = 86_400_000;
+/** An object may be committed some time after it was stored, and the store has a clock of its own. */
+const STORED_SLACK_MS = 300_000;
+const UPLOAD_MS = 2_000;
+const POLL_MS = 500;
+
+/** The header of a commit marker, with its content. Undefined: the batch is something else. */
+export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) | undefined {
+  const view = viewOf(bytes);
+  const batch = readStoredBatch(view, 0);
+  const marker = (batch.attributes & CONTROL_BIT) === 0 ? undefined : readMarker(bytes, view, batch);
+  return marker?.isCommit === true ? { ...batch, ...marker } : undefined;
+}
+
+/** For the log's present image. Undefined: the cluster has never had a transaction. Rejects as `readBatches`, or with the signal's reason. */
+export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<FoundCommits | undefined> {
+  const { cluster, pointMs, uploadIntervalMs, signal } = options;
+  const { image } = cluster.log;
+  if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return undefined;
+  const { clock } = world;
+  const startMs = clock.monotonicMs();
+  const windowMs = Math.max(LEAST_WINDOW_MS, WINDOW_INTERVALS * uploadIntervalMs);
+  const sinceMs = pointMs - windowMs;
+  const ledger = new CommitLedger({ pointMs, sinceMs, findNewestMs: makeNewestFinder(image, cluster) });
+  const later = new LaterRanges(image);
+  using _ = cluster.log.onImage((next, changedTopicIds) => later.follow(next, changedTopicIds));
+
+  const scanner = { ...options, ledger, world };
+  for (const [object, ranges] of await listRecent(image, sinceMs, options)) await scan(object, ranges, true, scanner);
+  let scannedCount = 0;
+  while (ledger.hasRecentCommits) {
+    const waitedMs = clock.monotonicMs() - startMs;
+    await cluster.log.readToEnd();
+    const added = later.ranges.slice(scannedCount);
+    scannedCount += added.length;
+    for (const [object, ranges] of groupByObject(added)) await scan(object, ranges, false, scanner);
+    if (waitedMs >= uploadIntervalMs + UPLOAD_MS) {
+      ledger.closeLimits();
+      if (waitedMs >= windowMs || ledger.listPartial().every(({ toMs }) => toMs < sinceMs)) break;
+    }
+    world.onProgress(() => "waiting for the brokers to upload the rest of committed transactions");
+    await clock.sleep(POLL_MS, signal);
+  }
+  return { ledger, laterRanges: later.ranges.slice(0, scannedCount) };
+}
+
+/** The ranges of the image that may have recent markers, and the logs of the coordinators. */
+async function listRecent(image: ClusterImage, sinceMs: number, { cluster, pointMs }: SearchOptions) {
+  const [ofCoordinators, others]: [PartitionRange[], PartitionRange[]] = [[], []];
+  for (const topic of image.topics()) {
+    if (!hasOwnTransactions(image, topic)) continue;
+    const [found, fromMs] = topic.name === TRANSACTIONS_TOPIC ? [ofCoordinators, pointMs - HISTORY_MS] : [others, sinceMs];
+    for (const [partition, { ranges }] of topic.partitions.entries()) {
+      ranges.forEach((range) => {
+        const isOwn = range.object.page === undefined && findSourceId(topic, range.object) === undefined;
+        if (isOwn && range.maxTimestampMs >= fromMs)
+          found.push({ topicId: topic.topicId, topic: topic.name, partition, range, sinceMs: fromMs });
+      });
+    }
+  }
+  // Producers choose the times of their records. With times in the future, a whole topic would be read.
+  let oldestNumber = Number.POSITIVE_INFINITY;
+  for (const [{ key, number }] of groupByObject(others).toReversed()) {
+    const stored = await cluster.store.head(key);
+    if (stored === undefined) throw objectGone(key);
+    if (stored.lastModifiedMs < sinceMs - STORED_SLACK_MS) break;
+    oldestNumber = number;
+  }
+  return groupByObject([...ofCoordinators, ...others.filter(({ range }) => range.object.number >= oldestNumber)]);
+}
+
+type Scanner = SearchOptions & { readonly ledger: CommitLedger; readonly world: BackupWorld };
+
+async function scan(object: SegmentObject, ranges: readonly PartitionRange[], isInImage: boolean, scanner: Scanner): Promise<void> {
+  const { cluster, ledger, world, signal } = scanner;
+  signal.throwIfAborted();
+  const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
+    decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
+  for await (const [place, batches] of readBatches(cluster.store, object, ranges, world)) {
+    for (const { bytes, baseOffset } of batches) {
+      if (place.topic === TRANSACTIONS_TOPIC) {
+        replayTransactions(bytes, 0, unpack, {
+          onTransaction: (transactionalId, fields) => fields && ledger.noteState(transactionalId, fields, isInImage),
+          onUnknown: () => {},
+          onUnreadable: () => {},
+        });
+        continue;
+      }
+      const marker = tryReadCommit(bytes);
+      if (marker === undefined || marker.maxTimestampMs < place.sinceMs) continue;
+      ledger.noteMarker(place, marker.producerId, marker.maxTimestampMs, baseOffset, isInImage);
+    }
+  }
+}
+
+function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place: TopicPartition) => number | undefined {
+  const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
+    const topic = image.getTopic(name);
+    const state = topic && image.getPartitionState(topic.topicId, partition);
+    // It was deleted, or has been created since. Then the point cannot have its records.
+    if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
+    if (!hasOwnTransactions(image, topic)) return undefined;
+    let newestMs = state.ranges.count === 0 && state.committedEndOffset > 0 ? Number.POSITIVE_INFINITY : 0;
+    state.ranges.forEach(({ maxTimestampMs }) => {
+      newestMs = Math.max(newestMs, maxTimestampMs);
+    });
+    return newestMs;
+  };
+  const known = new Map<string, number | undefined>();
+  return (place) => {
+    const key = partitionKey(place);
+    if (known.get(key) === undefined) known.set(key, find(place));
+    return known.get(key);
+  };
+}

@@ -1,0 +1,69 @@
+/** Reads the batches of ranges straight from their segment objects, with two requests for each object. */
+import { Trouble } from "../../base/trouble.ts";
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import type { RangeEntry, SegmentObject } from "../../metadata/range-run.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { openBlock } from "../../storage/segment/open-block.ts";
+import { SEGMENT_TAIL_BYTES } from "../../storage/segment/segment-format.ts";
+import { SegmentIndex } from "../../storage/segment/segment-index.ts";
+import type { StreamId } from "../../storage/types.ts";
+import type { BackupWorld } from "../backup-world.ts";
+import type { NewBatch } from "../segment-builder.ts";
+
+export interface PartitionRange extends StreamId, TopicPartition {
+  readonly range: RangeEntry;
+  /** Blocks whose batches are all older are left out. */
+  readonly sinceMs: number;
+}
+
+/** Brokers have deleted an object since the image was read. */
+export const OBJECT_GONE = "backup-object-gone";
+
+/** In the order in which the objects were committed. */
+export function groupByObject(ranges: readonly PartitionRange[]): readonly (readonly [SegmentObject, readonly PartitionRange[]])[] {
+  const groups = [...Map.groupBy(ranges, ({ range }) => range.object.number)].sort(([left], [right]) => left - right);
+  return groups.map(([, group]) => [group[0]!.range.object, group]);
+}
+
+/** All ranges lie in `object`. Yields the batches of one block at a time. Rejects with Trouble `OBJECT_GONE`, "segment-damaged", or the store's. */
+export async function* readBatches(
+  store: ObjectStore,
+  { key, sizeBytes }: SegmentObject,
+  ranges: readonly PartitionRange[],
+  { crc32c, jobs }: BackupWorld,
+): AsyncGenerator<readonly [PartitionRange, readonly NewBatch[]]> {
+  const tail = await store.getTail(key, SEGMENT_TAIL_BYTES, { objectBytes: sizeBytes });
+  if (tail === undefined) throw objectGone(key);
+  const index = SegmentIndex.open(key, tail.bytes, tail.sizeBytes, crc32c);
+  const blocks = ranges.flatMap((wanted) => {
+    const { firstBlock = 0, blockCount = 0 } = index.findStream(wanted) ?? {};
+    const { range, sinceMs } = wanted;
+    return Array.from({ length: blockCount }, (_, at) => ({ wanted, entry: index.getBlock(firstBlock + at) })).filter(
+      ({ entry }) => entry.baseOffset < range.endOffset && entry.endOffset > range.baseOffset && entry.maxTimestampMs >= sinceMs,
+    );
+  });
+  if (blocks.length === 0) return;
+  const start = Math.min(...blocks.map(({ entry }) => entry.position));
+  const end = Math.max(...blocks.map(({ entry }) => entry.position + entry.storedBytes));
+  const tailStart = tail.sizeBytes - tail.bytes.length;
+  const bytes = start >= tailStart ? tail.bytes.subarray(start - tailStart) : await store.get(key, { start, end });
+  if (bytes === undefined) throw objectGone(key);
+  for (const { wanted, entry } of blocks) {
+    const stored = bytes.subarray(entry.position - start, entry.position - start + entry.storedBytes);
+    const block = await openBlock(wanted, { objectKey: key, entry, stored }, jobs);
+    const batches = Array.from({ length: block.batchCount }, (_, at) => ({
+      bytes: block.bytes.subarray(block.batchStart(at), block.batchStart(at + 1)),
+      baseOffset: block.baseOffset(at),
+      lastOffset: block.lastOffset(at),
+      maxTimestampMs: block.maxTimestampMs(at),
+    }));
+    yield [
+      wanted,
+      batches.filter(({ baseOffset, lastOffset }) => baseOffset < wanted.range.endOffset && lastOffset >= wanted.range.baseOffset),
+    ];
+  }
+}
+
+export function objectGone(key: string): Trouble {
+  return new Trouble({ code: OBJECT_GONE, message: `${key} was deleted while it was read`, retryable: true });
+}

@@ -1,0 +1,112 @@
+/** `weir backup create`, `list` and `verify` (`backup/`). Each gives the exit code, and rejects with a Trouble. */
+import { openAuditedCluster } from "../../audit/audited-cluster.ts";
+import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
+import { type CreatedPoint, createPoint, readBackupTime } from "../../backup/create-point.ts";
+import type { Point } from "../../backup/point-format.ts";
+import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
+import { verifyPoint } from "../../backup/verify-point.ts";
+import { showElapsed } from "../../base/text/elapsed.ts";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { renderJson, renderLines, renderTable } from "../output.ts";
+import { readConfig, type StartOptions } from "../read-config.ts";
+import { printAll } from "../remote/broker-session.ts";
+import { renderTrouble, writeLine } from "../terminal.ts";
+import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, withBackup } from "./backup-session.ts";
+import { refuseMemory } from "./bucket-session.ts";
+
+export interface Schedule {
+  readonly keepMs: number | undefined;
+  /** Undefined: one point. */
+  readonly everyMs: number | undefined;
+  /** Only for the first point that succeeds. */
+  readonly repairs: boolean;
+}
+
+export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, everyMs, ...schedule }: Schedule): Promise<number> {
+  const { objectStore, uploadIntervalMs } = readConfig(start).config;
+  refuseMemory(objectStore);
+  return withBackup(where, async ({ world, place, openBackup, open }) => {
+    refuseOverlap(place, objectStore);
+    const bucket = await open(objectStore, { isReadOnly: true });
+    let [store, repairs] = [undefined as Backup["store"] | undefined, schedule.repairs];
+    const addPoint = async (): Promise<void> => {
+      const cluster = await openAuditedCluster(bucket, world);
+      store ??= await openBackup(false);
+      const backup = await Backup.openFor(cluster.clusterId, store, world);
+      const created = await createPoint({ cluster, backup, uploadIntervalMs, keepMs, repairs }, world);
+      repairs = false;
+      if (where.output === "table") await printAll(describeCreated(created));
+      const pruned = keepMs === undefined ? undefined : await pruneBackup(backup, keepMs, world).catch(keepTrouble);
+      const { point, ...copied } = created;
+      const done = pruned instanceof Trouble ? undefined : pruned;
+      await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
+      const reason =
+        pruned instanceof Trouble ? pruned.message : pruned?.refused && `${pruned.refused.objects} objects stay: ${pruned.refused.reason}`;
+      if (reason !== undefined)
+        writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
+    };
+    if (everyMs === undefined) return addPoint().then(() => 0);
+    for (let isFirst = true; ; isFirst = false) {
+      const dueMs = world.clock.monotonicMs() + everyMs;
+      const trouble = await addPoint().catch(keepTrouble);
+      // A mistake in the command does not heal.
+      if (trouble?.exitCode === 2 && isFirst) throw trouble;
+      if (trouble !== undefined) writeLine(2, renderTrouble(trouble));
+      await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));
+    }
+  });
+}
+
+function toJson({ number, timeMs, topics, objects, bytes, partialTransactions }: Point) {
+  return { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
+}
+
+function describeCreated({ point, copiedObjects, copiedBytes }: CreatedPoint): string {
+  const size = `${point.topics} topics, ${renderBytes(point.bytes)}`;
+  const copied = `copied ${copiedObjects} objects (${renderBytes(copiedBytes)})`;
+  return `point ${point.number} of ${showTime(point.timeMs)}: ${size}; ${copied}\n${describePartial(point.partialTransactions)}`;
+}
+
+function describePruned(pruned: Pruned | undefined): string {
+  return pruned === undefined ? "" : `pruned ${pruned.points} points: deleted ${pruned.objects} objects (${renderBytes(pruned.bytes)})\n`;
+}
+
+export function runList(where: BackupPlace, maxAgeMs: number | undefined): Promise<number> {
+  return withBackup(where, async ({ world, openBackup }) => {
+    const backup = await Backup.open(await openBackup(true), world);
+    const { points, damaged } = await backup.list();
+    const rows = points.map(({ number, timeMs, topics, objects, bytes, partialTransactions: { length } }) => [
+      ...[number, showTime(timeMs), topics, objects, renderBytes(bytes)],
+      length === 0 ? null : `transactions of ${length} producers may be partial`,
+    ]);
+    const table = () => renderTable(["point", "time", "topics", "objects", "bytes", "note"], rows);
+    await printAll(where.output === "json" ? renderJson(points.map(toJson)) : table());
+    for (const number of damaged) writeLine(2, `weir: warning: the manifest of point ${number} is damaged`);
+    const newest = points.at(-1);
+    const ageMs = readBackupTime(backup, world) - (newest?.timeMs ?? Number.NEGATIVE_INFINITY);
+    if (maxAgeMs === undefined || Math.abs(ageMs) <= maxAgeMs) return 0;
+    const state = ageMs < 0 ? `is ${showElapsed(-ageMs)} ahead of the clock` : `is ${showElapsed(ageMs)} old`;
+    const message = newest === undefined ? "the backup has no point" : `the newest point ${state}`;
+    throw new Trouble({ code: "backup-too-old", message, remedy: "see the output of `weir backup create`", retryable: false });
+  });
+}
+
+export function runVerify(where: BackupPlace, at: string | undefined): Promise<number> {
+  return withBackup(where, async ({ world, openBackup }) => {
+    const atMs = parseAt(at, world.clock.wallMs());
+    const backup = await Backup.open(await openBackup(true), world);
+    const point = await backup.find(atMs);
+    const { objects, bytes, faultCount, faults } = await verifyPoint(backup, point, world);
+    const summary = `point ${point.number} of ${showTime(point.timeMs)}: ${objects} objects (${renderBytes(bytes)}) verified, ${faultCount} missing or damaged`;
+    const json = { ...toJson(point), verifiedObjects: objects, verifiedBytes: bytes, faultCount, faults };
+    await printAll(where.output === "json" ? renderJson(json) : renderLines([...faults, summary]));
+    if (faultCount === 0) return 0;
+    throw new Trouble({
+      code: "backup-damaged",
+      message: `point ${point.number} is not complete`,
+      remedy: REPAIR_REMEDY,
+      retryable: false,
+    });
+  });
+}

@@ -1,0 +1,97 @@
+/** The options and the help of `weir backup` and `weir restore`. */
+import type { Command } from "commander";
+import { usage } from "../../base/trouble.ts";
+import { parseOutput } from "../output.ts";
+import { collect, type Finish, parseDuration } from "../remote/verb-options.ts";
+
+const BACKUP_EXAMPLES = `
+Examples:
+  weir backup create s3://vault/weir --config /etc/weir/weir.properties --keep 30d
+  weir backup list s3://vault/weir --max-age 1h
+  weir backup verify s3://vault/weir
+
+The URL has the syntax of object.store. Brokers may run meanwhile, and need no access to it. Restore with weir restore --from URL.`;
+
+const RESTORE_EXAMPLES = `
+Examples:
+  weir restore --config /etc/weir/weir.properties    show what is lost; nothing is changed
+  weir restore --config /etc/weir/weir.properties --accept-data-loss
+  weir restore --from s3://vault/weir --at 2027-01-05T14:00Z --config new.properties --accept-data-loss
+
+Then start a broker with the same configuration. It gets all topics, users, settings and groups, and all records that were uploaded.`;
+
+const AT_HELP = "the newest point at or before this time, such as 2027-01-05T14:00Z or -2h (default: the newest)";
+
+interface PlaceFlags {
+  readonly profile?: string;
+  readonly output: string;
+}
+interface ConfigFlags {
+  readonly config?: string;
+  readonly override: readonly string[];
+}
+
+const load = () => import("./backup-command.ts");
+const toPlace = (url: string, { profile, output }: PlaceFlags) => ({ url, profile, output: parseOutput(output) });
+const toStart = ({ config, override }: ConfigFlags) => ({ configFile: config, overrides: override, inMemory: false });
+
+function withPlaceOptions(command: Command): Command {
+  return command
+    .option("--profile <name>", "the AWS profile for the backup's bucket, if it needs other credentials than the cluster's")
+    .option("--output <form>", "table or json", "table");
+}
+
+export function addBackupVerbs(program: Command, finish: Finish): void {
+  const backup = program
+    .command("backup")
+    .description("copy a running cluster to another bucket, and check the copy")
+    .addHelpText("after", BACKUP_EXAMPLES);
+  withPlaceOptions(backup.command("create <url>"))
+    .description("add a point; only new objects are copied")
+    .option("--keep <duration>", "then delete the points that are older, but never the newest", parseDuration("--keep", 1_000))
+    .option("--every <duration>", "keep running, and add a point so often", parseDuration("--every", 1_000))
+    .option("--repair", "read back all that the point needs, and copy again what is missing or damaged", false)
+    .option("--config <file>", "the properties file of a broker of the cluster")
+    .option("--override <key=value>", "set one key; can be repeated", collect, [])
+    .action(async (url: string, flags: PlaceFlags & ConfigFlags & { keep?: number; every?: number; repair: boolean }) => {
+      const schedule = { keepMs: flags.keep, everyMs: flags.every, repairs: flags.repair };
+      finish(await (await load()).runCreate(toPlace(url, flags), toStart(flags), schedule));
+    });
+  withPlaceOptions(backup.command("list <url>"))
+    .description("show the points")
+    .option("--max-age <duration>", "exit with 1 if the newest point is older", parseDuration("--max-age", 1_000))
+    .action(async (url: string, flags: PlaceFlags & { maxAge?: number }) => {
+      finish(await (await load()).runList(toPlace(url, flags), flags.maxAge));
+    });
+  withPlaceOptions(backup.command("verify <url>"))
+    .description("read a point back and check its checksums; the exit code is 1 if it is not complete")
+    .option("--at <time>", AT_HELP)
+    .action(async (url: string, flags: PlaceFlags & { at?: string }) => {
+      finish(await (await load()).runVerify(toPlace(url, flags), flags.at));
+    });
+
+  withPlaceOptions(program.command("restore"))
+    .description("restore a cluster from its bucket after its machines were lost, or from a backup")
+    .option("--from <url>", "a backup; it is copied to the empty object.store of the configuration")
+    .option("--at <time>", `with --from: ${AT_HELP}`)
+    .option("--accept-data-loss", "accept the loss; without this, the command only shows what is lost", false)
+    .option(
+      "--force",
+      "continue although it cannot be checked that a broker has ended or that a WAL is gone; with --from, although the backup lacks objects",
+      false,
+    )
+    .option("--config <file>", "the properties file of the new broker")
+    .option("--override <key=value>", "set one key; can be repeated", collect, [])
+    .addHelpText("after", RESTORE_EXAMPLES)
+    .action(async (flags: PlaceFlags & ConfigFlags & { from?: string; at?: string; acceptDataLoss: boolean; force: boolean }) => {
+      const options = { ...toStart(flags), isLossAccepted: flags.acceptDataLoss, isForced: flags.force, output: parseOutput(flags.output) };
+      if (flags.from !== undefined) {
+        const { runRestoreFrom } = await import("./restore-from-command.ts");
+        return finish(await runRestoreFrom(toPlace(flags.from, flags), flags.at, options));
+      }
+      const stray = (["at", "profile"] as const).find((name) => flags[name] !== undefined);
+      if (stray !== undefined) throw usage(`--${stray} needs a backup`, "name it with --from");
+      const { runRestore } = await import("./restore-command.ts");
+      finish(await runRestore(options));
+    });
+}

@@ -1,0 +1,61 @@
+/** `weir restore --from`: says what a point does not bring back, and with --accept-data-loss makes a cluster of it (`backup/restore/`). */
+import { Backup } from "../../backup/backup.ts";
+import { type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
+import { showElapsed } from "../../base/text/elapsed.ts";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
+import { readConfig } from "../read-config.ts";
+import { printAll } from "../remote/broker-session.ts";
+import { writeLine } from "../terminal.ts";
+import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, withBackup } from "./backup-session.ts";
+import { refuseMemory } from "./bucket-session.ts";
+import type { RecoveryOptions } from "./recovery-session.ts";
+
+const OLD_MS = 3_600_000;
+
+/** Gives the exit code. Rejects with a Trouble. */
+export function runRestoreFrom(where: BackupPlace, at: string | undefined, options: RecoveryOptions): Promise<number> {
+  const { isLossAccepted, isForced, output } = options;
+  const { objectStore, nodeId } = readConfig(options).config;
+  refuseMemory(objectStore);
+  if (objectStore.unfitForCluster !== undefined) throw objectStore.unfitForCluster;
+  return withBackup(where, async ({ world, place, openBackup, open }) => {
+    refuseOverlap(place, objectStore);
+    const nowMs = world.clock.wallMs();
+    const atMs = parseAt(at, nowMs);
+    const backup = await Backup.open(await openBackup(true), world);
+    let json = {};
+    const accept = (plan: RestorePlan): boolean => {
+      const { number, timeMs, topics, objects, bytes, partialTransactions } = plan.point;
+      const facts = { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
+      json = { sourceClusterId: backup.clusterId, ...facts, links: plan.links, tables: plan.tables };
+      if (output === "table") writeLine(1, describePlan(backup.clusterId, plan, nowMs));
+      return isLossAccepted;
+    };
+    const target = await open(objectStore, { isReadOnly: false });
+    const restored = await restorePoint({ backup, atMs, target, nodeId, isForced, accept }, world);
+    if (output === "json") await printAll(renderJson({ ...json, clusterId: null, faults: [], ...restored }));
+    if (restored === undefined) throw lossNotAccepted("this is the right point");
+    const last = `restored as cluster ${restored.clusterId} in ${target.description}: continue with \`weir start\` and an empty WAL, and restart all clients`;
+    if (output === "table") await printAll(renderLines([...restored.faults.map((fault) => `not restored: ${fault}`), last]));
+    return 0;
+  });
+}
+
+function describePlan(clusterId: string, { point, links, tables }: RestorePlan, nowMs: number): string {
+  const ageMs = nowMs - point.timeMs;
+  const lines = [
+    `point ${point.number} of cluster ${clusterId}, as of ${showTime(point.timeMs)} (${showElapsed(ageMs)} ago): ${point.topics} topics, ${renderBytes(point.bytes)}`,
+    "- Records, offsets and schemas that were not uploaded by then are lost. Each partition continues after a gap in its offsets.",
+    "- Users, ACLs and records that were deleted later come back, and so do former passwords.",
+    "- The console's history and rescued records are not restored.",
+    ...(links.length === 0 ? [] : [`- These links are failed over and deleted: ${links.join(", ")}`]),
+    ...(tables.length === 0 ? [] : [`- The tables of these topics are turned off, and their files are not restored: ${tables.join(", ")}`]),
+    ...(ageMs < OLD_MS
+      ? []
+      : [
+          "- Retention deletes what has expired since. To prevent that, start with log.retention.check.interval.ms=86400000 and raise retention.ms.",
+        ]),
+  ];
+  return (renderLines(lines) + describePartial(point.partialTransactions)).trimEnd();
+}

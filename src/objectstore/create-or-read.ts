@@ -1,0 +1,17 @@
+/** `createOnce` for a caller that must know whose object the key has. */
+import { Trouble } from "../base/trouble.ts";
+import type { ObjectStore } from "./object-store.ts";
+
+const ATTEMPTS = 10;
+
+/** Resolves with the stored bytes, which are `bytes` unless somebody else came first. Rejects with a Trouble of the store. */
+export async function createOrRead(store: ObjectStore, key: string, bytes: Uint8Array): Promise<Uint8Array> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const stored = (await store.createOnce(key, bytes)).outcome === "created" ? bytes : await store.get(key);
+      if (stored !== undefined) return stored;
+    } catch (error) {
+      if (!(error instanceof Trouble) || !error.retryable || attempt >= ATTEMPTS) throw error;
+    }
+  }
+}
