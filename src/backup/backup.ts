@@ -40,7 +40,8 @@ export class Backup {
   /** Rejects with Trouble "backup-missing", or the store's. */
   static async open(store: ObjectStore, world: BackupWorld): Promise<Backup> {
     const bytes = await store.get(BACKUP_KEY);
-    if (bytes !== undefined) return new Backup(store, decodeOwner(store, bytes), world);
+    const ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
+    if (ownerId !== undefined) return new Backup(store, ownerId, world);
     throw mistake("backup-missing", `${store.description} holds no backup`, "name the URL that `weir backup create` was given");
   }
 
@@ -48,16 +49,28 @@ export class Backup {
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
     // The listing comes first, so the objects of a backup that another command begins are not taken for foreign ones.
     const [other] = (await store.list("")).objects;
-    let bytes = await store.get(BACKUP_KEY);
-    if (bytes === undefined && other !== undefined) {
+    const bytes = await store.get(BACKUP_KEY);
+    let ownerId = bytes === undefined ? await Backup.#findOwnerOfPoints(store, world) : decodeOwner(store, bytes);
+    if (ownerId === undefined && other !== undefined) {
       const message = `${store.description} holds no backup, and has other objects, such as ${other.key}`;
       throw mistake("backup-not-empty", message, "name an empty prefix for the backup");
     }
-    bytes ??= await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`));
-    const ownerId = decodeOwner(store, bytes);
+    ownerId ??= await new Backup(store, clusterId, world).writeOwner();
     if (ownerId === clusterId) return new Backup(store, clusterId, world);
     const message = `${store.description} is the backup of cluster ${ownerId}, and object.store holds cluster ${clusterId}`;
     throw mistake("backup-foreign", message, "give each cluster a prefix of its own; a restored cluster is a new one");
+  }
+
+  /** A lifecycle rule deletes `weir.backup` first, because it is the oldest object. The points may still be whole. */
+  static async #findOwnerOfPoints(store: ObjectStore, world: BackupWorld): Promise<string | undefined> {
+    const unnamed = new Backup(store, "", world);
+    return (await unnamed.readNewest(await unnamed.listNumbers()))?.snapshot.clusterId;
+  }
+
+  /** Resolves with the id that `weir.backup` has then. */
+  async writeOwner(): Promise<string> {
+    const { store, clusterId } = this;
+    return decodeOwner(store, await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`)));
   }
 
   /** Of all manifests, also those below the floor. Ascending. */

@@ -6,8 +6,11 @@
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { renderBytes } from "../base/text/render-bytes.ts";
-import { codeOf, Trouble } from "../base/trouble.ts";
+import { codeOf, mistake, Trouble, unlessTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";
+import { BACKUP_KEY } from "../metadata/log/keys.ts";
+import { depthOf } from "../metadata/pages/page-members.ts";
+import { PAGE_DAMAGED, readPage } from "../metadata/pages/page-reader.ts";
 import type { SegmentObject } from "../metadata/range-run.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";
@@ -48,9 +51,11 @@ export function readBackupTime({ store }: Backup, { clock }: BackupWorld): numbe
   return clock.wallMs() + (Math.abs(skewMs) > CLOCK_TOLERANCE_MS ? Math.round(skewMs) : 0);
 }
 
-/** Rejects with Trouble "backup-source-damaged", "backup-too-slow", or that of a store. No point is added then. */
+/** Rejects with Trouble "backup-source-damaged", "backup-set-back", "backup-damaged", "backup-too-slow", or that of a store. No point is added then. */
 export async function createPoint(options: CreateOptions, world: BackupWorld): Promise<CreatedPoint> {
-  const { cluster, backup, keepMs } = options;
+  const { cluster, backup, keepMs, repairs } = options;
+  const hasLostOwner = (await backup.store.head(BACKUP_KEY)) === undefined;
+  if (hasLostOwner && !repairs) throw expiringBackup(backup);
   const copied = { copiedObjects: 0, copiedBytes: 0 };
   for (;;) {
     const numbers = await backup.listNumbers();
@@ -58,31 +63,69 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
     const number = (numbers.at(-1) ?? 0) + 1;
     // After the listing, so that the image is not older than that of any point.
     await cluster.log.readToEnd();
-    const trusted = previous?.number === number - 1 && !options.repairs && (await isIntact(previous, options)) ? previous : undefined;
+    if (previous !== undefined) refuseSetBack(cluster.log.image, previous);
+    const trusted = previous?.number === number - 1 && !repairs && (await isIntact(previous, options, world)) ? previous : undefined;
     const content = await savePoint({ ...options, number, trusted, isFirst: previous === undefined, copied }, world);
     const oldFloor = previous?.floor ?? 0;
     const floor = keepMs === undefined ? oldFloor : await chooseFloor(backup, [...numbers, number], oldFloor, content.timeMs - keepMs);
     const point = { number, floor, ...content };
-    if (await backup.add(point)) return { point, ...copied };
+    if (await backup.add(point)) {
+      if (hasLostOwner) await backup.writeOwner();
+      return { point, ...copied };
+    }
     world.onProgress(() => `another command has added point ${number}; beginning again`);
   }
 }
 
+function expiringBackup({ store }: Backup): Trouble {
+  return new Trouble({
+    code: "backup-damaged",
+    message: `no point was added, because ${store.description} has lost ${BACKUP_KEY}, its oldest object. Its points may have lost objects too`,
+    remedy: "remove the lifecycle rule that deletes objects there, then run `weir backup create --repair`",
+    retryable: false,
+  });
+}
+
 /**
- * Two requests notice the usual reasons not to trust a point. A lifecycle rule removes the oldest object first. A bucket that was set back
- * has assigned the newest numbers twice.
+ * In a bucket that was set back, garbage has regained references, so pruning would delete objects of later points. Its brokers have
+ * registered in slots that the point knows otherwise.
  */
-async function isIntact({ source }: Point, { cluster: { log }, backup }: CreateOptions): Promise<boolean> {
-  if (log.image.slot < source.slot) return false;
-  const known = Iterator.from(listReferenced(log.image)).filter(({ number }) => number < source.nextObjectNumber);
-  const ends = known.reduce<readonly SegmentObject[]>(
-    ([oldest, newest], object) => [
-      oldest && oldest.number < object.number ? oldest : object,
-      newest && newest.number > object.number ? newest : object,
-    ],
-    [],
+function refuseSetBack(image: ClusterImage, { source, timeMs }: Point): void {
+  const isStranger = image
+    .brokers()
+    .some((broker) => broker.brokerEpoch <= source.slot && !source.incarnations.includes(broker.incarnation));
+  if (!isStranger && (image.slot > source.slot || image.hashText === source.hash)) return;
+  const message = `no point was added, because the cluster's bucket was set back to a state before the point of ${new Date(timeMs).toISOString()}`;
+  throw mistake("backup-set-back", message, "begin a new backup under another prefix; the points of this one can still be restored");
+}
+
+/** A few requests notice a lifecycle rule for a part of the backup. It removes the oldest objects first, and members before their page. */
+async function isIntact(
+  { source }: Point,
+  { cluster: { log }, backup: { store } }: CreateOptions,
+  { crc32c }: BackupWorld,
+): Promise<boolean> {
+  const findOldest = (objects: Iterable<SegmentObject>, rank: (object: SegmentObject) => number): SegmentObject | undefined => {
+    let found: SegmentObject | undefined;
+    for (const object of objects) {
+      if (object.number >= source.nextObjectNumber) continue;
+      if (found === undefined || (rank(object) - rank(found) || found.number - object.number) > 0) found = object;
+    }
+    return found;
+  };
+  const oldest = findOldest(listReferenced(log.image), () => 0);
+  let deepest = findOldest(listReferenced(log.image), depthOf);
+  while (deepest?.page !== undefined) {
+    const members = await unlessTrouble(readPage(store, crc32c, deepest.key, deepest.page.hash), PAGE_DAMAGED);
+    if (members === undefined) return false;
+    deepest = findOldest(
+      members.map(({ object }) => object),
+      () => 0,
+    );
+  }
+  const found = await Promise.all(
+    [...new Set([oldest, deepest])].flatMap((object) => (object === undefined ? [] : store.head(object.key))),
   );
-  const found = await Promise.all(ends.map(({ key }) => backup.store.head(key)));
   return !found.includes(undefined);
 }
 
@@ -111,9 +154,10 @@ async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omit<Point
       const image = makePointImage(source, completion.records);
       const snapshot = await writePointImage(image, { store: backup.store, number, stored: trusted?.snapshot.chunks ?? [] }, world);
       const { slot, hashText: hash, nextObjectNumber } = source;
+      const facts = { slot, hash, nextObjectNumber, incarnations: source.brokers().map(({ incarnation }) => incarnation) };
       const topics = [...image.topics()].filter(({ isInternal }) => !isInternal).length;
       const { partialTransactions } = completion;
-      return { timeMs, topics, ...measureImage(image), source: { slot, hash, nextObjectNumber }, partialTransactions, snapshot };
+      return { timeMs, topics, ...measureImage(image), source: facts, partialTransactions, snapshot };
     }
     await cluster.log.readToEnd();
     refuseLosses(cluster.log.image, result);

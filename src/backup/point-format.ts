@@ -48,7 +48,13 @@ export interface PointFacts {
   readonly objects: number;
   readonly bytes: number;
   /** The cluster's image, before the backup has changed it. */
-  readonly source: { readonly slot: number; readonly hash: string; readonly nextObjectNumber: number };
+  readonly source: {
+    readonly slot: number;
+    readonly hash: string;
+    readonly nextObjectNumber: number;
+    /** Of its brokers. */
+    readonly incarnations: readonly string[];
+  };
   readonly partialTransactions: readonly PartialTransactions[];
 }
 

@@ -23,6 +23,8 @@ export interface ScriptedOptions {
   readonly sizes?: Sizes;
   /** For one of several clusters. Its hosts are `NAME-1` and so on, and its seed decides its cluster id. */
   readonly region?: { readonly name: string; readonly seed: number; readonly surroundings: Surroundings };
+  /** Called before any broker starts. */
+  readonly prepare?: ((brokers: SimNodes) => void) | undefined;
 }
 
 export class ScriptedCluster extends ScriptedWorld {
@@ -30,7 +32,7 @@ export class ScriptedCluster extends ScriptedWorld {
   /** Those that brokers have started for takeovers. */
   readonly evacuators: SimProcess[] = [];
 
-  constructor({ machines, isBalancing = false, sizes: given = SCRIPTED_SIZES, region }: ScriptedOptions) {
+  constructor({ machines, isBalancing = false, sizes: given = SCRIPTED_SIZES, region, prepare }: ScriptedOptions) {
     super(region?.surroundings);
     const { scheduler, faults, network, history } = this;
     const sizes = { ...given, settings: [`auto.leader.rebalance.enable=${isBalancing}`, ...(given.settings ?? [])] };
@@ -39,6 +41,7 @@ export class ScriptedCluster extends ScriptedWorld {
     this.brokers = brokers;
     for (const [index, machineId] of machines.entries()) Object.assign(this.getNode(index + 1), { machineId });
     brokers.machines.evacuationListeners.add((process) => this.evacuators.push(process));
+    prepare?.(brokers);
     // Unlike `start`, this also ends the random crashes of evacuations.
     brokers.wake();
     this.runUntil("all brokers serve", () => brokers.isWhole);

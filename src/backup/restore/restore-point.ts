@@ -86,9 +86,11 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   const wanted: Claim = { ...choices, sourceClusterId: backup.clusterId, pointNumber: point.number, pointMs: point.timeMs };
   const claim = earlier ?? decodeClaim(target, await createOrRead(target, RESTORE_KEY, Buffer.from(`${JSON.stringify(wanted)}\n`)));
   if (claim.sourceClusterId !== backup.clusterId || claim.pointNumber !== point.number) throw otherRestore(target, claim);
+  await refuseLateClaim(target);
   const store = new ScopedStore(target, claim.clusterId);
 
-  const copying = { from: backup.store, to: store, acceptsFaults: isForced };
+  // An earlier command may have been forced, and then a page does not stand for its members.
+  const copying = { from: backup.store, to: store, acceptsFaults: isForced, trusts: "sizes" } as const;
   const { faults, faultCount } = await new ObjectCopier(copying, world).copy(image);
   if (faultCount > 0) await backup.refusePruned(point);
   const described = describeFaults(image, faults);
@@ -121,6 +123,13 @@ async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
   if ((await target.head(CLUSTER_KEY)) !== undefined) throw notEmpty(target, CLUSTER_KEY);
   if (bytes === undefined && other !== undefined) throw notEmpty(target, other.key);
   return bytes && decodeClaim(target, bytes);
+}
+
+/** Another restore has ended since `findClaim`, or a broker has founded a cluster. A copy would lie there for ever. */
+async function refuseLateClaim(target: ObjectStore): Promise<void> {
+  if ((await target.head(CLUSTER_KEY)) === undefined) return;
+  await target.delete([RESTORE_KEY]).catch(ignoreTrouble);
+  throw notEmpty(target, CLUSTER_KEY);
 }
 
 async function choosePoint(earlier: Claim | undefined, { backup, atMs, target }: RestoreOptions): Promise<Point> {

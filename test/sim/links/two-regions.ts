@@ -3,7 +3,7 @@ import { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { type AnswerTo, askLinks } from "../../../src/client/links/ask-links.ts";
 import type { LinkQuestion, LinkWish } from "../../../src/protocol/links/link-call.ts";
 import type { LinkStatus } from "../../../src/protocol/links/link-reports.ts";
-import { ScriptedCluster } from "../scripted-cluster.ts";
+import { ScriptedCluster, type ScriptedOptions } from "../scripted-cluster.ts";
 import { makeSurroundings, NEVER_MS, SCRIPTED_SEED, SCRIPTED_SIZES, type Surroundings } from "../scripted-world.ts";
 import { KAFKA_PORT } from "../world/broker-launcher.ts";
 import type { SimProcess } from "../world/process.ts";
@@ -14,7 +14,7 @@ const OPERATOR_PATIENCE_MS = 240_000;
 
 const PATIENCE_MS = 120_000;
 
-export interface RegionsOptions {
+export interface RegionsOptions extends Pick<ScriptedOptions, "prepare"> {
   /** In each cluster. Default 1. */
   readonly brokers?: number;
   /** Default: `brokers`. */
@@ -26,8 +26,8 @@ export interface RegionsOptions {
 export class Region extends ScriptedCluster {
   readonly name: string;
 
-  constructor(name: string, seed: number, surroundings: Surroundings, { brokers = 1, sizes = SCRIPTED_SIZES }: RegionsOptions) {
-    super({ machines: Array.from({ length: brokers }, () => name), sizes, region: { name, seed, surroundings } });
+  constructor(name: string, seed: number, surroundings: Surroundings, { brokers = 1, sizes = SCRIPTED_SIZES, prepare }: RegionsOptions) {
+    super({ machines: Array.from({ length: brokers }, () => name), sizes, prepare, region: { name, seed, surroundings } });
     this.name = name;
   }
 
