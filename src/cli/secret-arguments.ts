@@ -3,7 +3,7 @@ import { hideSecrets } from "../base/hide-secrets.ts";
 
 const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;
 
-/** `message` without the value of an unknown option, and without the stray words that follow a secret setting in `args`. */
+/** `message` without the secrets of URLs, the value of an unknown option, and the stray words that follow a secret setting in `args`. */
 export function hideSecretArguments(message: string, args: readonly string[]): string {
   const stray: string[] = [];
   let state: "elsewhere" | "before-setting" | "after-secret" = "elsewhere";
@@ -15,8 +15,9 @@ export function hideSecretArguments(message: string, args: readonly string[]): s
     else if (state === "after-secret" && word !== "") stray.push(word);
   }
   const patterns = stray.map((word) => new RegExp(`(?<=[\\s'])${word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?=[,.:;'])`, "g"));
-  return patterns.reduce(
+  const shown = patterns.reduce(
     (text, pattern) => text.replace(pattern, "[hidden]"),
     message.replace(/(unknown option '[^'=]*=).*'/s, "$1[hidden]'"),
   );
+  return args.filter((word) => /^\w+:\/\//.test(word)).reduce((text, url) => text.replaceAll(url, () => hideSecrets(url)), shown);
 }

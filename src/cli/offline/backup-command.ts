@@ -2,7 +2,6 @@
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
 import { type CreatedPoint, createPoint, readBackupTime } from "../../backup/create-point.ts";
-import type { Point } from "../../backup/point-format.ts";
 import { type Pruned, pruneBackup } from "../../backup/pruning.ts";
 import { verifyPoint } from "../../backup/verify-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
@@ -11,8 +10,10 @@ import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { renderJson, renderLines, renderTable } from "../output.ts";
 import { readConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
+import { eraseStatusLine } from "../status-line.ts";
+import { onStopSignal } from "../stop-signals.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
-import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, withBackup } from "./backup-session.ts";
+import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 
 export interface Schedule {
@@ -26,7 +27,7 @@ export interface Schedule {
 export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, everyMs, ...schedule }: Schedule): Promise<number> {
   const { objectStore, uploadIntervalMs } = readConfig(start).config;
   refuseMemory(objectStore);
-  return withBackup(where, async ({ world, place, openBackup, open }) => {
+  return withBackup(where, async ({ world, place, openBackup, open, blame }) => {
     refuseOverlap(place, objectStore);
     const bucket = await open(objectStore, { isReadOnly: true });
     let [store, repairs] = [undefined as Backup["store"] | undefined, schedule.repairs];
@@ -42,24 +43,27 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
       const done = pruned instanceof Trouble ? undefined : pruned;
       await printAll(where.output === "json" ? renderJson({ ...toJson(point), ...copied, pruned: done ?? null }) : describePruned(done));
       const reason =
-        pruned instanceof Trouble ? pruned.message : pruned?.refused && `${pruned.refused.objects} objects stay: ${pruned.refused.reason}`;
+        pruned instanceof Trouble
+          ? blame(pruned).message
+          : pruned?.refused && `${pruned.refused.objects} objects stay: ${pruned.refused.reason}`;
       if (reason !== undefined)
         writeLine(2, `weir: warning: the point was added, but pruning is incomplete and will be repeated: ${reason}`);
     };
     if (everyMs === undefined) return addPoint().then(() => 0);
+    // A point may be interrupted at any moment. Without a listener, the first process of a container would ignore the signal.
+    onStopSignal(world.clock, () => {
+      eraseStatusLine();
+      process.exit(0);
+    });
     for (let isFirst = true; ; isFirst = false) {
       const dueMs = world.clock.monotonicMs() + everyMs;
       const trouble = await addPoint().catch(keepTrouble);
       // A mistake in the command does not heal.
       if (trouble?.exitCode === 2 && isFirst) throw trouble;
-      if (trouble !== undefined) writeLine(2, renderTrouble(trouble));
+      if (trouble !== undefined) writeLine(2, renderTrouble(blame(trouble)));
       await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));
     }
   });
-}
-
-function toJson({ number, timeMs, topics, objects, bytes, partialTransactions }: Point) {
-  return { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
 }
 
 function describeCreated({ point, copiedObjects, copiedBytes }: CreatedPoint): string {

@@ -1,13 +1,15 @@
 /** What `weir backup` and `weir restore --from` have in common: the backup's store, their world, and parts of their output. */
 import type { BackupWorld } from "../../backup/backup-world.ts";
-import type { PartialTransactions } from "../../backup/point-format.ts";
-import { escapeControls, invalidValue, mistake } from "../../base/trouble.ts";
+import type { PartialTransactions, Point } from "../../backup/point-format.ts";
+import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
+import { parseAmount } from "../../base/units.ts";
 import { parseObjectStore } from "../../config/places.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { type OutputForm, renderTable } from "../output.ts";
 import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
-import { parsePlace } from "../remote/records/places.ts";
+import { explainZone, parseTime } from "../remote/records/places.ts";
+import { writeLine } from "../terminal.ts";
 import { type OpenStore, withStores } from "./bucket-session.ts";
 
 export interface BackupPlace {
@@ -23,18 +25,35 @@ export interface BackupSession {
   /** Opens the backup's store. */
   readonly openBackup: (isReadOnly: boolean) => Promise<ObjectStore>;
   readonly open: OpenStore;
+  /** The troubles of every store name `object.store`. This corrects those of the backup's store. */
+  readonly blame: (trouble: Trouble) => Trouble;
 }
+
+const AT_FORMS = "use a time of `weir backup list`, or a time ago such as -2h";
 
 /** Gives what `body` gives. Rejects with a Trouble. */
 export function withBackup<T>({ url, profile }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
-  const place = parseObjectStore(/^(?:\.{0,2}\/)/.test(url) ? `file:${url}` : url, "the command line", "the backup's URL");
+  const place = parseObjectStore(/^(?:\.{0,2}\/)/.test(url) ? `file:${url}` : url, "the command line", "URL");
   if (place.keptIn === "memory" || place.unfitForCluster !== undefined)
     throw mistake("backup-store-unfit", `${place.name} cannot hold a backup`, "name a general purpose bucket or a directory");
   if (profile !== undefined && !place.uri.startsWith("s3://"))
     throw invalidValue("--profile", profile, "only an s3:// backup has a profile");
+  let description = place.name;
+  const blame = (trouble: Trouble): Trouble => {
+    const { code, message, remedy, retryable, exitCode } = trouble;
+    if (!message.startsWith(`object.store ${description} `)) return trouble;
+    const corrected = remedy === undefined ? {} : { remedy: remedy.replaceAll("object.store", "the backup's URL") };
+    return new Trouble({ code, message: message.replace("object.store", "the backup"), ...corrected, retryable, exitCode });
+  };
   return withStores(({ world, open }) => {
-    const openBackup = (isReadOnly: boolean) => open(place, { isReadOnly, s3Access: { profile } });
-    return body({ world: { ...world, onProgress: makeProgress(world.clock, LOG_EVERY_MS) }, place, openBackup, open });
+    const openBackup = async (isReadOnly: boolean): Promise<ObjectStore> => {
+      const store = await open(place, { isReadOnly, s3Access: { profile } });
+      description = store.description;
+      return store;
+    };
+    return body({ world: { ...world, onProgress: makeProgress(world.clock, LOG_EVERY_MS) }, place, openBackup, open, blame });
+  }).catch((error: unknown) => {
+    throw error instanceof Trouble ? blame(error) : error;
   });
 }
 
@@ -51,10 +70,19 @@ export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
 
 /** Undefined: the newest point. */
 export function parseAt(text: string | undefined, nowMs: number): number | undefined {
-  const place = text === undefined || /^\d+$/.test(text) ? undefined : parsePlace("--at", text, nowMs);
   if (text === undefined || text === "latest") return undefined;
-  if (place?.kind === "place" && place.timestamp >= 0n) return Number(place.timestamp);
-  throw invalidValue("--at", text, "use a time of `weir backup list`, or a time ago such as -2h");
+  const ago = /^-\d.*[a-z]$/i.test(text) ? parseAmount(text.slice(1), "ms") : undefined;
+  if (ago !== undefined && "problem" in ago) throw invalidValue("--at", text, ago.problem);
+  if (ago !== undefined) return Math.max(0, nowMs - Number(ago.value));
+  const timeMs = Number(parseTime("--at", text, AT_FORMS));
+  const zone = explainZone(text);
+  if (zone !== undefined) writeLine(2, `weir: warning: ${zone}`);
+  // The time of a point without its milliseconds still means that point.
+  return /[T ]\d\d?:\d\d:\d\d(?!\.)/i.test(text) ? timeMs + 999 : timeMs;
+}
+
+export function toJson({ number, timeMs, topics, objects, bytes, partialTransactions }: Point) {
+  return { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
 }
 
 export function showTime(timeMs: number): string {
@@ -65,7 +93,7 @@ export function showTime(timeMs: number): string {
 export function describePartial(transactions: readonly PartialTransactions[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, fromMs, toMs, partitions }) => [
-    transactionalId && escapeControls(transactionalId),
+    transactionalId,
     producerId,
     showTime(fromMs),
     showTime(toMs),

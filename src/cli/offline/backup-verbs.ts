@@ -1,6 +1,6 @@
 /** The options and the help of `weir backup` and `weir restore`. */
 import type { Command } from "commander";
-import { usage } from "../../base/trouble.ts";
+import { invalidValue, usage } from "../../base/trouble.ts";
 import { parseOutput } from "../output.ts";
 import { collect, type Finish, parseDuration } from "../remote/verb-options.ts";
 
@@ -35,6 +35,14 @@ const load = () => import("./backup-command.ts");
 const toPlace = (url: string, { profile, output }: PlaceFlags) => ({ url, profile, output: parseOutput(output) });
 const toStart = ({ config, override }: ConfigFlags) => ({ configFile: config, overrides: override, inMemory: false });
 
+/** Elsewhere a bare number counts milliseconds. Here `--keep 86400` would then delete all points but the newest. */
+function parseWithUnit(name: string): (text: string) => number {
+  return (text) => {
+    if (/^\s*\d+\s*$/.test(text)) throw invalidValue(name, text, "add a unit, as in 15min, 12h or 30d");
+    return parseDuration(name, 1_000)(text);
+  };
+}
+
 function withPlaceOptions(command: Command): Command {
   return command
     .option("--profile <name>", "the AWS profile for the backup's bucket, if it needs other credentials than the cluster's")
@@ -48,8 +56,8 @@ export function addBackupVerbs(program: Command, finish: Finish): void {
     .addHelpText("after", BACKUP_EXAMPLES);
   withPlaceOptions(backup.command("create <url>"))
     .description("add a point; only new objects are copied")
-    .option("--keep <duration>", "then delete the points that are older, but never the newest", parseDuration("--keep", 1_000))
-    .option("--every <duration>", "keep running, and add a point so often", parseDuration("--every", 1_000))
+    .option("--keep <duration>", "then delete the points that are older, such as 30d, but never the newest", parseWithUnit("--keep"))
+    .option("--every <duration>", "add a point so often, such as 15min, until SIGTERM; a failed one is reported", parseWithUnit("--every"))
     .option("--repair", "read back all that the point needs, and copy again what is missing or damaged", false)
     .option("--config <file>", "the properties file of a broker of the cluster")
     .option("--override <key=value>", "set one key; can be repeated", collect, [])
@@ -59,7 +67,7 @@ export function addBackupVerbs(program: Command, finish: Finish): void {
     });
   withPlaceOptions(backup.command("list <url>"))
     .description("show the points")
-    .option("--max-age <duration>", "exit with 1 if the newest point is older", parseDuration("--max-age", 1_000))
+    .option("--max-age <duration>", "exit with 1 if the newest point is older", parseWithUnit("--max-age"))
     .action(async (url: string, flags: PlaceFlags & { maxAge?: number }) => {
       finish(await (await load()).runList(toPlace(url, flags), flags.maxAge));
     });

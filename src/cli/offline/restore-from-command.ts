@@ -3,11 +3,13 @@ import { Backup } from "../../backup/backup.ts";
 import { type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import { codeOf } from "../../base/trouble.ts";
+import { MemoryStore } from "../../objectstore/memory-store.ts";
 import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { readConfig } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { writeLine } from "../terminal.ts";
-import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, withBackup } from "./backup-session.ts";
+import { type BackupPlace, describePartial, parseAt, refuseOverlap, showTime, toJson, withBackup } from "./backup-session.ts";
 import { refuseMemory } from "./bucket-session.ts";
 import type { RecoveryOptions } from "./recovery-session.ts";
 
@@ -26,16 +28,18 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
     const backup = await Backup.open(await openBackup(true), world);
     let json = {};
     const accept = (plan: RestorePlan): boolean => {
-      const { number, timeMs, topics, objects, bytes, partialTransactions } = plan.point;
-      const facts = { point: number, time: showTime(timeMs), timeMs, topics, objects, bytes, partialTransactions };
-      json = { sourceClusterId: backup.clusterId, ...facts, links: plan.links, tables: plan.tables };
+      json = { sourceClusterId: backup.clusterId, ...toJson(plan.point), links: plan.links, tables: plan.tables };
       if (output === "table") writeLine(1, describePlan(backup.clusterId, plan, nowMs));
       return isLossAccepted;
     };
-    const target = await open(objectStore, { isReadOnly: false });
+    // A preview creates no folder, and takes a missing one for empty.
+    const target = await open(objectStore, { isReadOnly: !isLossAccepted }).catch((error: unknown) => {
+      if (isLossAccepted || codeOf(error) !== "store-no-bucket") throw error;
+      return new MemoryStore(world.clock);
+    });
     const restored = await restorePoint({ backup, atMs, target, nodeId, isForced, accept }, world);
     if (output === "json") await printAll(renderJson({ ...json, clusterId: null, faults: [], ...restored }));
-    if (restored === undefined) throw lossNotAccepted("this is the right point");
+    if (restored === undefined) throw lossNotAccepted(`this is the right point for object.store ${objectStore.name}`);
     const last = `restored as cluster ${restored.clusterId} in ${target.description}: continue with \`weir start\` and an empty WAL, and restart all clients`;
     if (output === "table") await printAll(renderLines([...restored.faults.map((fault) => `not restored: ${fault}`), last]));
     return 0;

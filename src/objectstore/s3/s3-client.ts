@@ -42,12 +42,14 @@ export function askChain(
   const ca = recallAuthorities(access);
   // The client for STS inherits the handler of S3's client. Those for SSO do not.
   const trust = ca === undefined ? {} : { clientConfig: { requestHandler: new S3HttpHandler(ca) } };
-  const profile = access.profile === undefined ? {} : { profile: access.profile };
+  const { profile } = access;
+  const init = { ignoreCache: true, ...trust };
   return async (context) => {
     try {
-      access.credentials = await defaultProvider({ ignoreCache: true, ...trust, ...profile })(
-        context as Parameters<ReturnType<typeof defaultProvider>>[0],
-      );
+      // The chain would take the machine's identity in the place of a mistyped profile.
+      const provider =
+        profile === undefined ? defaultProvider(init) : (await import("@aws-sdk/credential-provider-ini")).fromIni({ ...init, profile });
+      access.credentials = await provider(context as Parameters<typeof provider>[0]);
     } catch (error) {
       if (access.credentials === undefined || !isValid(access.credentials)) throw error;
     }
