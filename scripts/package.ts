@@ -142,6 +142,11 @@ function listDocuments(readme: string, folder: string, licenses: string): readon
   ];
 }
 
+function listUnits(folder: string): readonly Content[] {
+  const units = ["weir.service", "weir-attach-volume.service", "weir-backup.service", "weir-backup.timer"];
+  return units.map((unit) => ({ path: join(folder, unit), mode: 0o644, from: join("packaging/systemd", unit) }));
+}
+
 interface Build {
   readonly target: string;
   readonly version: string;
@@ -162,9 +167,8 @@ function makeTarball(build: Build, work: string): string {
   const name = `weir-${build.version}-${build.target}`;
   writeTree(join(work, "tarball"), [
     { path: join(name, "weir"), mode: 0o755, from: build.executable },
-    { path: join(name, "weir.service"), mode: 0o644, from: "packaging/systemd/weir.service" },
+    ...listUnits(name),
     { path: join(name, "weir-attach-volume"), mode: 0o755, from: "packaging/aws/weir-attach-volume" },
-    { path: join(name, "weir-attach-volume.service"), mode: 0o644, from: "packaging/systemd/weir-attach-volume.service" },
     { path: join(name, "weir.properties"), mode: 0o644, from: "packaging/weir.properties" },
     { path: join(name, "LICENSE"), mode: 0o644, from: "LICENSE" },
     ...listDocuments(join(name, "README.md"), join(name, "docs"), build.licenses),
@@ -191,9 +195,8 @@ function makeDeb(build: Build, work: string): string {
   const copyright = `Weir is given under the Apache License 2.0.\n\n${readFileSync("LICENSE", "utf8")}`;
   writeTree(data, [
     { path: "usr/bin/weir", mode: 0o755, from: build.executable },
-    { path: "usr/lib/systemd/system/weir.service", mode: 0o644, from: "packaging/systemd/weir.service" },
+    ...listUnits("usr/lib/systemd/system"),
     { path: "usr/bin/weir-attach-volume", mode: 0o755, from: "packaging/aws/weir-attach-volume" },
-    { path: "usr/lib/systemd/system/weir-attach-volume.service", mode: 0o644, from: "packaging/systemd/weir-attach-volume.service" },
     { path: "etc/weir/weir.properties", mode: 0o644, from: "packaging/weir.properties" },
     { path: "usr/share/doc/weir/copyright", mode: 0o644, from: { text: copyright } },
     ...listDocuments("usr/share/doc/weir/README.md", "usr/share/doc/weir", build.licenses),

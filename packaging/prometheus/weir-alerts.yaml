@@ -459,3 +459,17 @@ groups:
         annotations:
           summary: "Records of {{ $labels.topic }} were deleted before its table had them"
           runbook: docs/alerts.md#table-gap
+
+  # Brokers know nothing of backups. These series are those of kube-state-metrics, for the CronJob of the Helm chart.
+  - name: weir-backup
+    rules:
+      # A CronJob that has never succeeded counts from its creation.
+      - alert: WeirBackupOld
+        expr: >-
+          time() - max by (namespace, cronjob) (
+          kube_cronjob_status_last_successful_time{cronjob=~".*weir.*-backup"}
+          or kube_cronjob_created{cronjob=~".*weir.*-backup"}) > 7200
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cronjob }} has added no point for {{ $value | humanizeDuration }}"
+          runbook: docs/alerts.md#backup-old

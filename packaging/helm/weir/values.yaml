@@ -95,6 +95,35 @@ serviceMonitor:
   endpoint:
     interval: 15s
 
+# A CronJob that runs `weir backup create`. See docs/restore.md. It gets none of the brokers' credentials, and they get none of its own.
+backup:
+  # Another bucket, in the syntax of objectStore.url. Empty: there is no CronJob.
+  url: ""
+  schedule: "*/15 * * * *"
+  # Older points are deleted. Empty: all are kept.
+  keep: 30d
+  # As those of objectStore. They must allow reading objectStore.url, and writing the backup.
+  credentialsSecret: ""
+  keyFileSecret: ""
+  # The AWS profile for the backup's bucket, if one identity cannot reach both. Mount its file, and name that in AWS_CONFIG_FILE.
+  profile: ""
+  serviceAccount:
+    create: true
+    # Default: the name of the CronJob.
+    name: ""
+    annotations: {}
+  resources:
+    requests:
+      cpu: 250m
+      memory: 512Mi
+    limits:
+      memory: 1Gi
+  # The image, both security contexts, nodeSelector and tolerations are those of the brokers.
+  podLabels: {}
+  env: []
+  volumes: []
+  volumeMounts: []
+
 podDisruptionBudget:
   enabled: true
 

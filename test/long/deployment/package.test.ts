@@ -23,6 +23,7 @@ const architecture = process.arch === "arm64" ? "arm64" : "amd64";
 const { version } = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as { version: string };
 const unitPath = join(repositoryRoot, "packaging", "systemd", "weir.service");
 const configPath = join(repositoryRoot, "packaging", "weir.properties");
+const readUnit = (name: string): string => readFileSync(join(dirname(unitPath), name), "utf8");
 const unit = readFileSync(unitPath, "utf8");
 
 const needsTree = "needs root, a debootstrap tree (see .ci/install) and overlay mounts";
@@ -107,6 +108,7 @@ describe("packages", () => {
     }
     expect(contents).toMatch(/^-rwxr-xr-x .* \.\/usr\/bin\/weir-attach-volume$/m);
     for (const name of ["system/weir-attach-volume.service", "examples/weir-pool-policy.json"]) expect(contents).toContain(`/${name}\n`);
+    for (const name of ["weir-backup.service", "weir-backup.timer"]) expect(contents).toContain(` ./usr/lib/systemd/system/${name}\n`);
   });
 
   testIf(canPackage && canOverlay(), needsTree)(
@@ -194,11 +196,10 @@ describe("the systemd unit", () => {
     // Where the package is not installed, its executable is missing; that is all that may differ.
     writeFileSync(copy, unit.replace("ExecStart=/usr/bin/weir", "ExecStart=/bin/true"));
     const pool = join(folder.path, "weir-attach-volume.service");
-    writeFileSync(
-      pool,
-      readFileSync(join(dirname(unitPath), basename(pool)), "utf8").replaceAll("/usr/bin/weir-attach-volume", "/bin/true"),
-    );
-    const result = await runTool(["systemd-analyze", "verify", "--man=no", copy, pool]);
+    writeFileSync(pool, readUnit(basename(pool)).replaceAll("/usr/bin/weir-attach-volume", "/bin/true"));
+    const backup = ["weir-backup.service", "weir-backup.timer"].map((name) => join(folder.path, name));
+    for (const path of backup) writeFileSync(path, readUnit(basename(path)).replace("ExecStart=/usr/bin/weir", "ExecStart=/bin/true"));
+    const result = await runTool(["systemd-analyze", "verify", "--man=no", copy, pool, ...backup]);
     expect([result.exitCode, result.stdout, result.stderr.split("\n").filter((line) => line.includes("weir"))]).toEqual([0, "", []]);
   });
 
@@ -225,7 +226,7 @@ describe("the systemd unit", () => {
   });
 
   testIf(hasWeir && hasTool("strace") && hasTool("systemd-analyze"), hasWeir ? "needs strace and systemd-analyze" : weirMissing)(
-    "a broker makes no system call that the unit's filter forbids",
+    "a broker and a backup make no system call that the filter of their unit forbids",
     async () => {
       using folder = new TemporaryFolder("system-calls");
       const trace = join(folder.path, "trace");
@@ -248,17 +249,32 @@ describe("the systemd unit", () => {
       } finally {
         await weir.kill();
       }
-      const called = [...readFileSync(trace, "utf8").matchAll(/^\s*[\d.]+\s+[\d.]+\s+\d+\s+\d+\s+(?:\d+\s+)?([a-z]\w+)$/gm)].map(
-        (match) => match[1] ?? "",
-      );
+      const readCalls = (): string[] =>
+        [...readFileSync(trace, "utf8").matchAll(/^\s*[\d.]+\s+[\d.]+\s+\d+\s+\d+\s+(?:\d+\s+)?([a-z]\w+)$/gm)].map(
+          ([, name = ""]) => name,
+        );
+      const called = readCalls();
       expect(called).toContain(device === undefined ? "openat" : "io_submit");
       expect(called).toContain("seccomp");
-      const [set = "", ...singleCalls] = (setting("SystemCallFilter") ?? "").split(" ");
-      const allowed = expandFilter(set, new Set(singleCalls));
-      expect(called.filter((name) => name !== "total" && !allowed.has(name))).toEqual([]);
+      expect(listForbidden(called, unit)).toEqual([]);
+
+      const service = readUnit("weir-backup.service");
+      writeFileSync(join(folder.path, "weir.properties"), "object.store=file:store\n");
+      const command = /^ExecStart=\/usr\/bin\/weir (.*)$/m.exec(service)![1]!.replace("/etc/weir/", "");
+      const script = `strace --follow-forks --summary-only --output trace "$0" ${command}`;
+      const environment = { URL: "file:vault", OPTIONS: "--keep 30d" };
+      expect(await mustRunTool(["sh", "-c", script, weirExecutable], { cwd: folder.path, environment })).toStartWith("point 1 of ");
+      expect(readCalls()).toContain("openat");
+      expect(listForbidden(readCalls(), service)).toEqual([]);
     },
     60_000,
   );
+
+  function listForbidden(calls: readonly string[], unitText: string): readonly string[] {
+    const [set = "", ...singleCalls] = /^SystemCallFilter=(.*)$/m.exec(unitText)![1]!.split(" ");
+    const allowed = expandFilter(set, new Set(singleCalls));
+    return calls.filter((name) => name !== "total" && !allowed.has(name));
+  }
 
   /** The names in a set of system calls, sets within it included. */
   function expandFilter(set: string, known = new Set<string>()): ReadonlySet<string> {

@@ -162,6 +162,26 @@ describe("Prometheus", () => {
     300_000,
   );
 
+  testWithPromtool("raises an alert for a backup's CronJob that has not succeeded for two hours, or never", async () => {
+    const sample = (metric: string, cronjob: string, minute: number) => ({
+      series: `kube_cronjob_${metric}{namespace="streams",cronjob="${cronjob}"}`,
+      values: `${60 * minute}+0x${MINUTES}`,
+    });
+    const series = [
+      ...["weir-backup", "late-weir-backup", "never-weir-backup", "postgres-backup"].map((name) => sample("created", name, 0)),
+      sample("created", "new-weir-backup", MINUTES - 110),
+      sample("status_last_successful_time", "weir-backup", MINUTES - 110),
+      sample("status_last_successful_time", "late-weir-backup", MINUTES - 130),
+    ];
+    const firing = {
+      expr: 'count by (cronjob) (ALERTS{alertname="WeirBackupOld",alertstate="firing"})',
+      eval_time: `${MINUTES}m`,
+      exp_samples: ["late", "never"].map((name) => ({ labels: `{cronjob="${name}-weir-backup"}`, value: 1 })),
+    };
+    const tests = [{ interval: "1m", input_series: series, promql_expr_test: [firing] }];
+    await expectAccepted("test", { rule_files: [RULES], evaluation_interval: "5m", tests });
+  });
+
   testWithPromtool("parses every query of the dashboard", async () => {
     const dashboard = readFileSync(join(repositoryRoot, "packaging/grafana/weir.json"), "utf8").replaceAll("$__rate_interval", "1m");
     const { panels } = JSON.parse(dashboard) as { readonly panels: readonly { readonly targets?: readonly { readonly expr: string }[] }[] };

@@ -87,12 +87,14 @@ describe("packaging/", () => {
     const rules = parsed.groups.flatMap((group) => group.rules);
     const page = await Bun.file(join(root, "docs/alerts.md")).text();
     const anchors = anchorsOf(page);
-    expect(rules.length).toBe(54);
+    expect(rules.length).toBe(55);
     expect(new Set(page.match(/(?<=`)Weir[A-Z]\w+(?=`)/g))).toEqual(new Set(rules.map(({ alert }) => alert)));
     for (const { alert, expr, annotations } of rules) {
-      expect([alert, namesIn(expr).length > 0]).toEqual([alert, true]);
+      // Its series are those of kube-state-metrics. `alert-rules.test.ts` evaluates it.
+      const isOfBrokers = alert !== "WeirBackupOld";
+      expect([alert, namesIn(expr).length > 0]).toEqual([alert, isOfBrokers]);
       expect(namesIn(expr).filter((name) => !names.has(name))).toEqual([]);
-      expect([alert, listUnknownLabels(expr)]).toEqual([alert, []]);
+      if (isOfBrokers) expect([alert, listUnknownLabels(expr)]).toEqual([alert, []]);
       const [file, anchor = ""] = (annotations.runbook ?? "").split("#");
       expect([alert, file, anchors.has(anchor)]).toEqual([alert, "docs/alerts.md", true]);
     }

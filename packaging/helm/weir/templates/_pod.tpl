@@ -122,11 +122,15 @@ spec:
 weir/zone: {{ quote .zone }}
 {{- end -}}
 
-{{- define "weir.container" -}}
+{{- define "weir.image" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError
+{{- end -}}
+
+{{- define "weir.container" -}}
+{{ include "weir.image" . }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
 {{- if include "weir.hasVolume" . }}
 volumeDevices:

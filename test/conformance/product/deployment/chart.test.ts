@@ -162,6 +162,43 @@ describe("workloads", () => {
   });
 });
 
+describe("backups", () => {
+  const url = "s3://vault/weir?region=eu-west-1";
+  const findPod = (manifests: readonly Manifest[]): Manifest => ofKind(manifests, "CronJob")[0]!.spec.jobTemplate.spec.template;
+
+  helmTest("the CronJob is off by default, and shares no identity with the brokers", async () => {
+    expect(ofKind(await renderChart({}), "CronJob")).toEqual([]);
+    const serviceAccount = { annotations: { role: "vault-writer" } };
+    const manifests = await renderChart({
+      objectStore: { url: "gs://bucket/weir", credentialsSecret: "broker-keys", keyFileSecret: "broker-file" },
+      wal: { kind: "peer" },
+      backup: { url, serviceAccount, credentialsSecret: "vault-keys", keyFileSecret: "vault-file" },
+    });
+    expect(ofKind(manifests, "CronJob")).toMatchObject([{ metadata: { name: "weir-backup" }, spec: { concurrencyPolicy: "Forbid" } }]);
+    const { spec } = findPod(manifests);
+    expect(ofKind(manifests, "ServiceAccount").filter(({ metadata }) => metadata.annotations?.role)).toMatchObject([
+      { metadata: { name: spec.serviceAccountName } },
+    ]);
+    const listNames = (part: unknown) => JSON.stringify(part).match(/(?:broker|vault)-\w+|weir-backup|weir-wal/g);
+    expect(new Set(listNames(spec))).toEqual(new Set(["weir-backup", "vault-keys", "vault-file"]));
+    expect(new Set(listNames(listWorkloads(manifests)))).toEqual(new Set(["weir-wal", "broker-keys", "broker-file"]));
+  });
+
+  helmTest("no Service and no disruption budget takes its pod for a broker", async () => {
+    const manifests = await renderChart({ backup: { url } });
+    const budget = ofKind(manifests, "PodDisruptionBudget")[0]!.spec.selector.matchLabels;
+    for (const selector of [budget, ...ofKind(manifests, "Service").map(({ spec }) => spec.selector)])
+      expect(findPod(manifests).metadata.labels).not.toMatchObject(selector);
+  });
+
+  helmTest("its command has the brokers' bucket and upload interval", async () => {
+    const manifests = await renderChart({ settings: { "upload.interval.ms": 1_000_000 }, backup: { url, keep: "", profile: "vault" } });
+    const settings = await readSettings(manifests);
+    const overrides = ["object.store", "upload.interval.ms"].map((key) => `--override=${key}=${settings[key]}`);
+    expect(findPod(manifests).spec.containers[0].args).toEqual(["backup", "create", url, ...overrides, "--profile=vault"]);
+  });
+});
+
 describe("known failures of such charts", () => {
   helmTest("an outage of the bucket restarts no pod", async () => {
     const [container] = (await renderWorkloads({}))[0]!.spec.template.spec.containers;
@@ -243,6 +280,9 @@ describe("refusals", () => {
     ["ports for 10 brokers", { tls, replicas: 11, external: { ...external, type: "NodePort" } }],
     ["greater than autoscaling.maxReplicas", { autoscaling: { minReplicas: 11 } }],
     ["prometheusUrl is required", { autoscaling: { kind: "keda" } }],
+    ["/backup/keep", { backup: { url: "s3://vault", keep: "30" } }],
+    ["is that of the brokers", { backup: { url: "s3://vault", serviceAccount: { name: "weir" } } }],
+    ["backup.keyFileSecret is for gs://", { backup: { url: "s3://vault", keyFileSecret: "file" } }],
     ["The setting wal belongs to the chart. Use wal.kind.", { settings: { wal: "memory:" } }],
   ];
   for (const [message, values] of cases) helmTest(message, async () => await expect(renderChart(values)).rejects.toThrow(message));

@@ -1,0 +1,142 @@
+/** `weir backup` and `weir restore --from` as people type them, and as the Helm chart does. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { hasKubernetes, noKubernetes, renderChart } from "../../../chaos/deployment/helm.ts";
+import { resolveEnvironment } from "../../../chaos/deployment/pod-environment.ts";
+import { FakeS3, refusal } from "../../../support/fake-s3.ts";
+import { TemporaryFolder } from "../../../support/temporary.ts";
+import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
+import { cleanEnvironment, hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
+
+const TIMEOUT_MS = 60_000;
+const KEYS = { AWS_ACCESS_KEY_ID: "reader", AWS_SECRET_ACCESS_KEY: "secret" };
+const folder = new TemporaryFolder("backup-commands");
+const s3 = new FakeS3();
+const toUrl = (server: FakeS3, prefix: string) => `s3://bucket/${prefix}?region=us-east-1&endpoint=${server.endpoint}&pathStyle=true`;
+const cluster = `--override object.store=${toUrl(s3, "weir")}`;
+const testWeir = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing, test.concurrent)(name, body, TIMEOUT_MS);
+const weir = (line: string, environment = {}) =>
+  runTool([weirExecutable, ...line.split(" ")], { cwd: folder.path, environment: { ...KEYS, ...environment }, timeoutMs: TIMEOUT_MS });
+const ending = (exitCode: number, words: string) => ({ exitCode, stderr: expect.stringContaining(words) });
+
+async function ask(line: string) {
+  const result = await weir(`${line} --output json`);
+  expect(result).toMatchObject({ exitCode: 0, stderr: "" });
+  return JSON.parse(result.stdout);
+}
+
+/** The only point of ./vault. */
+let point: { readonly time: string; readonly timeMs: number };
+
+beforeAll(async () => {
+  if (!hasWeir) return;
+  const broker = await WeirProcess.start({ folder: folder.path, settings: { "object.store": toUrl(s3, "weir") }, environment: KEYS });
+  try {
+    await mustRunTool([weirExecutable, "produce", "orders", "--bootstrap-server", broker.bootstrap], { stdin: "one\n" });
+    await broker.stop();
+  } finally {
+    await broker.kill();
+  }
+  point = await ask(`backup create ./vault ${cluster}`);
+}, TIMEOUT_MS);
+afterAll(async () => {
+  await s3[Symbol.asyncDispose]();
+  folder[Symbol.dispose]();
+});
+
+testWeir("a duration without a unit is refused, and prunes nothing", async () => {
+  for (const line of [`create ./vault ${cluster} --keep 86400`, `create ./vault ${cluster} --every 30`, "list ./vault --max-age 3600"])
+    expect(await weir(`backup ${line}`)).toMatchObject(ending(2, "add a unit"));
+  expect(await ask("backup list ./vault --max-age 1h")).toMatchObject([{ point: 1, time: point.time, topics: 1 }]);
+});
+
+testWeir("the time of a point finds it, also without its milliseconds", async () => {
+  for (const time of [point.time, point.time.replace(/\.\d+/, "")])
+    expect(await ask(`backup verify ./vault --at ${time}`)).toMatchObject({ point: 1, faultCount: 0 });
+  for (const time of [new Date(point.timeMs - 1).toISOString(), "-2h"])
+    expect(await weir(`backup verify ./vault --at ${time}`)).toMatchObject(ending(2, `its oldest point is of ${point.time}`));
+  expect(await weir(`backup verify ./vault --at ${point.time.slice(0, -1)}`, { TZ: "America/Lima" })).toMatchObject(
+    ending(0, "names no time zone"),
+  );
+  for (const time of ["-2", "yesterday"])
+    expect(await weir(`backup verify ./vault --at ${time}`)).toMatchObject(ending(2, "use a time of `weir backup list`"));
+});
+
+testWeir("a wrong URL is not blamed on object.store, and its secret is not repeated", async () => {
+  const missing = await weir("backup list ./missing");
+  expect(missing.stderr).not.toContain("object.store");
+  expect(missing).toMatchObject(ending(2, "the backup file:./missing has no such bucket or folder"));
+  const secret = toUrl(s3, "vault").replace("//", "//name:hunter2@");
+  for (const line of [`backup list ${secret}`, `backup list ./vault ${secret}`, `restore ${secret}`]) {
+    const result = await weir(line);
+    expect(result.stderr).not.toContain("hunter2");
+    expect(result).toMatchObject(ending(2, "s3://***@bucket"));
+  }
+});
+
+testWeir("the preview of a restore names its target and creates no folder", async () => {
+  const restore = "restore --from ./vault --override object.store=file:new/objects";
+  const preview = await weir(`${restore} --output json`);
+  expect(preview).toMatchObject(ending(2, "for object.store file:new/objects, repeat the command with --accept-data-loss"));
+  expect(JSON.parse(preview.stdout)).toMatchObject({ point: 1, clusterId: null });
+  expect(existsSync(join(folder.path, "new"))).toBe(false);
+  expect(await ask(`${restore} --accept-data-loss`)).toMatchObject({ point: 1, clusterId: expect.any(String), faults: [] });
+  expect(await weir(restore)).toMatchObject(ending(2, "holds a cluster already"));
+});
+
+testWeir("a mistyped profile is refused, also on a machine with an identity of its own", async () => {
+  const role = { AccessKeyId: "machine", SecretAccessKey: "secret", Token: "token", Expiration: "2100-01-01T00:00:00Z" };
+  await using identity = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json(role) });
+  const environment = { AWS_CONTAINER_CREDENTIALS_FULL_URI: identity.url.href };
+  expect(await weir(`backup list ${toUrl(s3, "vault")} --profile valut`, environment)).toMatchObject(ending(1, "[valut]"));
+});
+
+testWeir("--max-age fails for a backup without a point", async () => {
+  cpSync(join(folder.path, "vault", "weir.backup"), join(folder.path, "begun", "weir.backup"));
+  expect(await weir("backup list ./begun --max-age 1h")).toMatchObject(ending(1, "(backup-too-old)"));
+});
+
+testWeir("--every reports a failed point, goes on, and ends with 0 on SIGTERM", async () => {
+  await using vault = new FakeS3();
+  vault.intercept = () => refusal(403, "AccessDenied");
+  const words = `backup create ${toUrl(vault, "vault")} ${cluster} --every 1s --output json`.split(" ");
+  await using child = Bun.spawn([weirExecutable, ...words], { env: { ...cleanEnvironment(), ...KEYS }, stdout: "pipe", stderr: "pipe" });
+  const readUntil = async (stream: ReadableStream<Uint8Array>, end: string): Promise<string> => {
+    let text = "";
+    for await (const chunk of stream.values({ preventCancel: true })) {
+      text += Buffer.from(chunk).toString();
+      if (text.includes(end)) break;
+    }
+    return text;
+  };
+  expect(await readUntil(child.stderr, "(store-access-denied)")).toContain("weir: the backup s3://bucket/vault ");
+  vault.intercept = () => undefined;
+  expect(await readUntil(child.stdout, "\n")).toStartWith('{"point":1,');
+  child.kill("SIGTERM");
+  expect(await child.exited).toBe(0);
+});
+
+testIf(hasWeir && hasKubernetes, hasWeir ? noKubernetes : weirMissing, test.concurrent)(
+  "the chart's CronJob adds a point, with the profile's keys for the backup alone",
+  async () => {
+    await using vault = new FakeS3();
+    const file = join(folder.path, "aws-config");
+    writeFileSync(file, "[profile vault]\naws_access_key_id=writer\naws_secret_access_key=secret\n");
+    const backup = {
+      url: toUrl(vault, "vault"),
+      credentialsSecret: "keys",
+      profile: "vault",
+      env: [{ name: "AWS_CONFIG_FILE", value: file }],
+    };
+    const manifests = await renderChart({ objectStore: { url: toUrl(s3, "weir") }, settings: { "upload.interval.ms": 500 }, backup });
+    const [container] = manifests.find(({ kind }) => kind === "CronJob")!.spec.jobTemplate.spec.template.spec.containers;
+    const environment = await resolveEnvironment({}, container, async () => KEYS);
+    const result = await runTool([weirExecutable, ...container.args], { cwd: folder.path, environment, timeoutMs: TIMEOUT_MS });
+    expect(result).toMatchObject({ exitCode: 0, stderr: "", stdout: expect.stringMatching(/^point 1 of .*copied [1-9]/) });
+    const listKeys = ({ requests }: FakeS3) =>
+      new Set(requests.map(({ headers }) => /Credential=(\w+)/.exec(headers.get("authorization")!)![1]));
+    expect([listKeys(s3), listKeys(vault)]).toEqual([new Set(["reader"]), new Set(["writer"])]);
+  },
+  TIMEOUT_MS,
+);
