@@ -1,6 +1,7 @@
 /** Every planted bug. A new list is added here. */
 
 import type { Mutant } from "./mutant.ts";
+import { BACKUP_MUTANTS } from "./sim/backups.ts";
 import { BROKER_MUTANTS } from "./sim/broker.ts";
 import { CLOCK_MUTANTS } from "./sim/clocks.ts";
 import { CLUSTER_MUTANTS } from "./sim/cluster.ts";
@@ -61,6 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LINK_MUTANTS,
   ...PAGE_MUTANTS,
   ...LAKE_MUTANTS,
+  ...BACKUP_MUTANTS,
 ];
 
 export const UNIT_MUTANTS = MUTANTS.filter(({ tests }) => tests !== undefined);

@@ -1,4 +1,5 @@
 /** Every scenario by its name. */
+import { BACKUP_SCENARIOS } from "./backups/scenarios.ts";
 import { EXPRESS_SCENARIOS } from "./express/scenarios.ts";
 import { LAKE_SCENARIOS } from "./lake/scenarios.ts";
 import { MACHINE_SCENARIOS, SINGLE_STRIKE_SCENARIOS } from "./machines/scenarios.ts";
@@ -16,6 +17,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...PAGE_SCENARIOS,
   ...EXPRESS_SCENARIOS,
   ...LAKE_SCENARIOS,
+  ...BACKUP_SCENARIOS,
 ];
 
 export function getScenario(name: string | undefined): Scenario {

@@ -1,6 +1,7 @@
 /** What a run is made of: how many clients, how brokers are sized, what breaks and how often. */
 import { FIRST_FORMAT, FORMAT_LEVELS } from "../../src/metadata/cluster-format.ts";
 import type { SeededRandom } from "../unit/support/seeded-random.ts";
+import type { BackupsPlan } from "./backups/scenarios.ts";
 import type { ExpressPlan } from "./express/scenarios.ts";
 import type { DisasterPlan } from "./faults/disasters.ts";
 import type { HostsPlan } from "./faults/hosts/host-nemesis.ts";
@@ -126,6 +127,7 @@ export interface Scenario {
   readonly pages?: PagesPlan;
   /** Topics with Iceberg tables. `lake/scenarios.ts` has these scenarios. */
   readonly lake?: LakePlan;
+  readonly backups?: BackupsPlan;
   /** Of a round of soak.ts, so many seeds run this. 0: too much breaks for clients to keep their pace; for planted bugs and the tests. */
   readonly soakShare: number;
   /** Between two actions, on average. */
@@ -135,7 +137,6 @@ export interface Scenario {
 
 /** Longer than any run. */
 const NEVER_MS = 1e9;
-
 const MIXED: Actions = {
   crashAtEffect: 10,
   kill: 3,

@@ -354,7 +354,8 @@ class Simulation {
     await this.#operator?.settle();
     await sleep(Math.max(0, this.#healedMs + LATE_REQUEST_MS - this.#scheduler.nowMs));
     this.#brokers.restart("last restart");
-    if (this.#scenario.pages !== undefined)
+    // Transactional clients keep the coordinators' logs busy until the end.
+    if (this.#scenario.pages !== undefined && this.#scenario.transactionWorkers === 0)
       await checkBucketRest(this.#brokers.bucket, this.#objects, driver, getBucketRestBoundMs(this.#scenario));
     for (const workload of this.#workloads) await workload.checkAfterRestart(driver);
     await sleep(SWEEP_MS);

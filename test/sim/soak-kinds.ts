@@ -1,4 +1,5 @@
 /** What each soak of `scripts/soak.ts` runs, and what must have happened in it. */
+import { BackupTally } from "./backups/backup-tallies.ts";
 import { LakeTally } from "./checkers/lake-model.ts";
 import { PageTally } from "./checkers/page-tallies.ts";
 import { SHARE_TALLIES } from "./checkers/share-verdict.ts";
@@ -157,6 +158,19 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     reached: LakeTally.MERGE,
     // For 10 hours, where the others have 200.
     minStrikes: 10,
+  },
+  // Backups that are made, pruned and restored.
+  backups: {
+    short: { seeds: 2, minutes: 1 },
+    isBrief: true,
+    shareOf: ({ backups }) => backups?.soakShare ?? 0,
+    minOperationsPerSecond: 0.1,
+    faults: ["upload.stalled", "store.delayed", "store.lost-reply", "coordinator.rewritten"],
+    crashPoints: [],
+    tallies: Object.values(BackupTally),
+    reached: BackupTally.POINT,
+    // For 10 hours, where the others have 200.
+    minStrikes: 5,
   },
 };
 

@@ -23,7 +23,7 @@ const SHORT_TIMES_MS = {
 };
 const SLOWNESS = 4;
 
-function withPages(pickBase: (random: SeededRandom) => Sizes, changes: Partial<Sizes> = {}, slowness = 1): Scenario["pickSizes"] {
+export function withPages(pickBase: (random: SeededRandom) => Sizes, changes: Partial<Sizes> = {}, slowness = 1): Scenario["pickSizes"] {
   const times = Object.entries(SHORT_TIMES_MS).map(([name, ms]) => `${name}=${ms * slowness}`);
   return (random) => {
     const sizes = pickBase(random);
@@ -41,7 +41,7 @@ function withPages(pickBase: (random: SeededRandom) => Sizes, changes: Partial<S
   };
 }
 
-function plan(soakShare: number, soakMinutes: number, changes: Partial<PagesPlan> = {}): PagesPlan {
+export function plan(soakShare: number, soakMinutes: number, changes: Partial<PagesPlan> = {}): PagesPlan {
   return { archivists: 1, slowness: 1, soakShare, soakMinutes, ...changes };
 }
 
@@ -61,14 +61,20 @@ const ARCHIVES = {
 } satisfies Partial<Scenario>;
 
 /** Compacted topics whose batches are large, and which are left alone long enough to be paged out. */
-const TABLES = { tableClients: 2, changesTables: true, tableValueBytes: 12_000, leisure: 4, pauseMs: 400 } satisfies Partial<Scenario>;
+export const TABLES = {
+  tableClients: 2,
+  changesTables: true,
+  tableValueBytes: 12_000,
+  leisure: 4,
+  pauseMs: 400,
+} satisfies Partial<Scenario>;
 
 function onOneBroker(name: string, pages: PagesPlan, changes: Partial<Scenario> = {}): Scenario {
   const actions = { ...MIXED_SCENARIO.actions, clockJump: 0 };
   return { ...MIXED_SCENARIO, ...ARCHIVES, name: `pages-${name}`, pages, actions, everyMs: 30_000, ...changes };
 }
 
-function onNodes(name: string, pages: PagesPlan, nodes: Partial<Scenario["nodes"]>, changes: Partial<Scenario> = {}): Scenario {
+export function onNodes(name: string, pages: PagesPlan, nodes: Partial<Scenario["nodes"]>, changes: Partial<Scenario> = {}): Scenario {
   const own = { ...CLUSTER_SCENARIO.nodes, commandEveryMs: 10_000, ...nodes, soakShare: 0 };
   return { ...CLUSTER_SCENARIO, ...ARCHIVES, name: `pages-${name}`, pages, nodes: own, everyMs: 20_000, ...changes };
 }

@@ -1,4 +1,5 @@
 /** The workloads that a scenario can add to the plain producers and consumers of `logs/`. */
+import { SimBackups } from "../backups/sim-backups.ts";
 import { SimArchives } from "./archives/sim-archives.ts";
 import { SimConsumerGroups } from "./consumer-groups/sim-consumer-group.ts";
 import { SimLake } from "./lake/sim-lake.ts";
@@ -16,7 +17,8 @@ import { SimZones } from "./zones/sim-zones.ts";
 export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload[] {
   const { transactionWorkers, tableClients = 0, subscribers, mixedSubscribers, nodes, hosts, relays, shares, pages } = context.scenario;
   const workloads: Workload[] = [];
-  if (transactionWorkers > 0) workloads.push(new SimTransactions(context));
+  const transactions = new SimTransactions(context);
+  if (transactionWorkers > 0) workloads.push(transactions);
   if (tableClients > 0) workloads.push(new SimTables(context));
   if (subscribers + mixedSubscribers > 0) workloads.push(new SimConsumerGroups(context));
   if (nodes?.disasters !== undefined) workloads.push(new SimRecovery(context));
@@ -26,5 +28,6 @@ export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload
   if (hosts?.strikes["wrong-clock"] !== undefined || nodes?.actions.wrongClock !== undefined) workloads.push(new SimRetention(context));
   if (pages !== undefined && pages.archivists > 0) workloads.push(new SimArchives(context, pages));
   if (context.scenario.lake !== undefined) workloads.push(new SimLake(context, context.scenario.lake));
+  if (context.scenario.backups !== undefined) workloads.push(new SimBackups(context, context.scenario.backups, transactions.model));
   return workloads;
 }

@@ -42,6 +42,10 @@ export class SimTransactions implements Workload {
     this.#model = new TxnModel(context.history);
   }
 
+  get model(): TxnModel {
+    return this.#model;
+  }
+
   async prepare(driver: ClientPlace): Promise<void> {
     const workers = this.#context.scenario.transactionWorkers;
     await createSimTopic(driver, LOOP, workers);
