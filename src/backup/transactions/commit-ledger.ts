@@ -4,6 +4,9 @@
  * A transaction is named by its producer id and its commit time, which the coordinator's record and all its markers have. Each producer has a
  * limit: its transactions up to that time belong to the point, and later ones do not. The limit is never below a commit that the point's
  * image shows anywhere. So clocks choose which other transactions belong to the point, but they cannot divide one.
+ *
+ * A rewrite of the coordinator's log may have removed the list of a commit's partitions. Such a commit is whole when each WAL has uploaded
+ * something newer.
  */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { partitionKey, type TransactionFields } from "../../transaction/transaction-entry.ts";
@@ -16,6 +19,8 @@ export interface LedgerOptions {
   readonly sinceMs: number;
   /** The newest time in the partition, by the point's image. Undefined: no marker is expected there. */
   readonly findNewestMs: (place: TopicPartition) => number | undefined;
+  /** Each WAL that owns partitions has uploaded a record of this time or a newer one. */
+  readonly getUploadedMs: () => number;
 }
 
 interface Producer {
@@ -25,6 +30,10 @@ interface Producer {
   loggedMs: number;
   /** By commit time. */
   readonly commits: Map<number, readonly TopicPartition[]>;
+  /** By commit time: when the transaction began. Only of recent commits. */
+  readonly startsMs: Map<number, number>;
+  /** The start times of the transactions that the log shows as ongoing. It has their first PrepareCommit record too. */
+  readonly ongoing: Set<number>;
   /** By `partitionKey` and commit time: the offsets of its commit markers. */
   readonly markers: Map<string, Map<number, number>>;
 }
@@ -43,6 +52,12 @@ export class CommitLedger {
     return this.#producers.values().some(({ limitMs }) => limitMs >= this.#options.sinceMs);
   }
 
+  /** True: older records of the coordinators would help. */
+  get lacksPartitions(): boolean {
+    const uploadedMs = this.#options.getUploadedMs();
+    return this.#producers.values().some((producer) => listUnknown(producer, uploadedMs).some((timeMs) => timeMs <= producer.loggedMs));
+  }
+
   /** Otherwise a coordinator whose clock is behind would raise them for as long as it is behind. */
   closeLimits(): void {
     this.#areLimitsOpen = false;
@@ -56,19 +71,20 @@ export class CommitLedger {
       producer.transactionalId = transactionalId;
       producer.loggedMs = Math.max(producer.loggedMs, timeMs);
     }
+    if (state === "Ongoing") this.#get(producerId).ongoing.add(fields.startTimestampMs);
     if (state !== "PrepareCommit") return;
     const producer = this.#get(producerId);
     this.#raise(producer, timeMs, isInImage);
-    // A rewrite of the log repeats the record, without the partitions that have their marker in a WAL by then.
-    if (producer.commits.has(timeMs)) return;
     const { sinceMs, findNewestMs } = this.#options;
+    if (timeMs >= sinceMs) producer.startsMs.set(timeMs, fields.startTimestampMs);
     // An old marker is taken as uploaded if its partition has anything as new.
     const isExpected = (place: TopicPartition): boolean => {
       const newestMs = findNewestMs(place);
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
     };
     const expected = [...partitions.values()].filter(isExpected);
-    if (expected.length > 0) producer.commits.set(timeMs, expected);
+    // A rewrite of the log repeats the record, without the partitions that have their marker in a WAL by then.
+    if (expected.length > (producer.commits.get(timeMs)?.length ?? 0)) producer.commits.set(timeMs, expected);
   }
 
   noteMarker(place: TopicPartition, producerId: number, timeMs: number, offset: number, isInImage: boolean): void {
@@ -95,8 +111,10 @@ export class CommitLedger {
 
   /** The transactions of the point that are not proven to be whole. */
   listPartial(): readonly PartialTransactions[] {
-    return [...this.#producers].flatMap(([producerId, { limitMs, transactionalId, loggedMs, commits, markers }]) => {
-      const times: number[] = [];
+    const uploadedMs = this.#options.getUploadedMs();
+    return [...this.#producers].flatMap(([producerId, producer]) => {
+      const { limitMs, transactionalId, loggedMs, commits, markers } = producer;
+      const times = listUnknown(producer, uploadedMs);
       const partitions = new Set<string>();
       for (const [timeMs, places] of commits) {
         const lacking = timeMs > limitMs ? [] : places.filter((place) => markers.get(partitionKey(place))?.has(timeMs) !== true);
@@ -121,7 +139,16 @@ export class CommitLedger {
       transactionalId: null,
       loggedMs: Number.NEGATIVE_INFINITY,
       commits: new Map(),
+      startsMs: new Map(),
+      ongoing: new Set(),
       markers: new Map(),
     }));
   }
+}
+
+/** The times of the point's commits that may have a marker in any WAL, because the records that name their partitions were not seen. */
+function listUnknown({ limitMs, startsMs, ongoing, markers }: Producer, uploadedMs: number): number[] {
+  const isUnknown = (timeMs: number): boolean => !startsMs.has(timeMs) || !ongoing.has(startsMs.get(timeMs)!);
+  const times = markers.values().flatMap((offsets) => offsets.keys());
+  return [...times.filter((timeMs) => timeMs >= uploadedMs && timeMs <= limitMs && isUnknown(timeMs))];
 }

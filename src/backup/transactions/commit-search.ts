@@ -3,6 +3,7 @@
  * (docs/decisions/0044-a-point-completes-its-transactions.md). It only reads the cluster's bucket.
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
+import { unlessTrouble } from "../../base/trouble.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { findSourceId } from "../../metadata/edits/topic-fork.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -18,7 +19,8 @@ import { replayTransactions } from "../../transaction/transaction-records.ts";
 import type { BackupWorld } from "../backup-world.ts";
 import { CommitLedger } from "./commit-ledger.ts";
 import { hasOwnTransactions, LaterRanges } from "./later-ranges.ts";
-import { groupByObject, objectGone, type PartitionRange, readBatches } from "./range-batches.ts";
+import { groupByObject, OBJECT_GONE, objectGone, type PartitionRange, readBatches, type WantedRange } from "./range-batches.ts";
+import { WalUploads } from "./wal-uploads.ts";
 
 export interface SearchOptions {
   readonly cluster: AuditedCluster;
@@ -43,6 +45,7 @@ const HISTORY_MS = 86_400_000;
 const STORED_SLACK_MS = 300_000;
 const UPLOAD_MS = 2_000;
 const POLL_MS = 500;
+const MAX_REMOVED_OBJECTS = 10_000;
 
 /** The header of a commit marker, with its content. Undefined: the batch is something else. */
 export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) | undefined {
@@ -61,12 +64,19 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   const startMs = clock.monotonicMs();
   const windowMs = Math.max(LEAST_WINDOW_MS, WINDOW_INTERVALS * uploadIntervalMs);
   const sinceMs = pointMs - windowMs;
-  const ledger = new CommitLedger({ pointMs, sinceMs, findNewestMs: makeNewestFinder(image, cluster) });
+  const uploads = new WalUploads(image);
+  const ledger = new CommitLedger({
+    pointMs,
+    sinceMs,
+    findNewestMs: makeNewestFinder(image, cluster),
+    getUploadedMs: () => uploads.leastMs,
+  });
   const later = new LaterRanges(image);
   using _ = cluster.log.onImage((next, changedTopicIds) => later.follow(next, changedTopicIds));
 
   const scanner = { ...options, ledger, world };
   for (const [object, ranges] of await listRecent(image, sinceMs, options)) await scan(object, ranges, true, scanner);
+  if (ledger.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
   let scannedCount = 0;
   while (ledger.hasRecentCommits) {
     const waitedMs = clock.monotonicMs() - startMs;
@@ -74,6 +84,7 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
     const added = later.ranges.slice(scannedCount);
     scannedCount += added.length;
     for (const [object, ranges] of groupByObject(added)) await scan(object, ranges, false, scanner);
+    for (const { range } of added) uploads.note(range);
     if (waitedMs >= uploadIntervalMs + UPLOAD_MS) {
       ledger.closeLimits();
       if (waitedMs >= windowMs || ledger.listPartial().every(({ toMs }) => toMs < sinceMs)) break;
@@ -111,7 +122,25 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
 
 type Scanner = SearchOptions & { readonly ledger: CommitLedger; readonly world: BackupWorld };
 
-async function scan(object: SegmentObject, ranges: readonly PartitionRange[], isInImage: boolean, scanner: Scanner): Promise<void> {
+/** Reads what rewrites have removed from the coordinators' logs. The objects stay for a minute or longer. */
+async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanner): Promise<void> {
+  const { topicId, name: topic, partitions } = [...image.topics()].find(({ name }) => name === TRANSACTIONS_TOPIC)!;
+  const newest = Iterator.from(image.objects())
+    .map(({ object }) => object)
+    .filter(({ number, page }) => page === undefined && number >= image.nextObjectNumber - MAX_REMOVED_OBJECTS);
+  for (const object of [...newest].sort((left, right) => right.number - left.number)) {
+    const stored = await scanner.cluster.store.head(object.key);
+    if (stored === undefined) continue;
+    if (stored.lastModifiedMs < sinceMs - UPLOAD_MS) return;
+    const ranges = Array.from(partitions.entries(), ([partition, { logStartOffset: endOffset }]) => {
+      return { topicId, topic, partition, range: { baseOffset: 0, endOffset }, sinceMs: Number.NEGATIVE_INFINITY };
+    });
+    await unlessTrouble(scan(object, ranges, true, scanner), OBJECT_GONE);
+    if (!scanner.ledger.lacksPartitions) return;
+  }
+}
+
+async function scan(object: SegmentObject, ranges: readonly WantedRange[], isInImage: boolean, scanner: Scanner): Promise<void> {
   const { cluster, ledger, world, signal } = scanner;
   signal.throwIfAborted();
   const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>

@@ -10,10 +10,14 @@ import type { StreamId } from "../../storage/types.ts";
 import type { BackupWorld } from "../backup-world.ts";
 import type { NewBatch } from "../segment-builder.ts";
 
-export interface PartitionRange extends StreamId, TopicPartition {
-  readonly range: RangeEntry;
+export interface WantedRange extends StreamId, TopicPartition {
+  readonly range: Pick<RangeEntry, "baseOffset" | "endOffset">;
   /** Blocks whose batches are all older are left out. */
   readonly sinceMs: number;
+}
+
+export interface PartitionRange extends WantedRange {
+  readonly range: RangeEntry;
 }
 
 /** Brokers have deleted an object since the image was read. */
@@ -29,9 +33,9 @@ export function groupByObject(ranges: readonly PartitionRange[]): readonly (read
 export async function* readBatches(
   store: ObjectStore,
   { key, sizeBytes }: SegmentObject,
-  ranges: readonly PartitionRange[],
+  ranges: readonly WantedRange[],
   { crc32c, jobs }: BackupWorld,
-): AsyncGenerator<readonly [PartitionRange, readonly NewBatch[]]> {
+): AsyncGenerator<readonly [WantedRange, readonly NewBatch[]]> {
   const tail = await store.getTail(key, SEGMENT_TAIL_BYTES, { objectBytes: sizeBytes });
   if (tail === undefined) throw objectGone(key);
   const index = SegmentIndex.open(key, tail.bytes, tail.sizeBytes, crc32c);

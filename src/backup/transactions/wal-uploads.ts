@@ -1,0 +1,30 @@
+/** How far the WALs that own partitions have uploaded, by the times of their records. A WAL is uploaded in the order in which it was written. */
+import type { ClusterImage } from "../../metadata/image.ts";
+import type { RangeEntry } from "../../metadata/range-run.ts";
+
+export class WalUploads {
+  /** By WAL id. */
+  readonly #newestMs = new Map<string, number>();
+
+  constructor(image: ClusterImage) {
+    for (const { partitions } of image.topics()) {
+      for (const { ownerWalId } of partitions) this.#newestMs.set(ownerWalId, Number.NEGATIVE_INFINITY);
+    }
+    for (const { partitions } of image.topics()) {
+      for (const { ranges, committedEndOffset } of partitions) {
+        const last = ranges.find(committedEndOffset - 1);
+        if (last !== undefined) this.note(last);
+      }
+    }
+  }
+
+  /** Of the WAL that is furthest behind. An idle WAL cannot be told from one that is unable to upload. */
+  get leastMs(): number {
+    return Math.min(...this.#newestMs.values());
+  }
+
+  note({ object: { walId }, maxTimestampMs }: RangeEntry): void {
+    const newestMs = this.#newestMs.get(walId);
+    if (newestMs !== undefined) this.#newestMs.set(walId, Math.max(newestMs, maxTimestampMs));
+  }
+}
