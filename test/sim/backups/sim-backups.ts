@@ -83,7 +83,7 @@ export class SimBackups implements Workload {
   start(): void {
     const { random } = this.#place.process;
     const keepMs = this.#plan.everyMs * random.pick([0, 3, 6]);
-    for (const name of ["backups-1", "backups-2"]) this.#repeat(name, () => this.#create(pickWeighted(random, CREATE_FATES), keepMs));
+    for (const name of ["backups-1", "backups-2"]) this.#repeat(name, () => this.#create(pickWeighted(random, CREATE_FATES)!, keepMs));
     this.#repeat("restores", () => this.#restore());
     if (this.#plan.stallMs !== undefined) this.#repeat("stalls", () => this.#stallUploads(this.#plan.stallMs!));
   }
@@ -153,7 +153,7 @@ export class SimBackups implements Workload {
     };
     while ((await bucket.head(CLUSTER_KEY)) === undefined) {
       if (!this.#watch.points.some((kept) => (point === undefined ? kept.timeMs === timeMs : kept.number === point.number))) return;
-      const fates = Array.from({ length: random.pick([1, 1, 2]) }, () => pickWeighted(random, RESTORE_FATES));
+      const fates = Array.from({ length: random.pick([1, 1, 2]) }, () => pickWeighted(random, RESTORE_FATES)!);
       if (fates.length === 2) history.tally(BackupTally.RESTORED_TWICE);
       const outcomes = await Promise.all(fates.map((fate) => this.#run("restore", fate, restore)));
       for (const outcome of outcomes) this.#judge(outcome, "restore-not-empty", "backup-point-missing");
