@@ -103,9 +103,11 @@ export class RestoredCluster {
 
   async #checkLog(log: NamedLog): Promise<void> {
     const { original, place } = this.#options;
-    const { committedEndOffset } = log.topic.partitions[log.partition]!;
-    const read = await this.#readCommitted(log);
-    const kept = new Set((await original.readKept(log)).filter(hasRecords).map(nameBatch));
+    const { logStartOffset, committedEndOffset } = log.topic.partitions[log.partition]!;
+    // A broker removes the deleted records from the batch that contains the log start.
+    const isCompared = (batch: Buffer): boolean => batch.readInt32BE(57) > 0 && readHead(batch, 0).baseOffset >= logStartOffset;
+    const read = (await this.#readCommitted(log)).filter(isCompared);
+    const kept = new Set((await original.readKept(log)).filter(isCompared).map(nameBatch));
     const readNames = new Set(read.map(nameBatch));
     const [lost] = kept.difference(readNames);
     if (lost !== undefined) this.#find("lost-write", `${describeLog(log)} lacks the batch ${lost}`);
@@ -124,7 +126,7 @@ export class RestoredCluster {
     }
   }
 
-  /** All batches that have records, also aborted ones, as soon as no transaction is open. */
+  /** All batches, also aborted ones, as soon as no transaction is open. */
   async #readCommitted(log: NamedLog): Promise<readonly Buffer[]> {
     const { model, place } = this.#options;
     const target = { topic: log.topic.name, partition: log.partition };
@@ -138,7 +140,7 @@ export class RestoredCluster {
       ]);
       const { errorCode, records, abortedTransactions, highWatermark } = answer.responses[0]!.partitions[0]!;
       if (errorCode !== 0) this.#find("lost-write", `${describeLog(log)} answers offset ${position} with error ${errorCode}`);
-      if (errorCode !== 0 || position >= Number(highWatermark)) return read.filter(hasRecords);
+      if (errorCode !== 0 || position >= Number(highWatermark)) return read;
       const before = position;
       const counts = abortedFilter(abortedTransactions ?? []);
       forEachBatch(records instanceof Uint8Array ? records : new Uint8Array(), (all, at) => {
@@ -153,7 +155,7 @@ export class RestoredCluster {
       if (position > before) continue;
       if (place.history.nowMs > endMs) {
         this.#find("hanging-transaction", `${describeLog(log)} stays at offset ${position} of ${highWatermark}`);
-        return read.filter(hasRecords);
+        return read;
       }
       await place.process.clock.sleep(1_000);
     }
@@ -186,10 +188,6 @@ export class RestoredCluster {
   #find(anomaly: string, detail: string): void {
     this.#options.place.history.find(anomaly, `restored point ${this.#options.point.number}: ${detail}`);
   }
-}
-
-function hasRecords(batch: Buffer): boolean {
-  return batch.readInt32BE(57) > 0;
 }
 
 /** By its offset and its checksum. */
