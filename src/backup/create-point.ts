@@ -167,10 +167,12 @@ async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omit<Point
 
 /** `completion` is undefined if an object has vanished. */
 async function runPass(image: ClusterImage, pointMs: number, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
-  const { cluster, backup, number, uploadIntervalMs } = step;
+  const { cluster, backup, number, trusted, uploadIntervalMs } = step;
+  // The point before has found each transaction whole, and nothing was uploaded since.
+  const isProven = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
-    const found = await findCommits({ cluster, pointMs, uploadIntervalMs, signal: stop.signal }, world);
+    const found = isProven ? undefined : await findCommits({ cluster, pointMs, uploadIntervalMs, signal: stop.signal }, world);
     if (found === undefined) return { records: [], partialTransactions: [] };
     const nonce = Buffer.from(world.random.fillBytes(new Uint8Array(8))).toString("hex");
     const builder = new SegmentBuilder({ store: backup.store, crc32c: world.crc32c, writer: pointWriter(number), nonce });

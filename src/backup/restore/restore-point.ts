@@ -62,6 +62,9 @@ interface Claim extends NewCluster {
   readonly pointMs: number;
 }
 
+/** A broker waits one interval before its first check. So these give an operator a day to raise the retention. */
+export const KEEP_RECORDS_SETTINGS = ["log.retention.check.interval.ms=86400000", "offsets.retention.check.interval.ms=86400000"] as const;
+
 const FAULTS_NAMED = 20;
 
 /** Undefined: the plan was not accepted. Rejects with a Trouble, and then the target holds no cluster of this restore. */

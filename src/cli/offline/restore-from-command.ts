@@ -1,6 +1,6 @@
 /** `weir restore --from`: says what a point does not bring back, and with --accept-data-loss makes a cluster of it (`backup/restore/`). */
 import { Backup } from "../../backup/backup.ts";
-import { type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
+import { KEEP_RECORDS_SETTINGS, type RestorePlan, restorePoint } from "../../backup/restore/restore-point.ts";
 import { showElapsed } from "../../base/text/elapsed.ts";
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import { codeOf } from "../../base/trouble.ts";
@@ -58,7 +58,7 @@ function describePlan(clusterId: string, { point, links, tables }: RestorePlan, 
     ...(ageMs < OLD_MS
       ? []
       : [
-          "- Retention deletes what has expired since. To prevent that, start with log.retention.check.interval.ms=86400000 and raise retention.ms.",
+          `- Records and committed offsets that have expired since are deleted soon. To keep them, start with ${KEEP_RECORDS_SETTINGS.join(" and ")}, and raise retention.ms and offsets.retention.minutes within a day.`,
         ]),
   ];
   return (renderLines(lines) + describePartial(point.partialTransactions)).trimEnd();

@@ -1,5 +1,5 @@
 // Slow: `npm test` leaves this file to CI.
-/** How a backup and a restore fail. Partial transactions and what comes back need brokers, and are in `sim/restores/`. */
+/** How a backup and a restore fail. Partial transactions and what comes back need brokers, and are in `sim/restores/` and `nightly/restores/`. */
 import { describe, expect, test } from "bun:test";
 import { pointKey } from "../../../src/backup/point-format.ts";
 import { readOrCreateClusterId } from "../../../src/metadata/log/cluster-id.ts";
