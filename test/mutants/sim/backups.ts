@@ -22,7 +22,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: "backup-page-before-members",
     harm: "after a failed command, the next point lacks the members of a page",
     scenario: "backups",
-    minutes: 2,
     file: "src/backup/object-copier.ts",
     find: "    let isWhole = true;\n",
     replace: "    let isWhole = true;\n    await this.#write(page, encodePage(members, crc32c));\n",

@@ -2,6 +2,7 @@
  * Checks the backup's bucket after each manifest and each DELETE, in the same step. It uses no reference count.
  *
  *   incomplete-point   a listed point lacks an object
+ *   early-page         a page is sent before one of its members
  *   unpruned-object    at the end, the backup has an object that its only point does not need
  */
 import { listPages } from "../../../src/audit/audited-cluster.ts";
@@ -29,9 +30,18 @@ export class PointWatch implements BucketWatcher {
   readonly #options: PointWatchOptions;
   /** By number. */
   readonly #needs = new Map<number, ReadonlySet<string>>();
+  readonly #sentKeys = new Set<string>();
 
   constructor(options: PointWatchOptions) {
     this.#options = options;
+  }
+
+  /** For each PUT that a command sends. */
+  notePut(key: string): void {
+    const { original, history } = this.#options;
+    this.#sentKeys.add(key);
+    const unsent = original.pages.getMembers(key)?.find(({ object }) => !this.#sentKeys.has(object.key));
+    if (unsent !== undefined) history.find("early-page", `${key} is sent before its member ${unsent.object.key}`);
   }
 
   onCreated(key: string): void {

@@ -94,7 +94,8 @@ export class SimBackups implements Workload {
   async checkAfterRestart(): Promise<void> {
     for (const { number, outcome } of this.#restoredAttempts)
       if (outcome !== "committed") this.#context.history.find("aborted-read", `attempt ${number} is ${outcome}, and a restore shows it`);
-    if (this.#watch.points.length === 0) await this.#create("none", 0);
+    // A killed command may have left objects under the next number. They go with that point.
+    await this.#create("none", 0);
     await this.#create("none", 0);
     await this.#watch.checkPruned();
   }
@@ -204,6 +205,7 @@ export class SimBackups implements Workload {
     let hiddenKey: string | undefined;
     return (request) => {
       const { isClusterBucket, operation, key } = request;
+      if (operation === "put" && key.startsWith(`${FOLDER}/`)) this.#watch.notePut(key.slice(FOLDER.length + 1));
       if (!isClusterBucket) return undefined;
       if (isPut(request) || operation === "delete") history.find("backup-writes", `${process.name} sends ${operation} of ${key}`);
       if (operation !== "get" || !isOfSegment(request) || isHealed()) return undefined;
