@@ -60,7 +60,9 @@ export async function pruneBackup(backup: Backup, keepMs: number, world: BackupW
     const number = pointNumberOf(key);
     if (number !== undefined) return number < floor && !chunks.has(key);
     const writer = parseWriterKey(key);
-    return writer !== undefined && (hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key));
+    // The point's image is one slot ahead of the cluster's, and a broker may have registered in that slot.
+    if (writer === undefined || writer.brokerEpoch > oldest.source.slot) return false;
+    return hasEnded(writer.brokerEpoch, image) || isBelowSettled(image, key);
   };
 
   const total = { objects: 0, bytes: 0 };

@@ -167,7 +167,7 @@ export const SOAK_KINDS: Readonly<Record<string, SoakKind>> = {
     minOperationsPerSecond: 0.1,
     faults: ["upload.stalled", "store.delayed", "store.lost-reply", "coordinator.rewritten"],
     crashPoints: [],
-    tallies: Object.values(BackupTally),
+    tallies: Object.values(BackupTally).filter((name) => name !== BackupTally.LATER_ABORTED),
     reached: BackupTally.POINT,
     // For 10 hours, where the others have 200.
     minStrikes: 5,

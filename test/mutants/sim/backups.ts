@@ -7,8 +7,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     harm: "pruning deletes the objects that only newer points need",
     scenario: "backups",
     file: "src/backup/pruning.ts",
-    find: "isBelowSettled(image, key))",
-    replace: "true)",
+    find: "isBelowSettled(image, key);",
+    replace: "true;",
   },
   {
     name: "backup-commits-not-completed",
