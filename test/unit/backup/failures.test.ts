@@ -7,6 +7,7 @@ import { BACKUP_KEY, CLUSTER_KEY, RESTORE_KEY } from "../../../src/metadata/log/
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
 import { storeTrouble } from "../../../src/objectstore/troubles.ts";
+import { keyPrefixAt } from "../../../src/storage/upload/object-keys.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { PagedWorld } from "../audit/paged-world.ts";
 import { createTopic, DEADLINE_MS, startBroker } from "../controller/cluster-harness.ts";
@@ -191,6 +192,18 @@ test("a deletion that Object Lock refuses is reported, and the next pruning retr
   expect(await vault.prune()).toMatchObject({ points: 1, refused: undefined });
   expect(await listKeys(vault.memory, "data/")).not.toContain(keys[0]);
   expect(await vault.listFaults()).toEqual([]);
+});
+
+test("pruning keeps the objects of a broker that registers in the slot after the oldest point", async () => {
+  const { base, vault, create, trim } = await open();
+  await create();
+  await trim();
+  await base.clock.advance(1_000);
+  const { point } = await create({ keepMs: 0 });
+  const key = `${keyPrefixAt(point.source.slot + 1, "newcomer", 1)}-0123456789abcdef`;
+  await vault.memory.put(key, new Uint8Array(1));
+  expect(await vault.prune()).toMatchObject({ points: 1 });
+  expect(await listKeys(vault.memory, "data/")).toContain(key);
 });
 
 test.each([false, true])("a restore whose point is pruned meanwhile makes no cluster (forced: %p)", async (isForced) => {
