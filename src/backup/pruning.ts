@@ -52,7 +52,11 @@ export async function pruneBackup(backup: Backup, keepMs: number, world: BackupW
   if (Math.abs(oldest.timeMs - firstMs) < Math.min(DUE_MS, keepMs * DUE_SHARE)) return undefined;
 
   const image = await backup.loadImage(oldest);
-  const reached = await findReached(image, backup, world);
+  const reached = await findReached(image, backup, world).catch(async (error: unknown) => {
+    // Another command may have given up this point, and deleted its pages.
+    await backup.refusePruned(oldest);
+    throw error;
+  });
   const chunks = new Set(oldest.snapshot.chunks.map(({ key }) => key));
   const isGarbage = (key: string): boolean => {
     // A restored cluster has such keys from the backup of its original. All its images that need one reach it.

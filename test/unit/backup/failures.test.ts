@@ -206,6 +206,20 @@ test("pruning keeps the objects of a broker that registers in the slot after the
   expect(await listKeys(vault.memory, "data/")).toContain(key);
 });
 
+test("a pruning that another one overtakes does not call the backup damaged", async () => {
+  const { base, vault, create } = await open();
+  await create();
+  await base.clock.advance(1_000);
+  await create({ keepMs: 0 });
+  vault.store.before = async ({ operation, key }) => {
+    if (operation !== "get" || !key.endsWith("-page")) return;
+    vault.store.before = () => {};
+    await create({ keepMs: 0 });
+    await vault.memory.delete([key]);
+  };
+  await expect(vault.prune()).rejects.toMatchObject({ code: "backup-point-pruned" });
+});
+
 test.each([false, true])("a restore whose point is pruned meanwhile makes no cluster (forced: %p)", async (isForced) => {
   const { base, vault, create, restore, trim, target } = await open();
   await create();
