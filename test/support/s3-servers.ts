@@ -35,9 +35,13 @@ export function whyNoS3Server(kind: S3ServerKind): string | undefined {
   return `${cache} lacks the pinned version of ${kind}, and there is no go to build it`;
 }
 
-export async function startS3Server(kind: S3ServerKind): Promise<S3Server> {
+/** `options`: of `s3/start-s3.sh`. */
+export async function startS3Server(kind: S3ServerKind, ...options: readonly string[]): Promise<S3Server> {
   const folder = new TemporaryFolder(`s3-${kind}`);
-  const started = Bun.spawn([join(SCRIPTS, "start-s3.sh"), "--dir", folder.path, "--server", kind], { stdout: "pipe", stderr: "inherit" });
+  const started = Bun.spawn([join(SCRIPTS, "start-s3.sh"), "--dir", folder.path, "--server", kind, ...options], {
+    stdout: "pipe",
+    stderr: "inherit",
+  });
   const output = await new Response(started.stdout).text();
   if ((await started.exited) !== 0) throw new Error(`${kind} did not start`);
   const values = new Map([...output.matchAll(/^(\w+)=(.*)$/gm)].map((match) => [match[1]!, match[2]!]));
