@@ -55,8 +55,11 @@ export interface CopyResult {
   readonly faults: readonly Fault[];
 }
 
-/** For the objects on their way. A larger object passes alone. */
-const BUDGET_BYTES = 128 * 1024 * 1024;
+/** For the objects on their way: two of the usual largest, 64 MiB and an index. An object above it passes alone. */
+const BUDGET_BYTES = 132 * 1024 * 1024;
+/** One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
+const RANGE_BYTES = 8 * 1024 * 1024;
+const RANGES_AT_ONCE = 8;
 /** What each request counts as at least, which allows 64 at once. */
 const REQUEST_BYTES = BUDGET_BYTES / 64;
 const OBJECTS_AT_ONCE = 64;
@@ -193,13 +196,27 @@ async function readWhole(
   { key, sizeBytes }: SegmentObject,
   into: Uint8Array,
 ): Promise<Uint8Array | Pick<Fault, "damage">> {
-  try {
-    return (await store.get(key, { start: 0, end: sizeBytes }, { into })) ?? { damage: undefined };
-  } catch (error) {
-    const found = error instanceof Trouble && !error.retryable ? await store.head(key) : undefined;
-    if (found === undefined || found.sizeBytes === sizeBytes) throw error;
-    return { damage: `it has ${found.sizeBytes} bytes instead of ${sizeBytes}` };
-  }
+  const count = Math.max(1, Math.round(sizeBytes / RANGE_BYTES));
+  const errors: unknown[] = [];
+  let isMissing = false;
+  // No read rejects, so that all of them have ended before `into` is used again.
+  await forEachAtOnce(new Array(count).keys(), RANGES_AT_ONCE, async (index) => {
+    if (isMissing || errors.length > 0) return;
+    const [start, end] = [Math.floor((sizeBytes * index) / count), Math.floor((sizeBytes * (index + 1)) / count)];
+    try {
+      const bytes = await store.get(key, { start, end }, { into: into.subarray(start, end) });
+      if (bytes === undefined) isMissing = true;
+      else if (bytes.buffer !== into.buffer) into.set(bytes, start);
+    } catch (error) {
+      errors.push(error);
+    }
+  });
+  if (isMissing) return { damage: undefined };
+  if (errors.length === 0) return into;
+  const [error] = errors;
+  const found = error instanceof Trouble && !error.retryable ? await store.head(key) : undefined;
+  if (found === undefined || found.sizeBytes === sizeBytes) throw error;
+  return { damage: `it has ${found.sizeBytes} bytes instead of ${sizeBytes}` };
 }
 
 /** Few pages are open at a time, because each of them starts many requests. */

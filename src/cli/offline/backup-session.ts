@@ -45,7 +45,8 @@ export function withBackup<T>({ url, profile }: BackupPlace, body: (session: Bac
     const corrected = remedy === undefined ? {} : { remedy: remedy.replaceAll("object.store", "the backup's URL") };
     return new Trouble({ code, message: message.replace("object.store", "the backup"), ...corrected, retryable, exitCode });
   };
-  return withStores(({ world, open }) => {
+  return withStores(({ world, open: openAny }) => {
+    const open: OpenStore = (each, parts) => openAny(each, { ...parts, isForCopies: true });
     const openBackup = async (isReadOnly: boolean): Promise<ObjectStore> => {
       const store = await open(place, { isReadOnly, s3Access: { profile } });
       description = store.description;

@@ -21,7 +21,7 @@ export interface BucketSession {
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
 }
 
-export type OpenStore = (place: StorePlace, parts: Pick<BodyParts, "isReadOnly" | "s3Access">) => Promise<ObjectStore>;
+export type OpenStore = (place: StorePlace, parts: Pick<BodyParts, "isReadOnly" | "s3Access" | "isForCopies">) => Promise<ObjectStore>;
 
 interface Stores {
   readonly world: AuditWorld & { readonly blockCodecs: BlockCodecs };

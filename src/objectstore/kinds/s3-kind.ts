@@ -58,7 +58,7 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         return new S3RuleReader(named, clock);
       },
     },
-    async open({ clock, crc32c, onStoreTime, s3Access, transferJobs, isForSides = false, isForTables = false }) {
+    async open({ clock, crc32c, onStoreTime, s3Access, transferJobs, isForSides = false, isForTables = false, isForCopies = false }) {
       const { S3Store } = await import("../s3/s3-store.ts");
       const parts = {
         clock,
@@ -71,7 +71,13 @@ export function toS3Place(named: S3Bucket, credentials?: Credentials): StorePlac
         checksum,
         limitsKeyWrites: isR2,
       };
-      return new S3Store({ ...named, ...parts, isForSides, isDirect: isForSides || transferJobs !== undefined });
+      return new S3Store({
+        ...named,
+        ...parts,
+        isForSides,
+        isForCopies,
+        isDirect: isForSides || isForCopies || transferJobs !== undefined,
+      });
     },
     loanTerms: {
       roles: /^arn:[\w-]+:iam:[\w-]*:\w*:role\/\S+$/,

@@ -121,6 +121,8 @@ export interface BodyParts {
   readonly isForSides?: boolean;
   /** Default false. True: it has the files of tables, so its objects may be large and others may have chosen its prefix. */
   readonly isForTables?: boolean;
+  /** Default false. True: a backup or a restore moves whole segment objects through it, and has no memory for a second copy of them. */
+  readonly isForCopies?: boolean;
   /** They send the requests that have many bytes. Default: the calling thread sends all. */
   readonly transferJobs?: Pick<Jobs, "start"> | undefined;
 }

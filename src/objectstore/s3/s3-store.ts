@@ -6,7 +6,7 @@
  * - The SDK does not retry: retries belong to `retrying-store.ts`, which knows what may be repeated.
  * - Credentials of the default chain are renewed without a restart (`http/renewed-credentials.ts`), and so is the session of a directory
  *   bucket (`s3-sessions.ts`).
- * - A broker's creates and reads are sent without the SDK where that works (`direct/s3-direct.ts`).
+ * - A broker's creates and reads, and a backup's copies, are sent without the SDK where that works (`direct/s3-direct.ts`).
  * - Errors become troubles in `s3-errors.ts`, nowhere else.
  * - Limits, deadlines and the reading of bodies are in `http/store-calls.ts`.
  */
@@ -72,6 +72,8 @@ export interface S3StoreOptions extends S3Place, StoreCallsOptions {
   readonly limitsKeyWrites?: boolean;
   /** Default false. True: creates and reads go through `direct/s3-direct.ts` where that works. */
   readonly isDirect?: boolean;
+  /** Default false. True: so does `put`, because `fetch` copies a body. */
+  readonly isForCopies?: boolean;
 }
 
 interface Found {
@@ -95,6 +97,7 @@ export class S3Store implements ObjectStore {
   readonly #direct: S3Direct;
   readonly #isDirect: boolean;
   readonly #isForSides: boolean;
+  readonly #isForCopies: boolean;
   readonly #warmth: KeepWarm;
   #deletesSingly = false;
   #isVersioned = false;
@@ -121,6 +124,7 @@ export class S3Store implements ObjectStore {
     this.#client = makeS3Client({ ...options, access }, this.#credentials.provide, clientOptions);
     this.#isDirect = options.isDirect === true;
     this.#isForSides = options.isForSides === true;
+    this.#isForCopies = options.isForCopies === true;
     const warmUp = () => (this.#isDirect ? this.#direct.warmUp(WARM_EVERY_MS) : undefined);
     this.#warmth = new KeepWarm(options.clock, () => Promise.all([sessions?.provide(), warmUp()]));
     const place = { client: this.#client, bucket: options.bucket, keyPrefix: this.#keyPrefix, ca: access.authorities };
@@ -168,7 +172,12 @@ export class S3Store implements ObjectStore {
   async put(key: string, bytes: Uint8Array, options?: StoreCallOptions): Promise<void> {
     assertKey(key);
     const sum = await this.#calls.sum(bytes, this.#checksums.kind, options);
-    await this.#call("put", key, options, (abortSignal) => this.#putObject(key, bytes, sum, false, abortSignal));
+    await this.#call("put", key, options, async (abortSignal) => {
+      const write = { body: bytes, checksum: sum, isBulk: false };
+      const direct = this.#isForCopies ? await this.#direct.tryPut(key, write, abortSignal) : undefined;
+      if (direct === undefined) await this.#putObject(key, bytes, sum, false, abortSignal);
+      else this.#noteWritten(sum, direct.etag, direct.versionId);
+    });
   }
 
   async get(key: string, range?: { start: number; end: number }, options?: GetOptions): Promise<Uint8Array | undefined> {

@@ -44,6 +44,8 @@ export interface PastOptions {
   readonly topic: string;
   readonly terabytes: number;
   readonly onPartition?: (done: number) => void;
+  /** As in `HollowObjects`. Default false. */
+  readonly hasDirectories?: boolean;
 }
 
 export class Past {
@@ -55,14 +57,17 @@ export class Past {
   readonly #owner: { readonly nodeId: number; readonly walId: string; readonly term: number };
   readonly #hollow = new HollowObjects(crc32c);
   readonly #shape: LogShape;
+  /** The one that `#hollow` has made last. */
+  #made: { readonly number: number; readonly bytes: Uint8Array } | undefined;
   /** By number. */
   readonly #pages = new Map<number, SegmentObject>();
 
-  private constructor(log: MetadataLog, { topic, terabytes }: PastOptions) {
+  private constructor(log: MetadataLog, { topic, terabytes, hasDirectories = false }: PastOptions) {
     const { topicId, partitionCount } = log.image.getTopic(topic)!;
     const { ownerNodeId: nodeId, ownerWalId: walId, term } = log.image.getPartitionState(topicId, 0)!;
     this.objectCount = Math.ceil((terabytes * 1e12) / OBJECT_BYTES / partitionCount) * partitionCount;
     this.#log = log;
+    this.#hollow.hasDirectories = hasDirectories;
     this.#topicId = topicId;
     this.#partitionCount = partitionCount;
     this.#owner = { nodeId, walId, term };
@@ -104,6 +109,15 @@ export class Past {
     return this.#log.image.getPartitionState(this.#topicId, partition)!.committedEndOffset;
   }
 
+  /** `sizeBytes`: as the image or its page has it. Undefined: the key is not one of the past. */
+  find(key: string): { readonly number: number; readonly partition: number; readonly sizeBytes: number } | undefined {
+    const own = PAST_KEY.exec(key)?.[1];
+    const { count, walPart } = parseWriterKey(own ?? "") ?? {};
+    if (count === undefined || !/^(?:old|list)x+$/.test(walPart!)) return undefined;
+    const sizeBytes = isPageKey(own!) ? this.#pages.get(FIRST_NUMBER + count)!.sizeBytes : OBJECT_BYTES;
+    return { number: count, partition: count % this.#partitionCount, sizeBytes };
+  }
+
   /** Undefined: the request does not read an object of the past. */
   answer({ method, key, headers }: SeenRequest): Response | undefined {
     const own = method === "GET" ? PAST_KEY.exec(key)?.[1] : undefined;
@@ -113,10 +127,12 @@ export class Past {
   }
 
   #makeObject(number: number): Uint8Array {
+    if (this.#made?.number === number) return this.#made.bytes;
     const range = this.#describe(number);
     const { endOffset, term } = range;
     const state = { endOffset, leaderEpochs: [{ epoch: term, startOffset: 0 }], producers: [], aborted: [] };
-    return this.#hollow.make(range, { bytes: encodeCheckpoint(state, crc32c), endOffset });
+    this.#made = { number, bytes: this.#hollow.make(range, { bytes: encodeCheckpoint(state, crc32c), endOffset }) };
+    return this.#made.bytes;
   }
 
   #describe(number: number): HollowRange {

@@ -69,7 +69,7 @@ export interface DirectCreate {
   readonly isBulk: boolean;
 }
 
-type DirectRequest = Partial<DirectRead & DirectCreate>;
+type DirectRequest = Partial<DirectRead & DirectCreate & { readonly replaces: boolean }>;
 
 /** The size of a whole object is not known before. This is enough for those of a WAL. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
@@ -97,6 +97,11 @@ export class S3Direct {
   /** PUT with `If-None-Match: *`. Undefined: declined. */
   tryCreate(key: string, create: DirectCreate, signal: AbortSignal): Promise<HttpAnswer | undefined> {
     return this.#trySend(key, create, signal);
+  }
+
+  /** PUT without a condition. Otherwise it fares as a create. */
+  tryPut(key: string, write: DirectCreate, signal: AbortSignal): Promise<HttpAnswer | undefined> {
+    return this.#trySend(key, { ...write, replaces: true }, signal);
   }
 
   /** Undefined: declined. */
@@ -136,7 +141,7 @@ export class S3Direct {
       path,
       checksum: isMd5 ? undefined : checksum,
       md5: isMd5 ? checksum : undefined,
-      isCreate,
+      isCreate: isCreate && request.replaces !== true,
       range,
       wantsChecksum,
     };

@@ -57,6 +57,16 @@ test("a create has the condition and the checksum, and does not replace a fence"
   expect([takeWays(), store.serverUrl, typeof store.clockSkewMs]).toEqual([["direct", "direct"], s3.endpoint, "number"]);
 });
 
+test("only for a backup a put is direct too, and it replaces the object", async () => {
+  const forCopies = open({ isForCopies: true });
+  await store.put("a", Uint8Array.of(1));
+  await forCopies.put("a", BYTES);
+  await forCopies.close();
+  expect(s3.objects.get("p/a")).toEqual(BYTES);
+  expect(s3.requests[1]!.headers.get("x-amz-checksum-crc32c")).toBe("4waSgw==");
+  expect(takeWays()).toEqual(["sdk", "direct"]);
+});
+
 test("the probes use it from their first request, and find a store that ignores the condition", async () => {
   await probeAndRace(store, new SeededRandom(1));
   s3.requests.splice(0, Infinity, ...s3.requests.filter(({ method }) => method === "PUT"));
