@@ -27,9 +27,9 @@ function describeBroker(folder: string, store: string, objectMiB: number): WeirO
   return { folder, settings, environment: BUCKET_ENVIRONMENT };
 }
 
-/** Afterwards the bucket has everything. */
+/** Objects are cut by their size, also on a slow machine. Afterwards the bucket has everything. */
 async function fill(options: WeirOptions, megabytes: number): Promise<void> {
-  await using weir = await WeirProcess.start(options);
+  await using weir = await WeirProcess.start({ ...options, settings: { ...options.settings, "upload.interval.ms": "3600000" } });
   using connection = await KafkaConnection.open(weir.kafkaPort);
   await createTopicRaw(connection, TOPIC, { partitions: PARTITIONS });
   const batch = encodeBatch({ values: Array.from({ length: 1_000 }, () => randomBytes(990)) });
