@@ -38,6 +38,8 @@ interface Producer {
   readonly markers: Map<string, Map<number, number>>;
 }
 
+const max = (left: number, right: number): number => Math.max(left, right);
+
 export class CommitLedger {
   readonly #options: LedgerOptions;
   readonly #producers = new Map<number, Producer>();
@@ -116,8 +118,11 @@ export class CommitLedger {
       const { limitMs, transactionalId, loggedMs, commits, markers } = producer;
       const times = listUnknown(producer, uploadedMs);
       const partitions = new Set<string>();
+      // A producer's markers are in order. So a later one stands for those that were deleted or paged out, as by a rewrite of the offsets.
+      const isInPoint = (timeMs: number): boolean => timeMs <= limitMs && commits.has(timeMs);
+      const lastMs = new Map(Array.from(markers, ([key, offsets]) => [key, offsets.keys().filter(isInPoint).reduce(max, -1)]));
       for (const [timeMs, places] of commits) {
-        const lacking = timeMs > limitMs ? [] : places.filter((place) => markers.get(partitionKey(place))?.has(timeMs) !== true);
+        const lacking = timeMs > limitMs ? [] : places.filter((place) => (lastMs.get(partitionKey(place)) ?? -1) < timeMs);
         if (lacking.length > 0) times.push(timeMs);
         for (const { topic, partition } of lacking) partitions.add(`${topic}-${partition}`);
       }

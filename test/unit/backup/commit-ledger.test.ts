@@ -56,3 +56,17 @@ test("an old commit is partial only where the partition has nothing as new, and 
   };
   expect([listLacking({ a: 10_000, b: 9_999 }), listLacking({ a: 10_000 })]).toEqual([["b-0"], []]);
 });
+
+test("a marker that was deleted is not missed if the point has a later one of its producer in that partition", () => {
+  const ledger = open();
+  for (const timeMs of [80_000, 90_000]) {
+    ledger.noteState("x", makeFields(timeMs), true);
+    ledger.noteMarker(A, 7, timeMs, timeMs, true);
+  }
+  // Neither is a commit of the point.
+  ledger.noteState("x", makeFields(POINT_MS + 1), false);
+  for (const timeMs of [85_000, POINT_MS + 1]) ledger.noteMarker(B, 7, timeMs, timeMs, false);
+  expect(ledger.listPartial()).toMatchObject([{ fromMs: 80_000, toMs: 90_000, partitions: ["b-0"] }]);
+  ledger.noteMarker(B, 7, 90_000, 90_000, false);
+  expect(ledger.listPartial()).toEqual([]);
+});
