@@ -57,6 +57,8 @@ export interface CopyResult {
 
 /** For the objects on their way: two of the usual largest, 64 MiB and an index. An object above it passes alone. */
 const BUDGET_BYTES = 132 * 1024 * 1024;
+/** An image with more objects needs the memory of one of the two, if the command is to stay below 300 MB. */
+const LARGE_IMAGE_OBJECTS = 20_000;
 /** One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
 const RANGE_BYTES = 8 * 1024 * 1024;
 const RANGES_AT_ONCE = 8;
@@ -69,7 +71,7 @@ const MAX_FAULTS = 10_000;
 export class ObjectCopier {
   readonly #options: CopyOptions;
   readonly #world: BackupWorld;
-  readonly #budget = new MemoryBudget(BUDGET_BYTES);
+  #budget = new MemoryBudget(BUDGET_BYTES);
   readonly #pool: BufferPool;
   /** The numbers of the objects of images that this copier has finished. */
   readonly #finished = new Set<number>();
@@ -80,12 +82,14 @@ export class ObjectCopier {
   constructor(options: CopyOptions, world: BackupWorld) {
     this.#options = options;
     this.#world = world;
-    this.#pool = new BufferPool({ clock: world.clock, retainedBytes: BUDGET_BYTES / 4, idleMs: 1_000 });
+    this.#pool = new BufferPool({ clock: world.clock, retainedBytes: BUDGET_BYTES / 8, idleMs: 1_000 });
   }
 
   /** One call at a time. Rejects with a Trouble of a store, after all its requests have ended. */
   async copy(image: ClusterImage): Promise<CopyResult> {
     [this.#result, this.#passedBytes, this.#failure] = [newResult(), 0, undefined];
+    const isLarge = listReferenced(image).drop(LARGE_IMAGE_OBJECTS).next().done !== true;
+    this.#budget = new MemoryBudget(isLarge ? BUDGET_BYTES / 2 : BUDGET_BYTES);
     const total = renderBytes(measureImage(image).bytes);
     const verb = this.#options.to === undefined ? "verified" : "copied";
     const describe = (): string => `${renderBytes(this.#passedBytes)} of ${total} done; ${this.#result.objects} objects ${verb}`;

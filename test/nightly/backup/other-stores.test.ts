@@ -105,7 +105,7 @@ testIf(whyNoS3 === undefined, whyNoS3 ?? "", test.concurrent)(
     const [backup, target] = [toUrl(vault, "backup"), original.urlBeside("restored")];
     const refused = await original.run(["backup", "create", backup, ...original.source]);
     expect(refused.exitCode).not.toBe(0);
-    expect(refused.stderr).toContain("InvalidAccessKeyId");
+    expect(refused.stderr).toContain("store-access-denied");
     await original.mustRun(["backup", "create", backup, "--profile", "vault", ...original.source]);
     await original.mustRun(["backup", "verify", backup, "--profile", "vault"]);
     // A container's role that would be accepted does not take the place of a mistyped profile.
