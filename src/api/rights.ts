@@ -46,6 +46,9 @@ const user = rightTo(AclResource.USER, ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION
 /** For every command of `weir link` except the status. DescribeCluster only carries them. */
 export const CHANGE_LINKS = cluster(ALTER);
 
+/** For every command of `weir tenant` except the list. */
+export const CHANGE_TENANTS = cluster(ALTER);
+
 /** A table shows the topic's records. So its settings need this besides their own right, and so do its columns and errors. */
 export const READ_TABLE = topic(READ);
 

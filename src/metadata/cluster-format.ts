@@ -41,6 +41,8 @@ export const FORMAT_LEVELS = {
   tables: 14,
   /** Sides and parcels in a bucket that an older release cannot open, so that it could neither take over those WALs nor read those parcels. */
   clouds: 15,
+  /** Tenants and ACLs for groups. An older release would not keep members inside, and would not obey the DENY of a group. */
+  tenants: 16,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));

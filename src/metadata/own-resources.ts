@@ -55,4 +55,6 @@ export const OwnResourceType = {
   TOPIC_PAST: 237,
   /** By topic id and chunk of partitions: since when records are kept for its table (`tables/table-holds.ts`). */
   TABLE_HOLD: 239,
+  /** By name: tenants (`tables/tenants.ts`). */
+  TENANT: 240,
 } as const;

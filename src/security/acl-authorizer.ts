@@ -2,15 +2,17 @@
  * Kafka's StandardAuthorizer: super users may do everything, for all others `acl-index.ts` decides. With `authorizer.log.only` the answer is always yes, and what it
  * would have been is in the log.
  *
- * What was read and decided counts until ACLs change.
+ * Tenants come before all of that (`tenants/tenant-boundary.ts`). What was read and decided counts until ACLs change.
  */
 import type { AuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import type { TableSource } from "../metadata/tables/metadata-table.ts";
+import type { Tenant } from "../metadata/tables/tenants.ts";
 import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import { ACLS } from "./acl-store.ts";
 import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type Who } from "./authorizer.ts";
+import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
 /** With `authorizer.log.only`, refusals that are remembered as logged. Above it new ones are only counted, since clients choose the names. */
@@ -28,6 +30,7 @@ export interface AclAuthorizerDependencies {
 export class AclAuthorizer implements Authorizer {
   readonly isEnabled = true;
   readonly #deps: AclAuthorizerDependencies;
+  readonly #boundary: TenantBoundary;
   readonly #refusals: Counter;
   readonly #hostless: Gauge;
   readonly #logged = new Set<string>();
@@ -42,6 +45,7 @@ export class AclAuthorizer implements Authorizer {
 
   constructor(deps: AclAuthorizerDependencies) {
     this.#deps = deps;
+    this.#boundary = new TenantBoundary(deps.metadata);
     this.#refusals = deps.metrics.counter(
       "weir_authorization_refusals_total",
       "Operations that ACLs refused to clients, or would have refused without authorizer.log.only.",
@@ -55,16 +59,30 @@ export class AclAuthorizer implements Authorizer {
   }
 
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet = false, request?: string): boolean {
-    return this.#decide(who, operation, type, name) || this.#refuse(who, operation, type, name, isQuiet, request);
+    const verdict = this.#boundary.judge(who, type, name);
+    if (verdict === "administered" || (verdict === "undecided" && this.#decide(who, operation, type, name))) return true;
+    return this.#refuse(who, operation, type, name, isQuiet, request, verdict === "outside");
   }
 
   isAllowedOnAny(who: Who, operation: Operation, type: AclResource, isQuiet = false): boolean {
+    if (this.findTenant(who)?.isClosed === true) return this.#refuse(who, operation, type, undefined, isQuiet, undefined, true);
+    if (this.listAdministered(who).length > 0) return true;
     if (this.#decide(who, operation, type, ANY_NAME) || this.#current().isAllowedOnAny(who, operation, type)) return true;
     return this.#refuse(who, operation, type, undefined, isQuiet);
   }
 
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral = false): StatedVerdict {
+    const verdict = this.#boundary.judge(who, type, name);
+    if (verdict !== "undecided") return verdict === "outside" ? "denied" : "allowed";
     return this.#current().findStated(who, operation, type, name, isLiteral);
+  }
+
+  findTenant(who: Pick<Who, "principal">): Tenant | undefined {
+    return this.#boundary.findTenant(who);
+  }
+
+  listAdministered(who: Who): readonly Tenant[] {
+    return this.#boundary.listAdministered(who);
   }
 
   #decide(who: Who, operation: Operation, type: AclResource, name: string): boolean {
@@ -107,9 +125,17 @@ export class AclAuthorizer implements Authorizer {
   }
 
   /** Answers whether it is allowed all the same. `name` undefined: any resource of the type. */
-  #refuse(who: Who, operation: Operation, type: AclResource, name: string | undefined, isQuiet: boolean, request?: string): boolean {
+  #refuse(
+    who: Who,
+    operation: Operation,
+    type: AclResource,
+    name: string | undefined,
+    isQuiet: boolean,
+    request?: string,
+    isOutside = false,
+  ): boolean {
     const { settings, logger } = this.#deps;
-    const { isLogOnly } = settings;
+    const isLogOnly = settings.isLogOnly && !isOutside;
     if (isQuiet) return isLogOnly;
     this.#refusals.add(1);
     // What would be refused is a list of ACLs that are missing: each once. What is refused is paced by the logger, and so seen again later.

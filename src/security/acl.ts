@@ -13,8 +13,8 @@ export const EVERY_USER = "User:*";
 /** The topic resource on which WRITE allows the subjects that Protobuf serializers register for imports (`registry/registry-rights.ts`). */
 export const PROTO_IMPORTS = "subject:*.proto";
 
-/** "alice", or "User:alice" as in ACLs. */
-export const toPrincipal = (user: string): string => (user.startsWith("User:") ? user : `User:${user}`);
+/** "alice", or "User:alice" or "Group:admins" as in ACLs. */
+export const toPrincipal = (user: string): string => (/^(?:User|Group):/.test(user) ? user : `User:${user}`);
 
 export interface AclPattern {
   readonly resourceType: number;

@@ -1,4 +1,5 @@
 /** What a client may do, in Kafka's terms: an operation on a resource. Handlers ask; `api/rights.ts` says what each of them has to ask for. */
+import type { Tenant } from "../metadata/tables/tenants.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {
@@ -37,6 +38,8 @@ export interface Who {
   readonly principal: string;
   /** IP address, without a port. */
   readonly host: string;
+  /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. */
+  readonly groups?: readonly string[] | undefined;
 }
 
 /** "silent": no ACL speaks of this principal, host and operation. */
@@ -57,7 +60,18 @@ export interface Authorizer {
    * counts only if it has exactly this name.
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
+  /** The tenant whose member `who` is. It may be closed. A member is refused everything outside it, and every right on the cluster. */
+  findTenant(who: Pick<Who, "principal">): Tenant | undefined;
+  /** The tenants in which `who` may do everything, and manages users and ACLs. */
+  listAdministered(who: Who): readonly Tenant[];
 }
 
 /** A cluster without `authorizer.class.name`. */
-export const ALLOW_ALL: Authorizer = { isEnabled: false, isAllowed: () => true, isAllowedOnAny: () => true, findStated: () => "silent" };
+export const ALLOW_ALL: Authorizer = {
+  isEnabled: false,
+  isAllowed: () => true,
+  isAllowedOnAny: () => true,
+  findStated: () => "silent",
+  findTenant: () => undefined,
+  listAdministered: () => [],
+};

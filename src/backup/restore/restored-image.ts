@@ -31,6 +31,7 @@ const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   ACL: false,
   USER: false,
+  TENANT: false,
   CLIENT_QUOTA: false,
   DELEGATION_TOKEN: false,
   SCHEMA_REGISTRY: false,

@@ -12,6 +12,7 @@ import { addConsumeVerb } from "./records/consume-verb.ts";
 import { addProduceVerb } from "./records/produce-verb.ts";
 import { addSchemaVerbs } from "./schemas/schema-verbs.ts";
 import { addTableVerbs } from "./tables/table-verbs.ts";
+import { addTenantVerbs } from "./tenants/tenant-verbs.ts";
 import type { DeleteOptions } from "./topic-command.ts";
 import { collect, type Finish, makeRunner, parseCount, parseNumber, withBrokerOptions } from "./verb-options.ts";
 
@@ -336,6 +337,7 @@ export function addBrokerVerbs(program: Command, finish: Finish): void {
   addConfigVerbs(program, finish);
   addFeatureVerbs(program, finish);
   addClusterVerbs(program, finish);
+  addTenantVerbs(program, finish);
   addLinkVerbs(program, finish);
   addUserVerbs(program, finish);
   addAclVerbs(program, finish);

@@ -96,7 +96,11 @@ export async function answerRequest(
     getDecoder,
     clusterId: metadata.image.clusterId,
     release,
-    report: (done) => logger.info("registry.changed", `${JSON.stringify(who.principal)} ${done}`, { ...who }),
+    report: (done) =>
+      logger.info("registry.changed", `${JSON.stringify(who.principal)} ${done}`, {
+        principal: who.principal,
+        host: "host" in who ? who.host : undefined,
+      }),
   };
   const result = await run(request);
   const { text, subject } = result instanceof Written ? result : new Written(JSON.stringify(result));

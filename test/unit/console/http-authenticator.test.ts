@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from "bun:test";
 import { HttpAuthenticator, type HttpCaller } from "../../../src/console/http-authenticator.ts";
 import type { Who } from "../../../src/security/authorizer.ts";
+import { ALLOW_ALL } from "../../../src/security/authorizer.ts";
 import type { SaslStep } from "../../../src/security/sasl/exchange.ts";
 import { OAuthExchange } from "../../../src/security/sasl/oauth-exchange.ts";
 import type { TokenVerdict } from "../../../src/security/sasl/token-checker.ts";
@@ -36,7 +37,7 @@ beforeEach(() => {
 
 const serve = (mayDescribe = (who: Who): boolean => who.principal === "User:vera"): void =>
   authenticator.follow({
-    authorizer: { isEnabled: true, isAllowed: mayDescribe, isAllowedOnAny: () => false, findStated: () => "silent" },
+    authorizer: { ...ALLOW_ALL, isEnabled: true, isAllowed: mayDescribe, isAllowedOnAny: () => false },
     takesAnonymous,
     getUsersToken: () => usersToken,
     startTokenLogins: () => issuers.map((issuer) => new OAuthExchange({ check: async (token) => issuer(token) })),

@@ -347,7 +347,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
       method: "GET",
       target: "/schemas/ids/1",
       body: Uint8Array.of(),
-      caller: { principal: "User:a", host: "10.0.0.1" },
+      caller: { principal: "User:a", host: "10.0.0.1", groups: ["Group:b"] },
       withinMs: 20_000,
       roomBytes: 65_536,
     },

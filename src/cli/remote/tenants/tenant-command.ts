@@ -1,0 +1,70 @@
+/** `weir tenant`. Each function gives the exit code, and rejects with a Trouble. */
+import { renderBytes } from "../../../base/text/render-bytes.ts";
+import { invalidValue } from "../../../base/trouble.ts";
+import { parseAmount } from "../../../base/units.ts";
+import { askTenants } from "../../../client/admin/tenants.ts";
+import type { TenantQuestion, TenantSettings } from "../../../protocol/tenants/tenant-call.ts";
+import { toPrincipal } from "../../../security/acl.ts";
+import { renderJson, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { parseCount } from "../verb-options.ts";
+
+export interface TenantFlags {
+  readonly admin: readonly string[];
+  readonly removeAdmin?: readonly string[];
+  readonly partitions?: string;
+  readonly produceRate?: string;
+  readonly fetchRate?: string;
+  readonly requestPercentage?: string;
+  readonly adopt?: boolean;
+}
+
+export function createTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<number> {
+  return show(session, { verb: "create", name, settings: toSettings(flags), adopts: flags.adopt === true });
+}
+
+export function setTenant(session: BrokerSession, name: string, flags: TenantFlags): Promise<number> {
+  return show(session, { verb: "set", name, settings: toSettings(flags) });
+}
+
+export function setClosed(session: BrokerSession, name: string, isClosed: boolean): Promise<number> {
+  return show(session, { verb: "set", name, settings: { isClosed } });
+}
+
+export function listTenants(session: BrokerSession): Promise<number> {
+  return show(session, { verb: "list" });
+}
+
+async function show({ client, output, print }: BrokerSession, question: TenantQuestion): Promise<number> {
+  const tenants = await askTenants(client, question);
+  const rate = (bytes: number | null) => (bytes === null ? null : `${renderBytes(bytes)}/s`);
+  const rows = tenants.map(({ name, isClosed, topics, partitions, users, admins, limits }) => [
+    ...[name, isClosed ? "closed" : "open", topics, partitions, limits.partitions, users],
+    ...[rate(limits.produceBytesPerSecond), rate(limits.fetchBytesPerSecond), admins.join(",")],
+  ]);
+  const header = ["tenant", "state", "topics", "partitions", "limit", "users", "produce rate", "fetch rate", "admins"];
+  await print(output === "json" ? renderJson(question.verb === "list" ? tenants : tenants[0]) : renderTable(header, rows));
+  return 0;
+}
+
+function toSettings({ admin, removeAdmin = [], partitions, produceRate, fetchRate, requestPercentage }: TenantFlags): TenantSettings {
+  const limit = (text: string | undefined, parse: (text: string) => number) =>
+    text === undefined ? undefined : text === "none" ? null : parse(text);
+  const limits = {
+    partitions: limit(partitions, parseCount("--partitions")),
+    produceBytesPerSecond: limit(produceRate, parseRate("--produce-rate")),
+    fetchBytesPerSecond: limit(fetchRate, parseRate("--fetch-rate")),
+    requestPercentage: limit(requestPercentage, parseCount("--request-percentage")),
+  };
+  const given = Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined));
+  return { addAdmins: admin.map(toPrincipal), removeAdmins: removeAdmin.map(toPrincipal), limits: given };
+}
+
+function parseRate(option: string): (text: string) => number {
+  return (text) => {
+    const amount = parseAmount(text.replace(/\/s$/, ""), "bytes");
+    if ("problem" in amount) throw invalidValue(option, text, amount.problem);
+    if (amount.value < 1n) throw invalidValue(option, text, "use at least 1 byte a second, or none");
+    return Number(amount.value);
+  };
+}

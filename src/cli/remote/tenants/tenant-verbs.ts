@@ -1,0 +1,47 @@
+/** The options and the help of `weir tenant`. */
+import type { Command } from "commander";
+import type { BrokerFlags } from "../broker-session.ts";
+import { collect, type Finish, makeRunner, withBrokerOptions } from "../verb-options.ts";
+import type { TenantFlags } from "./tenant-command.ts";
+
+const EXAMPLES = `
+Examples:
+  weir tenant create shop --admin shop.alice --partitions 500 --produce-rate 20MiB
+  weir user create shop.alice
+  weir tenant list`;
+
+function withSettings(command: Command): Command {
+  return withBrokerOptions(command)
+    .option("--admin <principal>", "an administrator, such as shop.alice or Group:shop-admins; can be repeated", collect, [])
+    .option("--partitions <count>", "the most partitions of all its topics, or none")
+    .option("--produce-rate <bytes>", "bytes a second that it may send to each broker, or none")
+    .option("--fetch-rate <bytes>", "bytes a second that it may read from each broker, or none")
+    .option("--request-percentage <percent>", "its share of each broker's request time, or none");
+}
+
+export function addTenantVerbs(program: Command, finish: Finish): void {
+  const run = makeRunner(finish);
+  const load = () => import("./tenant-command.ts");
+  const tenant = program.command("tenant").description("create, list, change and close tenants").addHelpText("after", EXAMPLES);
+  withSettings(tenant.command("create <name>").description("create a tenant, which has all names that begin with NAME and a dot"))
+    .option("--adopt", "take over the topics and groups that have the prefix already", false)
+    .action((name: string, flags: BrokerFlags & TenantFlags) =>
+      run(flags, async (session) => (await load()).createTenant(session, name, flags)),
+    );
+  withBrokerOptions(tenant.command("list").description("list tenants with their use and limits")).action((flags: BrokerFlags) =>
+    run(flags, async (session) => (await load()).listTenants(session)),
+  );
+  withSettings(tenant.command("set <name>").description("change the limits and administrators of a tenant"))
+    .option("--remove-admin <principal>", "can be repeated", collect, [])
+    .action((name: string, flags: BrokerFlags & TenantFlags) =>
+      run(flags, async (session) => (await load()).setTenant(session, name, flags)),
+    );
+  for (const [verb, description] of [
+    ["close", "end all logins of a tenant's members; its data and its name stay"],
+    ["reopen", "let the members of a closed tenant log in again"],
+  ] as const) {
+    withBrokerOptions(tenant.command(`${verb} <name>`).description(description)).action((name: string, flags: BrokerFlags) =>
+      run(flags, async (session) => (await load()).setClosed(session, name, verb === "close")),
+    );
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * What tenants decide before super users, ACLs and `authorizer.log.only`: a member has no right outside its tenant and none on the cluster,
+ * and an administrator has all rights inside. Without tenants, a question costs one comparison.
+ */
+import type { TableSource } from "../../metadata/tables/metadata-table.ts";
+import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import { AclResource, type Who } from "../authorizer.ts";
+
+/** "undecided": the ACLs decide. */
+export type BoundaryVerdict = "outside" | "administered" | "undecided";
+
+const NONE: readonly Tenant[] = [];
+
+export class TenantBoundary {
+  readonly #metadata: { readonly image: TableSource };
+  readonly #read = TENANTS.derive((image) => {
+    const tenants = listTenants(image);
+    const byAdmin = new Map<string, Tenant[]>();
+    for (const tenant of tenants) for (const admin of tenant.admins) byAdmin.getOrInsert(admin, []).push(tenant);
+    return { byName: new Map(tenants.map((tenant) => [tenant.name, tenant])), byAdmin };
+  });
+
+  constructor(metadata: { readonly image: TableSource }) {
+    this.#metadata = metadata;
+  }
+
+  /** The tenant whose member `who` is. It may be closed. */
+  findTenant({ principal }: Pick<Who, "principal">): Tenant | undefined {
+    const { byName } = this.#read(this.#metadata.image);
+    return byName.size === 0 ? undefined : byName.get(tryReadTenantName(tryReadUserName(principal) ?? "") ?? "");
+  }
+
+  /** A member administers no other tenant than its own, whichever groups it is in. A closed tenant has no administrators. */
+  listAdministered(who: Who): readonly Tenant[] {
+    const { byAdmin } = this.#read(this.#metadata.image);
+    if (byAdmin.size === 0) return NONE;
+    const own = this.findTenant(who);
+    const named = new Set([who.principal, ...(who.groups ?? [])].flatMap((principal) => byAdmin.get(principal) ?? []));
+    return [...named].filter((tenant) => !tenant.isClosed && (own === undefined || own === tenant));
+  }
+
+  judge(who: Who, type: AclResource, name: string): BoundaryVerdict {
+    const { byName } = this.#read(this.#metadata.image);
+    if (byName.size === 0) return "undecided";
+    const own = this.findTenant(who);
+    const owner = byName.get(tryReadTenantName(toOwnedName(type, name)) ?? "");
+    if (own !== undefined && (own !== owner || own.isClosed)) return "outside";
+    const isAdmin = (admin: string): boolean => admin === who.principal || who.groups?.includes(admin) === true;
+    return owner?.isClosed === false && owner.admins.some(isAdmin) ? "administered" : "undecided";
+  }
+}
+
+/** The name whose prefix says who owns the resource. Empty: no tenant can own it. */
+function toOwnedName(type: AclResource, name: string): string {
+  if (type === AclResource.USER) return tryReadUserName(name) ?? "";
+  return type === AclResource.TOPIC || type === AclResource.GROUP || type === AclResource.TRANSACTIONAL_ID ? name : "";
+}
