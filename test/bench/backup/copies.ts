@@ -12,7 +12,8 @@ import { type WeirOptions, WeirProcess } from "../../support/weir-process.ts";
 import { type Row, runCommand, toUrl } from "./command.ts";
 
 const TOPIC = "records";
-const PARTITIONS = 8;
+/** A busy partition gets objects of its own, so more partitions would make smaller objects. */
+const PARTITIONS = 1;
 const PHASE_MS = 3_000;
 const ROUNDS = 2;
 const PRODUCE_EVERY_MS = 2;
