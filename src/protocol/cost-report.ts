@@ -108,6 +108,13 @@ export interface CostReportFields {
   readonly zoneBuckets?: ZoneBucketFields;
 }
 
+export const GIGABYTE = 1e9;
+export const MONTH_MS = 30 * 86_400_000;
+
+export function perMonth(dollars: number, { elapsedMs }: Pick<CostReportFields, "elapsedMs">): number {
+  return dollars * (MONTH_MS / Math.max(elapsedMs, 1));
+}
+
 export function addPaths(left: RecordPathFields, right: RecordPathFields | undefined): RecordPathFields {
   const sum = (path: keyof RecordPathFields): number => left[path] + (right?.[path] ?? 0);
   return { local: sum("local"), crossed: sum("crossed"), relayed: sum("relayed"), unknown: sum("unknown") };

@@ -1,6 +1,7 @@
 /** What this broker has spent in the object store and between zones, for `weir cluster cost`. */
 import { getZoneBucketPrices } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import {
   addPaths,
   COSTS_CALL,
@@ -22,27 +23,37 @@ export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
 
 /** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
 export function reportCosts(services: ApiServices, isVisible: (name: string) => boolean): CostReportFields {
-  const { storeUsage, metadata, ranges, partitions, clock } = services;
-  const { requests, walWrites, sentBytes, objectBytes, payloadBytes, payloadByTopic, prices } = storeUsage;
   const topics = new Map<string, TopicCostFields>();
-  for (const { topicId, name, partitionCount } of metadata.image.topics()) {
-    const shown = isVisible(name) ? name : HIDDEN_TOPICS;
-    let { producedBytes = 0, storedBytes = 0 } = topics.get(shown) ?? {};
-    producedBytes += payloadByTopic.get(topicId) ?? 0;
-    for (let partition = 0; partition < partitionCount; partition++) {
-      if (partitions.find(topicId, partition) === "not-owner") continue;
-      for (const { sizeBytes } of ranges.getRanges({ topicId, partition })) storedBytes += sizeBytes;
-    }
-    topics.set(shown, { name: shown, producedBytes, storedBytes });
+  for (const topic of services.metadata.image.topics()) {
+    const name = isVisible(topic.name) ? topic.name : HIDDEN_TOPICS;
+    let { producedBytes = 0, storedBytes = 0 } = topics.get(name) ?? {};
+    producedBytes += services.storeUsage.payloadByTopic.get(topic.topicId) ?? 0;
+    storedBytes += sumStoredBytes(services, topic);
+    topics.set(name, { name, producedBytes, storedBytes });
   }
+  const zones = reportZones(services, isVisible);
+  return { ...reportStoreUsage(services), topics: [...topics.values()], ...(zones === undefined ? {} : { zones }) };
+}
+
+/** Bytes of record batches in the bucket, of the partitions that this broker owns. */
+export function sumStoredBytes({ partitions, ranges }: Pick<ApiServices, "partitions" | "ranges">, topic: TopicView): number {
+  const { topicId, partitionCount } = topic;
+  let storedBytes = 0;
+  for (let partition = 0; partition < partitionCount; partition++) {
+    if (partitions.find(topicId, partition) === "not-owner") continue;
+    for (const { sizeBytes } of ranges.getRanges({ topicId, partition })) storedBytes += sizeBytes;
+  }
+  return storedBytes;
+}
+
+export function reportStoreUsage(services: ApiServices): Omit<CostReportFields, "topics"> {
+  const { requests, walWrites, sentBytes, objectBytes, payloadBytes, prices } = services.storeUsage;
   const objectShare = payloadBytes === 0 ? 1 : objectBytes / payloadBytes;
   const ofWal = walWrites === 0 ? {} : { walWrites };
-  const zones = reportZones(services, isVisible);
-  const ofZones = zones === undefined ? {} : { zones };
-  const elapsedMs = Math.round(clock.monotonicMs());
+  const elapsedMs = Math.round(services.clock.monotonicMs());
   const ofBuckets = services.config.zoneBuckets.length === 0 ? {} : { zoneBuckets: reportZoneBuckets(services) };
   const { service } = services.config.objectStore.vendor;
-  return { elapsedMs, service, requests, ...ofWal, sentBytes, objectShare, prices, topics: [...topics.values()], ...ofZones, ...ofBuckets };
+  return { elapsedMs, service, requests, ...ofWal, sentBytes, objectShare, prices, ...ofBuckets };
 }
 
 function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketFields {

@@ -12,6 +12,7 @@ import { LINK_SERVICE } from "./link-request.ts";
 import type { OwnService } from "./own-service.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
 import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./table-request.ts";
+import { TENANT_COSTS_SERVICE } from "./tenant-costs.ts";
 import { TENANT_SERVICE } from "./tenant-request.ts";
 
 export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
@@ -32,4 +33,5 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   RESUME_TABLE_SERVICE,
   FORMAT_SERVICE,
   TENANT_SERVICE,
+  TENANT_COSTS_SERVICE,
 ];

@@ -300,7 +300,14 @@ function addClusterVerbs(program: Command, finish: Finish): void {
   );
   withBrokerOptions(
     cluster.command("cost").description("show what the object store and the traffic between zones cost, per GB and month, and by topic"),
-  ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cost/cost-command.ts")).showCost(session)));
+  )
+    .addOption(new Option("--by <rows>", "one row for each topic, or for each tenant").choices(["topic", "tenant"]).default("topic"))
+    .action((flags: BrokerFlags & { readonly by: string }) =>
+      run(flags, async (session) => {
+        const { showCost, showTenantCosts } = await import("./cost/cost-command.ts");
+        return flags.by === "tenant" ? showTenantCosts(session) : showCost(session);
+      }),
+    );
   withBrokerOptions(
     cluster.command("move <partitions...>").description("move partitions, given as TOPIC or TOPIC:PARTITION,..., to another broker"),
   )

@@ -1,11 +1,11 @@
 /** Requests, bytes and dollars of the object store, for each GB that was produced and for a month at the present rate, and by topic. */
 
 import { mistake } from "../../base/trouble.ts";
-import { COSTS_CALL, type CostReportFields } from "../../protocol/cost-report.ts";
+import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
-import { GIGABYTE, perMonth, type Spent, sumZoneBucketCosts } from "./zone-bucket-costs.ts";
+import { type Spent, sumZoneBucketCosts } from "./zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zone-costs.ts";
 
 /** One of each broker. Tries once, and rejects with a Trouble. It needs DESCRIBE on the cluster. */

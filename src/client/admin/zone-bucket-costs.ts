@@ -1,9 +1,12 @@
 /** The part of `weir cluster cost` about `zone.buckets`: what they cost, and whether a WAL is cheaper there or on a peer. */
 import { FAST_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
-import type { CostReportFields, ZoneBucketFields, ZoneBucketPriceFields } from "../../protocol/cost-report.ts";
-
-export const GIGABYTE = 1e9;
-export const MONTH_MS = 30 * 86_400_000;
+import {
+  type CostReportFields,
+  GIGABYTE,
+  perMonth,
+  type ZoneBucketFields,
+  type ZoneBucketPriceFields,
+} from "../../protocol/cost-report.ts";
 
 export interface Spent {
   readonly count: number;
@@ -21,8 +24,6 @@ export interface WalChoice {
   /** Produced to one broker without pauses. Null: `express:` is cheaper at no rate. */
   readonly expressFromBytesPerSecond: number | null;
 }
-
-export const perMonth = (dollars: number, { elapsedMs }: CostReportFields): number => dollars * (MONTH_MS / Math.max(elapsedMs, 1));
 
 /** Undefined: no broker has zone buckets. */
 export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBucketCosts | undefined {

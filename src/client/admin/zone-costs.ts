@@ -8,12 +8,14 @@
 import {
   addPaths,
   type CostReportFields,
+  GIGABYTE,
   type ParcelCountFields,
+  perMonth,
   type RecordPathFields,
   type TopicZoneFields,
   UNKNOWN_ZONE,
 } from "../../protocol/cost-report.ts";
-import { compareWals, GIGABYTE, perMonth, type WalChoice } from "./zone-bucket-costs.ts";
+import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
 
 /** A topic counts as keyed from this share of its bytes on. Rack-aware producers would let those bytes cross. */
 const KEYED_SHARE = 0.1;

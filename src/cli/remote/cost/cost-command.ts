@@ -1,7 +1,8 @@
-/** `weir cluster cost`: the figures of `client/admin/costs.ts` as tables. */
+/** `weir cluster cost`: the figures of `client/admin/costs.ts` or `client/admin/tenant-costs.ts` as tables. */
 
 import { renderBytes } from "../../../base/text/render-bytes.ts";
 import { readCostReports, sumCosts } from "../../../client/admin/costs.ts";
+import { type Bill, readTenantCosts, type TenantCosts } from "../../../client/admin/tenant-costs.ts";
 import type { Spent, ZoneBucketCosts } from "../../../client/admin/zone-bucket-costs.ts";
 import { renderDollars, renderFields, renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
@@ -11,6 +12,23 @@ export async function showCost({ client, output, print }: BrokerSession): Promis
   const costs = sumCosts(await client.retrying(() => readCostReports(client)));
   await print(output === "json" ? renderJson(costs) : render(costs));
   return 0;
+}
+
+export async function showTenantCosts({ client, output, print }: BrokerSession): Promise<number> {
+  const costs = await client.retrying(() => readTenantCosts(client));
+  await print(output === "json" ? renderJson(costs) : renderTenants(costs));
+  return 0;
+}
+
+function renderTenants(costs: TenantCosts): string {
+  const toRow = (name: string, { producedBytes, objectBytes, dollarsPerMonth: { requests, storage, total } }: Bill) => [
+    name,
+    ...[producedBytes, objectBytes].map((bytes) => renderBytes(bytes)),
+    ...[requests, storage, total].map((dollars) => renderDollars(dollars)),
+  ];
+  const rows = [...costs.tenants.map((bill) => toRow(bill.name ?? "(no tenant)", bill)), toRow("(total)", costs)];
+  const table = renderTable(["tenant", "produced", "in bucket", "requests", "storage", "per month"], rows);
+  return `${renderFields([["measured for", `${costs.elapsedSeconds} s`]])}\n${table}`;
 }
 
 function render({

@@ -1,0 +1,51 @@
+/** Each tenant's bill, summed over the brokers. */
+import { mistake } from "../../base/trouble.ts";
+import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
+import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
+import { task } from "../plain-errors.ts";
+
+export interface Bill {
+  readonly producedBytes: number;
+  /** Bytes in the bucket, after Weir's compression. */
+  readonly objectBytes: number;
+  readonly dollarsPerMonth: { readonly requests: number; readonly storage: number; readonly total: number };
+}
+
+/** Its own figures are the sums of `tenants`. */
+export interface TenantCosts extends Bill {
+  /** Of the broker that started last. */
+  readonly elapsedSeconds: number;
+  /** The most expensive first. The name null stands for all topics of no tenant. */
+  readonly tenants: readonly (Bill & { readonly name: string | null })[];
+}
+
+/**
+ * All tenants with DESCRIBE on the cluster, and otherwise those that the client is a member or an administrator of. Any other client is
+ * refused. Tries once, and rejects with a Trouble.
+ */
+export async function readTenantCosts(client: KafkaClient): Promise<TenantCosts> {
+  const read = async (nodeId: number): Promise<TenantCostReport> => {
+    const failure = task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]);
+    const report = await askBroker(await client.broker(nodeId), TENANT_COSTS_CALL, null, failure);
+    if (report !== undefined) return report;
+    throw mistake("usage", `broker ${nodeId} does not report costs by tenant`, "upgrade it to this release of Weir");
+  };
+  return sumTenantCosts(await Promise.all((await client.listBrokers()).map(read)));
+}
+
+export function sumTenantCosts(reports: readonly TenantCostReport[]): TenantCosts {
+  const rows = reports.flatMap(({ tenants }) => tenants);
+  const tenants = [...Map.groupBy(rows, ({ name }) => name)].map(([name, ofTenant]) => ({ name, ...sumRows(ofTenant) }));
+  tenants.sort((left, right) => right.dollarsPerMonth.total - left.dollarsPerMonth.total);
+  const elapsedSeconds = reports.length === 0 ? 0 : Math.round(Math.min(...reports.map(({ elapsedMs }) => elapsedMs)) / 1_000);
+  return { elapsedSeconds, ...sumRows(rows), tenants };
+}
+
+function sumRows(rows: readonly TenantCostFields[]): Bill {
+  const sum = (read: (row: TenantCostFields) => number): number => rows.reduce((total, row) => total + read(row), 0);
+  const requests = sum((row) => row.dollarsPerMonth.requests);
+  const storage = sum((row) => row.dollarsPerMonth.storage);
+  const dollarsPerMonth = { requests, storage, total: requests + storage };
+  return { producedBytes: sum((row) => row.producedBytes), objectBytes: sum((row) => row.objectBytes), dollarsPerMonth };
+}
