@@ -28,7 +28,7 @@ export function wireConsole(
   stopGate: StopGate,
 ): HttpHandlers {
   const { config, world, metadata, peers, server, loadCatalog } = parts;
-  const accept: AcceptVisitor = (connection, principal) => server.acceptVisitor(connection, principal);
+  const accept: AcceptVisitor = (connection, principal, groups) => server.acceptVisitor(connection, principal, groups);
   serveVisits(peers, world.clock, accept);
   const services: ConsoleServices = { ...world, config, metadata, peers, accept, registry, loadCatalog, authorizer: security.authorizer };
   const endedSessions = new EndedSessions(peers, () => listPeers(metadata.image, config.nodeId).map(({ nodeId }) => nodeId));

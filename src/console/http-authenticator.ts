@@ -38,6 +38,7 @@ export type Access = { readonly kind: "allowed" } | Refused;
 export interface Identity {
   readonly kind: "known";
   readonly principal: string;
+  readonly groups?: readonly string[] | undefined;
   readonly by: "nothing" | "password" | "token" | "certificate";
   /** Of a token, by the wall clock. */
   readonly expiresAtMs?: number | undefined;
@@ -117,10 +118,11 @@ export class HttpAuthenticator {
     if (rules === undefined) return STARTING;
     const identity = await this.identify(caller);
     if (identity.kind === "refused") return identity;
-    const { principal } = identity;
+    const { principal, groups } = identity;
     const isAnonymous = principal === ANONYMOUS;
     const host = hostOf(caller.remote);
-    const isAllowed = (): boolean => rules.authorizer.isAllowed({ principal, host }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
+    const isAllowed = (): boolean =>
+      rules.authorizer.isAllowed({ principal, host, groups }, Operation.DESCRIBE, AclResource.CLUSTER, CLUSTER_NAME);
     if ((!isAnonymous || rules.takesAnonymous) && isAllowed()) return { kind: "allowed" };
     if (isAnonymous)
       return refuse(
@@ -169,7 +171,8 @@ export class HttpAuthenticator {
     let refusal: { readonly reason: string; readonly user?: string | undefined } = { reason: "no listener takes tokens (OAUTHBEARER)" };
     for (const login of rules.startTokenLogins()) {
       const step = await login.step(message);
-      if (step.kind === "done") return { kind: "known", by: "token", principal: step.principal, expiresAtMs: step.expiresAtMs };
+      if (step.kind === "done")
+        return { kind: "known", by: "token", principal: step.principal, groups: step.groups, expiresAtMs: step.expiresAtMs };
       if (step.kind !== "continue") refusal = step;
     }
     this.#options.failures.note({ remote, listener: LISTENER, reason: refusal.reason, user: refusal.user });

@@ -49,7 +49,7 @@ export function makeRegistryApp(services: ConsoleServices, parts: LoginParts): H
       const charge = (bytes: number): void => void taken.push(bodies.take(who, bytes));
       const body = (await readBody(request, { clock, maxBytes: MAX_REGISTRY_REQUEST_BYTES, charge })) ?? new Uint8Array();
       taken.push(await (method === "GET" ? reads : others).wait(who, clock, TURN_WITHIN_MS));
-      return toRegistryResponse(await registry.ask({ method, target, body }, { principal: login.principal, host }));
+      return toRegistryResponse(await registry.ask({ method, target, body }, { principal: login.principal, groups: login.groups, host }));
     } finally {
       for (const giveBack of taken) giveBack();
     }

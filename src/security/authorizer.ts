@@ -38,7 +38,7 @@ export interface Who {
   readonly principal: string;
   /** IP address, without a port. */
   readonly host: string;
-  /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. */
+  /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. See also `UNKNOWN_GROUPS`. */
   readonly groups?: readonly string[] | undefined;
 }
 

@@ -49,6 +49,7 @@ export interface ListenerIdentity {
   readonly isTls?: boolean;
   /** Of a visitor of the HTTP API, whose bytes do not cross the network here. */
   readonly principal?: string;
+  readonly groups?: readonly string[] | undefined;
 }
 
 export class Connection implements ConnectionEvents, ConnectionView {
@@ -57,6 +58,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   readonly remoteAddress: string;
   readonly host: string;
   principal = "User:ANONYMOUS";
+  groups: readonly string[] | undefined;
   readonly login: Login | undefined;
   /** The first login is over, one way or the other. */
   private readonly endAttempt: (() => void) | undefined;
@@ -123,7 +125,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared = shared;
     this.isVisit = identity.principal !== undefined;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
-    else this.principal = identity.principal;
+    else [this.principal, this.groups] = [identity.principal, identity.groups];
     const { logins, limits, clock } = shared;
     const place = { listener: listenerName, host: this.host, isTls: asked?.isTls === true };
     this.login =
@@ -134,6 +136,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
               this.endAttempt?.();
               this.loggedIn(principal);
             },
+            setGroups: (groups) => (this.groups = groups),
             failed: (reason, user, advice) => {
               this.endAttempt?.();
               logins.failures.note({ remote: this.remoteAddress, listener: listenerName, reason, user, ...advice });

@@ -245,8 +245,8 @@ export class KafkaServer {
   }
 
   /** A connection of the HTTP API, whose visitor has logged in there. The HTTP listener bounds their number. */
-  acceptVisitor(socket: TransportConnection, principal: string): ConnectionEvents {
-    const connection = new Connection(this.nextConnectionId++, VISIT_LISTENER, socket, this.shared, { principal });
+  acceptVisitor(socket: TransportConnection, principal: string, groups?: readonly string[]): ConnectionEvents {
+    const connection = new Connection(this.nextConnectionId++, VISIT_LISTENER, socket, this.shared, { principal, groups });
     this.connections.add(connection);
     if (this.isDraining) connection.drain();
     return connection;

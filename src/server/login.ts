@@ -42,6 +42,8 @@ export interface ListenerLogin {
 export interface LoginEvents {
   /** The first login of the connection. */
   done(principal: string): void;
+  /** With each login, before `done`. A new token may have other groups. */
+  setGroups(groups: readonly string[] | undefined): void;
   failed(reason: string, user: string | undefined, advice?: LoginAdvice): void;
 }
 
@@ -179,6 +181,7 @@ export class Login implements LoginPort {
     const isFirst = this.#session === undefined;
     this.#session = { mechanism, principal, isValid, isByToken, endsMs: clock.monotonicMs() + sessionMs };
     failures.countSuccess(this.#place.host);
+    this.#events.setGroups(step.groups);
     if (isFirst) this.#events.done(principal);
     return { kind: "done", message, sessionMs: sessionMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.floor(sessionMs)) };
   }

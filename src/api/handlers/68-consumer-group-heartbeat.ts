@@ -79,11 +79,11 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
   }
 
   #describeViewer(context: RequestContext): Viewer {
-    const { principal, host } = context.connection;
+    const { principal, host, groups } = context.connection;
     // The group keeps it for longer than the connection lives.
-    const asker = { connection: { principal, host }, apiName: context.apiName };
+    const asker = { connection: { principal, host, groups }, apiName: context.apiName };
     return {
-      key: JSON.stringify([principal, host]),
+      key: JSON.stringify([principal, host, groups]),
       mayDescribe: (name) => isAllowed(this.services, asker, RIGHTS[68].topic, name, true),
     };
   }

@@ -12,8 +12,8 @@ export const REGISTRY_SERVICE: OwnService<RegistryRequest, RegistryAnswer> = {
   call: SCHEMAS_CALL,
   permission: "per-resource",
   isBare: true,
-  answer: ({ registry }, request, { connection: { principal, host } }) =>
+  answer: ({ registry }, request, { connection: { principal, host, groups } }) =>
     request.method === ""
       ? answerError(RegistryErrorCodes.BAD_REQUEST, "The tagged field does not begin with a method, a path and a line feed.")
-      : registry.ask(request, { principal, host }),
+      : registry.ask(request, { principal, host, groups }),
 };

@@ -5,8 +5,10 @@ import { type ConsoleAccess, readConsoleAccess, takesCertificates } from "../../
 import { type ConsoleUrl, readConsoleUrl } from "../../config/security/console-url.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../../config/security/http-listeners.ts";
 import { readOidcSettings } from "../../config/security/oidc-settings.ts";
+import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { CredentialStore } from "../../security/credential-store.ts";
 import { PasswordHasher } from "../../security/sasl/password-hasher.ts";
+import { UNKNOWN_GROUPS } from "../../security/sasl/token-groups.ts";
 import { isSameSecret } from "../../security/scram.ts";
 import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -30,6 +32,9 @@ export interface Login extends Visitor {
 }
 
 const ADD_USER = "weir start --add-scram 'SCRAM-SHA-512=[name=admin,password-file=FILE]'";
+const SOME_UNKNOWN =
+  "Some groups of this login are unknown. They give no rights, and the DENY of every group applies. " +
+  "An administrator finds the cause in the log event login.groups-unknown.";
 
 export class Logins {
   readonly access: ConsoleAccess;
@@ -73,6 +78,14 @@ export class Logins {
     return this.#parts.credentials.users().length > 0;
   }
 
+  /** Null: the groups count as they are. */
+  findGroupsWarning({ groups }: Login): string | null {
+    const { authorizer, metadata } = this.#services;
+    if (groups === undefined || !authorizer.isEnabled) return null;
+    if (!allows(metadata.image, "tenants")) return `Groups have no effect yet. ${describeFormatNeed("tenants", "An ACL for a group")}`;
+    return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
+  }
+
   /** What somebody without a login can do. */
   get remedy(): string {
     const open = `console.access=open lets in everybody who reaches ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
@@ -95,9 +108,9 @@ export class Logins {
     const { authenticator, credentials } = this.#parts;
     const identity = await authenticator.identify(this.#takesCertificates ? caller : { ...caller, peerSubject: undefined });
     if (identity.kind === "refused") throw this.#toProblem(request, identity);
-    const { principal, by, expiresAtMs = Number.POSITIVE_INFINITY } = identity;
+    const { principal, groups, by, expiresAtMs = Number.POSITIVE_INFINITY } = identity;
     if (by === "nothing") return nobody;
-    if (by !== "password") return { by, principal, remoteAddress, isValid: () => this.#services.clock.wallMs() < expiresAtMs };
+    if (by !== "password") return { by, principal, groups, remoteAddress, isValid: () => this.#services.clock.wallMs() < expiresAtMs };
     const deriveKey = (): Uint8Array | undefined => credentials.deriveKey(principal.slice("User:".length));
     const key = deriveKey();
     return { by, principal, remoteAddress, isValid: () => key !== undefined && isSameSecret(key, deriveKey() ?? new Uint8Array()) };
@@ -182,7 +195,14 @@ export class Logins {
 }
 
 function toLogin(session: Session, { remote }: HttpCaller): Login {
-  return { by: "cookie", principal: `User:${session.user}`, remoteAddress: remote, isValid: session.isValid, session };
+  return {
+    by: "cookie",
+    principal: `User:${session.user}`,
+    groups: session.groups,
+    remoteAddress: remote,
+    isValid: session.isValid,
+    session,
+  };
 }
 
 /** Browsers answer "Basic" with a dialog of their own, in front of the login page. */

@@ -24,6 +24,8 @@ const TAG_BYTES = 16;
 
 export interface Session {
   readonly user: string;
+  /** Only of single sign-on. */
+  readonly groups?: readonly string[] | undefined;
   readonly endsAtMs: number;
   isValid(): boolean;
   /** At the brokers that run now. */

@@ -56,8 +56,8 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
   async function answer(request: Request, caller: HttpCaller): Promise<Response> {
     const path = readPath(request);
     if (path === TOKENS_PATH) return issueToken(request, caller);
-    const { principal, remoteAddress, by } = await logins.identify(request, caller);
-    const who = { principal, host: hostOf(remoteAddress) };
+    const { principal, groups, remoteAddress, by } = await logins.identify(request, caller);
+    const who = { principal, groups, host: hostOf(remoteAddress) };
     const visitor = by === "nothing" ? who.host : principal;
     const taken = [open.take(visitor)];
     try {

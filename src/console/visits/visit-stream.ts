@@ -5,7 +5,7 @@
  *   4  length of the rest, big-endian
  *   1  type: 0 open, 1 data, 2 end
  *   4  number of the connection
- *      open: JSON of [principal, remote address]; data: bytes of Kafka's protocol; end: nothing
+ *      open: JSON of [principal, remote address, groups if any]; data: bytes of Kafka's protocol; end: nothing
  */
 import type { Clock } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
@@ -23,7 +23,7 @@ const WAITING_FRAMES_MAX = 4_000;
 const NOTHING = new Uint8Array();
 
 type VisitMessage =
-  | { readonly type: typeof OPEN; readonly number: number; readonly principal: string; readonly remoteAddress: string }
+  | ({ readonly type: typeof OPEN; readonly number: number } & Omit<Visitor, "isValid">)
   | { readonly type: typeof DATA | typeof END; readonly number: number; readonly bytes: Uint8Array };
 
 const PROTOCOL: FramedProtocol<VisitMessage> = {
@@ -35,9 +35,10 @@ const PROTOCOL: FramedProtocol<VisitMessage> = {
     const [type, number] = [frame[0], frame.readUInt32BE(1)];
     if (type === DATA || type === END) return { type, number, bytes: frame.subarray(HEADER_BYTES) };
     if (type !== OPEN) throw new RangeError(`a frame of type ${type}`);
-    const [principal, remoteAddress]: unknown[] = JSON.parse(frame.toString("utf8", HEADER_BYTES));
+    const [principal, remoteAddress, groups]: unknown[] = JSON.parse(frame.toString("utf8", HEADER_BYTES));
     if (typeof principal !== "string" || typeof remoteAddress !== "string") throw new TypeError("a visitor has no name");
-    return { type, number, principal, remoteAddress };
+    if (groups !== undefined && !Array.isArray(groups)) throw new TypeError("the groups of a visitor are not a list");
+    return { type, number, principal, remoteAddress, groups: groups?.map(String) };
   },
 };
 
@@ -55,10 +56,10 @@ export class VisitStream extends FramedStream<VisitMessage> {
     this.#accept = accept;
   }
 
-  open({ principal, remoteAddress }: Visitor, events: ConnectionEvents): TransportConnection {
+  open({ principal, remoteAddress, groups }: Visitor, events: ConnectionEvents): TransportConnection {
     this.#lastNumber = (this.#lastNumber + 1) >>> 0;
     const number = this.#lastNumber;
-    this.#send(OPEN, number, Buffer.from(JSON.stringify([principal, remoteAddress])));
+    this.#send(OPEN, number, Buffer.from(JSON.stringify([principal, remoteAddress, ...(groups === undefined ? [] : [groups])])));
     return openPipe(this.#clock, remoteAddress, events, (pipe) => {
       if (this.isClosed) pipe.terminate();
       else this.#pipes.set(number, pipe);
@@ -79,7 +80,7 @@ export class VisitStream extends FramedStream<VisitMessage> {
     else if (accept === undefined || this.#pipes.has(number)) this.close(`it may not open connection ${number}`);
     else {
       const pipe = openPipe(this.#clock, message.remoteAddress, this.#forward(number), (connection) =>
-        accept(connection, message.principal),
+        accept(connection, message.principal, message.groups),
       );
       this.#pipes.set(number, pipe);
     }

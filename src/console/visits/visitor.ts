@@ -1,5 +1,7 @@
-/** Who calls the HTTP API. The handlers of Kafka's requests treat a visitor as a client with this principal and address. */
+/** Who calls the HTTP API. The handlers of Kafka's requests treat a visitor as a client with this principal, address and groups. */
+import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
+import type { Who } from "../../security/authorizer.ts";
 
 /** "V". The streams of relays and of WAL copies begin with other bytes. */
 export const VISIT_STREAM_BYTE = 0x56;
@@ -7,11 +9,15 @@ export const VISIT_STREAM_BYTE = 0x56;
 export interface Visitor {
   /** "User:alice", or "User:ANONYMOUS" where the console is open. */
   readonly principal: string;
+  readonly groups?: Who["groups"];
   /** "127.0.0.1:51234" */
   readonly remoteAddress: string;
   /** False once the login has expired or its user has changed. Whatever runs for long asks again and again. */
   isValid(): boolean;
 }
 
+/** For questions to the authorizer. */
+export const toWho = ({ principal, groups, remoteAddress }: Visitor): Who => ({ principal, groups, host: hostOf(remoteAddress) });
+
 /** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */
-export type AcceptVisitor = (connection: TransportConnection, principal: string) => ConnectionEvents;
+export type AcceptVisitor = (connection: TransportConnection, principal: string, groups: Who["groups"]) => ConnectionEvents;

@@ -62,7 +62,8 @@ export class Visits {
 
   async #connect(nodeId: number, visitor: Visitor, events: ConnectionEvents): Promise<TransportConnection> {
     const { clock, accept, nodeId: ownId } = this.#options;
-    if (nodeId === ownId) return openPipe(clock, visitor.remoteAddress, events, (connection) => accept(connection, visitor.principal));
+    if (nodeId === ownId)
+      return openPipe(clock, visitor.remoteAddress, events, (connection) => accept(connection, visitor.principal, visitor.groups));
     if (this.#streams.get(nodeId)?.stream.isClosed !== false) this.#openStream(nodeId);
     const { stream, opened } = this.#streams.get(nodeId)!;
     await opened;

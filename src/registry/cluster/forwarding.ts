@@ -59,7 +59,7 @@ export class Forwarding {
       return answerError(RegistryErrorCodes.TOO_LARGE, `A request may have at most ${limits}.`);
     }
     const { clock, authorizer } = this.#options;
-    const caller = who === "broker" ? who : { principal: who.principal, host: who.host };
+    const caller = who === "broker" ? who : { principal: who.principal, host: who.host, groups: who.groups };
     const startedMs = clock.monotonicMs();
     const found = method === "GET" ? this.#getLasting().get(target) : undefined;
     const known = found !== undefined && new RegistryRights(authorizer, caller).may("read", found.subject) ? found : undefined;

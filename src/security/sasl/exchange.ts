@@ -19,6 +19,8 @@ export type SaslStep =
       readonly message: Uint8Array;
       /** "User:alice" */
       readonly principal: string;
+      /** As in `Who`. */
+      readonly groups?: readonly string[] | undefined;
       /** By the wall clock. The client must log in again before it. */
       readonly expiresAtMs?: number;
       /** By a delegation token of the principal. */

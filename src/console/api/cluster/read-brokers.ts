@@ -1,7 +1,7 @@
 /** The Brokers page: what `weir cluster brokers` and `weir cluster balance --explain` show, with each broker's own figures. */
 
 import { readVisitedNode } from "../../../api/visit-endpoint.ts";
-import { formatHostAndPort, hostOf } from "../../../base/ip-address.ts";
+import { formatHostAndPort } from "../../../base/ip-address.ts";
 import { askBrokers, tryInTime } from "../../../client/admin/ask-brokers.ts";
 import { judgeFailures } from "../../../client/admin/attention.ts";
 import { describeBalance, describeBrokers } from "../../../client/admin/brokers.ts";
@@ -13,7 +13,7 @@ import type { SideReport } from "../../../protocol/broker-report.ts";
 import type { FigureReport } from "../../../protocol/figure-report.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
-import type { Visitor } from "../../visits/visitor.ts";
+import { toWho, type Visitor } from "../../visits/visitor.ts";
 import { estimateLatency, nameRates } from "../figures/add-figures.ts";
 import type { Broker, BrokerList, PartitionMove, WalSide } from "./cluster-schemas.ts";
 
@@ -22,8 +22,8 @@ const NAMED_PARTITIONS = 5;
 const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
 
 /** Asks quietly. The handlers still decide. */
-export function mayOnCluster({ authorizer }: ConsoleServices, { principal, remoteAddress }: Visitor, operation: Operation): boolean {
-  return authorizer.isAllowed({ principal, host: hostOf(remoteAddress) }, operation, AclResource.CLUSTER, CLUSTER_NAME, true);
+export function mayOnCluster({ authorizer }: ConsoleServices, visitor: Visitor, operation: Operation): boolean {
+  return authorizer.isAllowed(toWho(visitor), operation, AclResource.CLUSTER, CLUSTER_NAME, true);
 }
 
 /** `openKafka`: the planner may be slow, and the requests of one connection are answered in order. */

@@ -1,8 +1,9 @@
 /** What the routes for groups know of one request. */
-import { hostOf } from "../../../base/ip-address.ts";
+
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
+import { toWho } from "../../visits/visitor.ts";
 import type { ApiEnv } from "../api-router.ts";
 
 /** The handlers check all rights. They are asked here first, so that a page does not fill the audit log with refusals. */
@@ -15,7 +16,7 @@ export interface GroupVisit {
 }
 
 export function toGroupVisit({ kafka, services, visitor }: Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">): GroupVisit {
-  const who = { principal: visitor.principal, host: hostOf(visitor.remoteAddress) };
+  const who = toWho(visitor);
   const may = (operation: Operation, type: AclResource) => (name: string) =>
     services.authorizer.isAllowed(who, operation, type, name, true);
   return {

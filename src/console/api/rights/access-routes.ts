@@ -1,15 +1,15 @@
 /** Which rules are in force, and what the visitor may change. It names no resource and no other user. */
 import { createRoute } from "@hono/zod-openapi";
-import { hostOf } from "../../../base/ip-address.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation, type Who } from "../../../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
+import { toWho } from "../../visits/visitor.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { AccessRules, type AclRow, TAGS } from "./rights-schemas.ts";
 
 export type Visit = Pick<ApiEnv["Variables"], "kafka" | "services" | "visitor">;
 
-export const whoIs = ({ visitor }: Visit): Who => ({ principal: visitor.principal, host: hostOf(visitor.remoteAddress) });
+export const whoIs = ({ visitor }: Visit): Who => toWho(visitor);
 
 /** It decides what is shown, so a refusal is not logged. */
 export function mayOnCluster(visit: Visit, operation: Operation): boolean {

@@ -1,16 +1,20 @@
 /** The login of the pages. Programs need none of it: they send HTTP Basic, a token or a certificate with each request. */
 import { createRoute } from "@hono/zod-openapi";
+import { isGroup } from "../../../security/sasl/token-groups.ts";
 import type { Login, Logins } from "../../access/logins.ts";
 import { type ApiRouter, answers, body, PROBLEMS } from "../api-router.ts";
 import { Credentials, ProviderAnswer, ProviderPage, Session } from "./session-schemas.ts";
 
 const COMMON = { path: "/session" as const, tags: ["Session"], security: [] };
 
-function describe(logins: Logins, { by, principal, session }: Login): Session {
+function describe(logins: Logins, login: Login): Session {
+  const { by, principal, groups = [], session } = login;
   return {
     access: logins.access.mode === "open" ? "open" : "login",
     reason: logins.access.reason,
     principal: by === "nothing" ? null : principal,
+    groups: groups.filter(isGroup),
+    groupsWarning: logins.findGroupsWarning(login),
     by,
     endsAtMs: session?.endsAtMs ?? null,
     takesLogins: logins.takesLogins,

@@ -11,6 +11,8 @@ export const Session = z
     access: z.enum(["open", "login"]).openapi({ description: "What `console.access` means at this broker." }),
     reason: z.string().openapi({ description: "Why.", example: "console.access=auto, and the broker has an authorizer" }),
     principal: z.string().nullable().openapi({ description: "Null: not logged in.", example: "User:alice" }),
+    groups: z.array(z.string()).openapi({ description: "Of a token, or of single sign-on.", example: ["Group:kafka-admins"] }),
+    groupsWarning: z.string().nullable().openapi({ description: "Why groups are missing or have no effect. Null: all of them count." }),
     by: z.enum(["nothing", "cookie", "password", "token", "certificate"]).openapi({ description: "How this request has logged in." }),
     endsAtMs: z.number().nullable().openapi({ description: "When the cookie expires." }),
     takesLogins: z.boolean().openapi({ description: "False: everybody may do everything without one." }),

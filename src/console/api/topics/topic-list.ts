@@ -1,7 +1,8 @@
 /** One page of the topics that a visitor may describe. It reads the metadata image, because a Metadata answer for all topics names every partition. */
-import { hostOf } from "../../../base/ip-address.ts";
+
 import type { TopicView } from "../../../metadata/cluster-metadata.ts";
 import { AclResource, Operation } from "../../../security/authorizer.ts";
+import { toWho } from "../../visits/visitor.ts";
 import type { ApiEnv } from "../api-router.ts";
 import { readTopicFigures } from "../figures/read-figures.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
@@ -11,7 +12,7 @@ type Visit = Pick<ApiEnv["Variables"], "services" | "visitor" | "kafka">;
 
 /** For what is shown. It logs no refusal. */
 export function quietRights({ services: { authorizer }, visitor }: Visit) {
-  const who = { principal: visitor.principal, host: hostOf(visitor.remoteAddress) };
+  const who = toWho(visitor);
   return (operation: Operation, type: AclResource, name: string): boolean => authorizer.isAllowed(who, operation, type, name, true);
 }
 
