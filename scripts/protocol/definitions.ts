@@ -30,6 +30,8 @@ export interface FieldDefinition {
   readonly ignorable: boolean;
   /** False for the one field that keeps the old string form in flexible versions (the request header's client id). */
   readonly mayBeFlexible: boolean;
+  /** What the value stands for, such as "topicName". */
+  readonly entityType: string | undefined;
   readonly about: string;
 }
 
@@ -65,6 +67,7 @@ interface RawField {
   readonly tag?: number;
   readonly default?: string | number | boolean | null;
   readonly ignorable?: boolean;
+  readonly entityType?: string;
   readonly about?: string;
   readonly fields?: readonly RawField[];
 }
@@ -164,6 +167,7 @@ export function parseMessage(raw: RawMessage): MessageDefinition | undefined {
       defaultText: field.default === undefined || field.default === null ? undefined : String(field.default),
       ignorable: field.ignorable ?? false,
       mayBeFlexible: field.flexibleVersions !== "none",
+      entityType: field.entityType,
       about: field.about ?? "",
     };
   };

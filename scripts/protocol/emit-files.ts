@@ -2,6 +2,7 @@
 import type { MessageDefinition } from "./definitions.ts";
 import { makeNamesUnique } from "./definitions.ts";
 import { emitMessage } from "./emit-message.ts";
+import { requireDecidedStrings } from "./name-fields.ts";
 
 const NO_FLEXIBLE = 32767;
 
@@ -63,6 +64,7 @@ export function emitApiFile(pair: ApiPair, header: string): string {
   if (request.validVersions.from !== response.validVersions.from || request.validVersions.to !== response.validVersions.to) {
     throw new Error(`${request.name} and ${response.name} differ in versions`);
   }
+  if (request.listeners.includes("broker")) for (const message of [request, response]) requireDecidedStrings(message);
   makeNamesUnique([request, response]);
   const name = apiName(pair);
   const flexibleFrom = (message: MessageDefinition): number => message.flexible?.from ?? NO_FLEXIBLE;

@@ -11,6 +11,7 @@ import {
   type Primitive,
   type StructDefinition,
 } from "./definitions.ts";
+import { isName } from "./name-fields.ts";
 
 const TS_TYPE: Record<Primitive, string> = {
   bool: "boolean",
@@ -203,11 +204,13 @@ function readExpression(context: Context, field: FieldDefinition, version: numbe
   const compact = flexible ? "Compact" : "";
   const quoted = JSON.stringify(field.name);
   const type = field.type;
+  const isRenamed = context.message.kind === "request" && isName(context.message, field);
+  const stored = (method: string, read: string): string => (isRenamed ? `r.${method}(${read})` : read);
   if (type.kind === "array") {
     const length = `r.read${compact}${nullable ? "Nullable" : ""}ArrayLength(${quoted})`;
     const elements = (count: string): string => {
       if (type.element.kind === "struct") return `read${type.element.struct.name}Array(r, v, ${count})`;
-      if (type.element.primitive === "string") return `r.read${compact}StringArray(${count}, ${quoted})`;
+      if (type.element.primitive === "string") return stored("toStoredNames", `r.read${compact}StringArray(${count}, ${quoted})`);
       return `r.read${METHOD[type.element.primitive]}Array(${count})`;
     };
     return nullable ? `(n = ${length}) < 0 ? null : ${elements("n")}` : elements(length);
@@ -218,7 +221,7 @@ function readExpression(context: Context, field: FieldDefinition, version: numbe
     const isNull = field.tagged === undefined ? "r.readInt8() < 0" : "r.readUvarint() === 0";
     return `${isNull} ? null : read${type.struct.name}(r, v)`;
   }
-  if (type.primitive === "string") return `r.read${compact}${nullable ? "Nullable" : ""}String(${quoted})`;
+  if (type.primitive === "string") return stored("toStoredName", `r.read${compact}${nullable ? "Nullable" : ""}String(${quoted})`);
   if (type.primitive === "bytes" || type.primitive === "records") {
     return nullable ? `r.read${compact}NullableBytes()` : `r.read${compact}Bytes(${quoted})`;
   }
@@ -301,9 +304,11 @@ function writeStatement(context: Context, field: FieldDefinition, version: numbe
   const label = JSON.stringify(`${context.struct.name}.${field.name}`);
   const raw = `m.${field.name}`;
   const value = !nullable && isNullable(context, field) ? `requireNonNull(${raw}, ${label})` : raw;
+  const isRenamed = context.message.kind === "response" && isName(context.message, field);
+  const short = (text: string): string => (isRenamed ? `w.toShortName(${text})` : text);
   if (type.kind === "array") {
     const elements = (array: string): string =>
-      `w.write${compact}ArrayLength(${array}.length); for (const e of ${array}) ${writeElement(type.element, compact, label)};`;
+      `w.write${compact}ArrayLength(${array}.length); for (const e of ${array}) ${writeElement(type.element, short("e"), compact, label)};`;
     if (nullable) return `if (${raw} === null) w.write${compact}ArrayLength(-1); else { ${elements(raw)} }`;
     return value === raw ? elements(raw) : `{ const a = ${value}; ${elements("a")} }`;
   }
@@ -314,15 +319,15 @@ function writeStatement(context: Context, field: FieldDefinition, version: numbe
       field.tagged === undefined ? ["w.writeInt8(-1);", "w.writeInt8(1);"] : ["w.writeUvarint(0);", "w.writeUvarint(1);"];
     return `if (${raw} === null) ${none} else { ${some} ${write} }`;
   }
-  if (type.primitive === "string") return `w.write${compact}${nullable ? "Nullable" : ""}String(${value}, ${label});`;
+  if (type.primitive === "string") return `w.write${compact}${nullable ? "Nullable" : ""}String(${short(value)}, ${label});`;
   if (type.primitive === "bytes") return `w.write${compact}${nullable ? "Nullable" : ""}Bytes(${value});`;
   if (type.primitive === "records") return `w.write${compact}Records(${value});`;
   return `w.write${METHOD[type.primitive]}(${value});`;
 }
 
-function writeElement(type: ElementType, compact: string, label: string): string {
+function writeElement(type: ElementType, text: string, compact: string, label: string): string {
   if (type.kind === "struct") return `write${type.struct.name}(w, e, v)`;
-  return type.primitive === "string" ? `w.write${compact}String(e, ${label})` : `w.write${METHOD[type.primitive]}(e)`;
+  return type.primitive === "string" ? `w.write${compact}String(${text}, ${label})` : `w.write${METHOD[type.primitive]}(e)`;
 }
 
 function emitWrite(context: Context, needDefaultCheck: Set<StructDefinition>): string {

@@ -35,6 +35,13 @@ export interface ConnectionView extends Who {
   clientSoftwareVersion: string;
   /** `client.rack`, from the first Fetch on. */
   rack?: string | undefined;
+  /**
+   * "shop." for a member's Kafka client, which uses short names. Handlers see stored names all the same. Empty or missing: the client uses
+   * stored names. It may still be a member, so rights never depend on this.
+   */
+  namePrefix?: string;
+  /** Set for `weir`, which asks for it in ApiVersions, and for visitors of the HTTP API. */
+  usesStoredNames?: boolean;
   /** Missing where the listener asks for no login. */
   readonly login?: LoginPort | undefined;
   /** Aborts when the connection closes; waits of its requests end with it. */

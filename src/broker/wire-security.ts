@@ -5,6 +5,7 @@
 
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
+import { toTenantPrefix } from "../metadata/tables/tenants.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
@@ -78,5 +79,9 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
   warnOfHttpPasswords(parts, logins);
   const quotas = new Quotas({ config, clock, metrics, metadata });
   server.limitAddresses((host) => quotas.countConnection(host));
+  server.renameForTenants((who) => {
+    const tenant = authorizer.findTenant(who);
+    return tenant === undefined ? "" : toTenantPrefix(tenant.name);
+  });
   return { ...logins, authorizer, quotas, getWarnings: () => server.certificates.listWarnings() };
 }

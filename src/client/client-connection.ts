@@ -17,6 +17,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import { type ApiVersionsResponse, apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
 import { readResponseHeader, writeRequestHeader } from "../protocol/messages/headers.ts";
 import { Reader } from "../protocol/reader.ts";
+import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
 import { Writer } from "../protocol/writer.ts";
 import { logIn } from "./client-login.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
@@ -39,6 +40,8 @@ export interface ConnectionOptions {
   readonly softwareVersion: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
+  /** If the login is a member of a tenant, it sees that tenant as other Kafka clients do. Otherwise it asks for stored names. */
+  readonly usesShortNames?: boolean;
   /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
   readonly reword?: (trouble: Trouble) => Trouble;
 }
@@ -258,9 +261,10 @@ export class ClientConnection {
 
   /** A broker that does not know our version answers UNSUPPORTED_VERSION in version 0, and is asked again in that. */
   async #negotiate(): Promise<ApiVersionsResponse> {
-    const { clientId, softwareVersion } = this.#options;
-    const message = newApiVersionsRequest({ clientSoftwareName: "weir", clientSoftwareVersion: softwareVersion });
+    const { clientId, softwareVersion, usesShortNames = false } = this.#options;
     for (const version of API_VERSIONS_TRIES) {
+      const message = newApiVersionsRequest({ clientSoftwareName: "weir", clientSoftwareVersion: softwareVersion });
+      if (!usesShortNames && version >= apiVersionsApi.flexibleFrom) message.unknownTaggedFields = STORED_NAMES.write(null);
       const correlationId = this.#nextCorrelationId();
       const frame = await this.#exchange(encode(apiVersionsApi, version, message, correlationId, clientId), 0, ({ send }) => send());
       const isUnsupported = frame.length >= 6 && ((frame[4] ?? 0) << 8) + (frame[5] ?? 0) === ErrorCodes.UNSUPPORTED_VERSION;

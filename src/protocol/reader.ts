@@ -11,6 +11,7 @@ import { getInt8, getInt16, getInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 import { decodeText, findName, findUuid, MAX_NAME_BYTES } from "./known-names.ts";
+import { addPrefix } from "./tenants/name-prefix.ts";
 
 export const MAX_ARRAY_ELEMENTS = 1_000_000;
 export const MAX_TAGGED_FIELDS = 10_000;
@@ -26,6 +27,8 @@ export class Reader {
   pos: number;
   /** One past the last byte that may be read. */
   limit: number;
+  /** Of a tenant. The codecs of requests put it before the names of topics, groups, transactions and users. */
+  namePrefix = "";
 
   constructor(bytes: Uint8Array, pos = 0, limit = bytes.length) {
     if (pos < 0 || pos > limit || limit > bytes.length) throw new DecodeError(`range ${pos}..${limit} is outside ${bytes.length} bytes`);
@@ -159,6 +162,21 @@ export class Reader {
     const start = this.#take(length);
     const end = start + length;
     return (length <= MAX_NAME_BYTES ? findName(this.bytes, start, end) : undefined) ?? decodeText(this.bytes, start, end, "utf8");
+  }
+
+  toStoredName(name: string): string;
+  toStoredName(name: string | null): string | null;
+  toStoredName(name: string | null): string | null {
+    if (this.namePrefix === "" || name === null) return name;
+    const stored = addPrefix(this.namePrefix, name);
+    // A stored name is written again, to a relay or to an internal topic.
+    if (stored.length > MAX_STRING_BYTES / 3 && Buffer.byteLength(stored) > MAX_STRING_BYTES)
+      throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix of its tenant`);
+    return stored;
+  }
+
+  toStoredNames(names: string[]): string[] {
+    return this.namePrefix === "" ? names : names.map((name) => this.toStoredName(name));
   }
 
   readBytes(field: string): Uint8Array {

@@ -10,6 +10,7 @@ import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
 import { MAX_STRING_BYTES } from "./reader.ts";
+import { removePrefix } from "./tenants/name-prefix.ts";
 
 /** What a connection sends, in order. */
 export type OutputPiece = Uint8Array | ByteSource;
@@ -34,6 +35,8 @@ export class Writer {
   #cuts: { readonly at: number; readonly piece: OutputPiece; readonly sizeBytes: number }[] | undefined;
   #externalBytes = 0;
   #framed = false;
+  /** Of a tenant. The codecs of answers remove it from the names of topics, groups, transactions and users. */
+  namePrefix = "";
 
   /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */
   constructor(initial: number | Buffer = 256) {
@@ -197,6 +200,12 @@ export class Writer {
       rest >>= 7n;
     }
     this.writeInt8(Number(rest));
+  }
+
+  toShortName(name: string): string;
+  toShortName(name: string | null): string | null;
+  toShortName(name: string | null): string | null {
+    return this.namePrefix === "" || name === null ? name : removePrefix(this.namePrefix, name);
   }
 
   writeString(value: string, field: string): void {

@@ -67,6 +67,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** The last one that a request has named. */
   clientId: string | null = null;
   rack: string | undefined;
+  namePrefix = "";
+  usesStoredNames: boolean;
 
   private readonly transport: TransportConnection;
   private readonly isVisit: boolean;
@@ -124,6 +126,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.transport = transport;
     this.shared = shared;
     this.isVisit = identity.principal !== undefined;
+    this.usesStoredNames = this.isVisit;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
     else [this.principal, this.groups] = [identity.principal, identity.groups];
     const { logins, limits, clock } = shared;

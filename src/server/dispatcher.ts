@@ -1,5 +1,5 @@
 /**
- * Finds the handler for a request frame, and encodes its response.
+ * Finds the handler for a request frame, and encodes its response. For a member of a tenant, the codecs add and remove its prefix.
  *
  * An unsupported API key or version closes the connection, as in Kafka. ApiVersions is the exception: an unknown version of it is answered
  * in version 0, so that a newer client can retry with an older version (KIP-511).
@@ -14,6 +14,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { Reader } from "../protocol/reader.ts";
 import { type Output, Writer } from "../protocol/writer.ts";
+import type { Who } from "../security/authorizer.ts";
 import { NO_MESSAGE } from "../security/sasl/exchange.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
@@ -38,6 +39,8 @@ export interface RoutedRequest {
   readonly arrival?: Arrival | undefined;
   /** A message of a login without a header, and answered without one. */
   readonly isBare?: boolean;
+  /** What `decode` has added to its names, and `encode` removes. */
+  namePrefix: string;
 }
 
 /** Why a connection must be closed; `message` names API and version, `clientId` the client. */
@@ -60,6 +63,8 @@ export class Dispatcher {
   readonly #metrics: Metrics;
   /** Encodes one answer after another. */
   #writer = new Writer();
+  /** Empty: the client is no member of a tenant. */
+  findTenantPrefix: (who: Who) => string = () => "";
 
   constructor(clock: Clock, metrics: Metrics) {
     this.#clock = clock;
@@ -121,6 +126,7 @@ export class Dispatcher {
         bodyAt: isServed ? reader.pos : frame.length,
         codedVersion: isServed ? apiVersion : 0,
         receivedMs: this.#clock.monotonicMs(),
+        namePrefix: "",
         arrival: handler.kind === "serial" ? handler.noteArrival?.() : undefined,
       };
     } catch (error) {
@@ -145,14 +151,20 @@ export class Dispatcher {
       codedVersion: 0,
       receivedMs,
       isBare: true,
+      namePrefix: "",
     };
   }
 
   /** The request's message, or why it cannot be read. Errors that are not the sender's are thrown. */
-  decode(request: RoutedRequest): { readonly kind: "decoded"; readonly message: unknown } | Rejection {
+  decode(request: RoutedRequest, connection: ConnectionView): { readonly kind: "decoded"; readonly message: unknown } | Rejection {
     if (request.isBare === true) return { kind: "decoded", message: newSaslAuthenticateRequest({ authBytes: request.frame }) };
+    const reader = new Reader(request.frame, request.bodyAt);
+    // The tenant may be created after the login, but is never removed.
+    connection.namePrefix = connection.usesStoredNames === true ? "" : connection.namePrefix || this.findTenantPrefix(connection);
+    reader.namePrefix = connection.namePrefix;
+    request.namePrefix = connection.namePrefix;
     try {
-      return { kind: "decoded", message: request.handler.api.readRequest(new Reader(request.frame, request.bodyAt), request.codedVersion) };
+      return { kind: "decoded", message: request.handler.api.readRequest(reader, request.codedVersion) };
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       const { name } = request.handler.api;
@@ -170,6 +182,7 @@ export class Dispatcher {
     const { api } = request.handler;
     const writer = this.#writer;
     writer.clear();
+    writer.namePrefix = request.namePrefix;
     writer.reserveFrameLength();
     if (request.isBare === true) {
       const { errorCode, authBytes } = response as SaslAuthenticateResponse;

@@ -237,6 +237,11 @@ export class KafkaServer {
     this.measureAddress = measure;
   }
 
+  /** Before `startServing`. The Kafka clients of members use short names. */
+  renameForTenants(findPrefix: Dispatcher["findTenantPrefix"]): void {
+    this.dispatcher.findTenantPrefix = findPrefix;
+  }
+
   /** `catchUp` resolves when this broker knows what others have changed. After a standstill of this process, requests wait for it. */
   startServing(handlers: readonly ApiHandler[], catchUp?: () => Promise<void>): void {
     this.dispatcher.setHandlers(handlers);

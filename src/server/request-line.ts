@@ -113,7 +113,7 @@ export class RequestLine {
       return false;
     }
     if (request.handler.kind === "serial" && !isAlone) return false;
-    const decoded = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request);
+    const decoded = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request, this.#view);
     if (decoded.kind === "rejected") {
       slot.request = decoded;
       if (isAlone) this.#events.rejected(decoded);

@@ -20,6 +20,7 @@ import {
   newFinalizedFeatureKey,
   newSupportedFeatureKey,
 } from "../../protocol/messages/api-versions.ts";
+import { STORED_NAMES } from "../../protocol/tenants/name-prefix.ts";
 import { findEndpoint } from "../answers.ts";
 import { type ApiHandler, BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
@@ -56,6 +57,7 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
       }
       connection.clientSoftwareName = request.clientSoftwareName;
       connection.clientSoftwareVersion = request.clientSoftwareVersion;
+      if (STORED_NAMES.read(request) !== undefined) connection.usesStoredNames = true;
     }
     if (apiVersion >= 5) {
       // Both or neither.

@@ -88,7 +88,9 @@ export class SourceClient extends KafkaClient {
     if (allowed?.has(formatPlace(place)) === false) throw connectionTrouble(formatPlace(place), "the link's file has another address now");
     let connection: ClientConnection | undefined;
     try {
-      connection = await ClientConnection.open(place, { ...settings, transport, clock, random, softwareVersion, reword: this.#reword });
+      // With the login of a member, the source is that tenant.
+      const own = { softwareVersion, usesShortNames: true, reword: this.#reword };
+      connection = await ClientConnection.open(place, { ...settings, transport, clock, random, ...own });
       for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));
       return connection;
     } catch (error) {

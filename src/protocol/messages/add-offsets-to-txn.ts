@@ -31,10 +31,10 @@ export function newAddOffsetsToTxnRequest(fields: Partial<AddOffsetsToTxnRequest
 
 export function readAddOffsetsToTxnRequest(r: Reader, v: number): AddOffsetsToTxnRequest {
   const m: AddOffsetsToTxnRequest = {
-    transactionalId: v >= 3 ? r.readCompactString("transactionalId") : r.readString("transactionalId"),
+    transactionalId: v >= 3 ? r.toStoredName(r.readCompactString("transactionalId")) : r.toStoredName(r.readString("transactionalId")),
     producerId: r.readInt64(),
     producerEpoch: r.readInt16(),
-    groupId: v >= 3 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 3 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
   };
   if (v >= 3) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
   return m;

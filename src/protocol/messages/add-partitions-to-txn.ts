@@ -35,7 +35,7 @@ export function newAddPartitionsToTxnRequest(fields: Partial<AddPartitionsToTxnR
 export function readAddPartitionsToTxnRequest(r: Reader, v: number): AddPartitionsToTxnRequest {
   const m: AddPartitionsToTxnRequest = {
     transactions: v >= 4 ? readAddPartitionsToTxnTransactionArray(r, v, r.readCompactArrayLength("transactions")) : [],
-    v3AndBelowTransactionalId: v >= 4 ? "" : v >= 3 ? r.readCompactString("v3AndBelowTransactionalId") : r.readString("v3AndBelowTransactionalId"),
+    v3AndBelowTransactionalId: v >= 4 ? "" : v >= 3 ? r.toStoredName(r.readCompactString("v3AndBelowTransactionalId")) : r.toStoredName(r.readString("v3AndBelowTransactionalId")),
     v3AndBelowProducerId: v >= 4 ? 0n : r.readInt64(),
     v3AndBelowProducerEpoch: v >= 4 ? 0 : r.readInt16(),
     v3AndBelowTopics: v >= 4 ? [] : v >= 3 ? readAddPartitionsToTxnTopicArray(r, v, r.readCompactArrayLength("v3AndBelowTopics")) : readAddPartitionsToTxnTopicArray(r, v, r.readArrayLength("v3AndBelowTopics")),
@@ -91,7 +91,7 @@ export function newAddPartitionsToTxnTransaction(fields: Partial<AddPartitionsTo
 
 export function readAddPartitionsToTxnTransaction(r: Reader, v: number): AddPartitionsToTxnTransaction {
   const m: AddPartitionsToTxnTransaction = {
-    transactionalId: r.readCompactString("transactionalId"),
+    transactionalId: r.toStoredName(r.readCompactString("transactionalId")),
     producerId: r.readInt64(),
     producerEpoch: r.readInt16(),
     verifyOnly: r.readBool(),
@@ -136,7 +136,7 @@ export function newAddPartitionsToTxnTopic(fields: Partial<AddPartitionsToTxnTop
 
 export function readAddPartitionsToTxnTopic(r: Reader, v: number): AddPartitionsToTxnTopic {
   const m: AddPartitionsToTxnTopic = {
-    name: v >= 3 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 3 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 3 ? r.readInt32Array(r.readCompactArrayLength("partitions")) : r.readInt32Array(r.readArrayLength("partitions")),
   };
   if (v >= 3) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -240,7 +240,7 @@ function readAddPartitionsToTxnResultArray(r: Reader, v: number, length: number)
 }
 
 export function writeAddPartitionsToTxnResult(w: Writer, m: AddPartitionsToTxnResult, v: number): void {
-  w.writeCompactString(m.transactionalId, "AddPartitionsToTxnResult.transactionalId");
+  w.writeCompactString(w.toShortName(m.transactionalId), "AddPartitionsToTxnResult.transactionalId");
   w.writeCompactArrayLength(m.topicResults.length); for (const e of m.topicResults) writeAddPartitionsToTxnTopicResult(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -279,8 +279,8 @@ function readAddPartitionsToTxnTopicResultArray(r: Reader, v: number, length: nu
 }
 
 export function writeAddPartitionsToTxnTopicResult(w: Writer, m: AddPartitionsToTxnTopicResult, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.name, "AddPartitionsToTxnTopicResult.name"); }
-  else { w.writeString(m.name, "AddPartitionsToTxnTopicResult.name"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.name), "AddPartitionsToTxnTopicResult.name"); }
+  else { w.writeString(w.toShortName(m.name), "AddPartitionsToTxnTopicResult.name"); }
   if (v >= 3) { w.writeCompactArrayLength(m.resultsByPartition.length); for (const e of m.resultsByPartition) writeAddPartitionsToTxnPartitionResult(w, e, v); }
   else { w.writeArrayLength(m.resultsByPartition.length); for (const e of m.resultsByPartition) writeAddPartitionsToTxnPartitionResult(w, e, v); }
   if (v >= 3) { w.writeTagSection(m.unknownTaggedFields); }

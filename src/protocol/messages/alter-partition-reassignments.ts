@@ -65,7 +65,7 @@ export function newReassignableTopic(fields: Partial<ReassignableTopic> = {}): R
 
 export function readReassignableTopic(r: Reader, v: number): ReassignableTopic {
   const m: ReassignableTopic = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readReassignablePartitionArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -208,7 +208,7 @@ function readReassignableTopicResponseArray(r: Reader, v: number, length: number
 }
 
 export function writeReassignableTopicResponse(w: Writer, m: ReassignableTopicResponse, v: number): void {
-  w.writeCompactString(m.name, "ReassignableTopicResponse.name");
+  w.writeCompactString(w.toShortName(m.name), "ReassignableTopicResponse.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeReassignablePartitionResponse(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

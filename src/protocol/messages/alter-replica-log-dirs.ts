@@ -99,7 +99,7 @@ export function newAlterReplicaLogDirTopic(fields: Partial<AlterReplicaLogDirTop
 
 export function readAlterReplicaLogDirTopic(r: Reader, v: number): AlterReplicaLogDirTopic {
   const m: AlterReplicaLogDirTopic = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 2 ? r.readInt32Array(r.readCompactArrayLength("partitions")) : r.readInt32Array(r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -191,8 +191,8 @@ function readAlterReplicaLogDirTopicResultArray(r: Reader, v: number, length: nu
 }
 
 export function writeAlterReplicaLogDirTopicResult(w: Writer, m: AlterReplicaLogDirTopicResult, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.topicName, "AlterReplicaLogDirTopicResult.topicName"); }
-  else { w.writeString(m.topicName, "AlterReplicaLogDirTopicResult.topicName"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.topicName), "AlterReplicaLogDirTopicResult.topicName"); }
+  else { w.writeString(w.toShortName(m.topicName), "AlterReplicaLogDirTopicResult.topicName"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeAlterReplicaLogDirPartitionResult(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeAlterReplicaLogDirPartitionResult(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

@@ -24,7 +24,7 @@ export function newAlterShareGroupOffsetsRequest(fields: Partial<AlterShareGroup
 
 export function readAlterShareGroupOffsetsRequest(r: Reader, v: number): AlterShareGroupOffsetsRequest {
   const m: AlterShareGroupOffsetsRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readAlterShareGroupOffsetsRequestTopicArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -58,7 +58,7 @@ export function newAlterShareGroupOffsetsRequestTopic(fields: Partial<AlterShare
 
 export function readAlterShareGroupOffsetsRequestTopic(r: Reader, v: number): AlterShareGroupOffsetsRequestTopic {
   const m: AlterShareGroupOffsetsRequestTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: readAlterShareGroupOffsetsRequestPartitionArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -198,7 +198,7 @@ function readAlterShareGroupOffsetsResponseTopicArray(r: Reader, v: number, leng
 }
 
 export function writeAlterShareGroupOffsetsResponseTopic(w: Writer, m: AlterShareGroupOffsetsResponseTopic, v: number): void {
-  w.writeCompactString(m.topicName, "AlterShareGroupOffsetsResponseTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "AlterShareGroupOffsetsResponseTopic.topicName");
   w.writeUuid(m.topicId);
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeAlterShareGroupOffsetsResponsePartition(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

@@ -67,7 +67,7 @@ export function newScramCredentialUpsertion(fields: Partial<ScramCredentialUpser
 
 export function readScramCredentialUpsertion(r: Reader, _v: number): ScramCredentialUpsertion {
   const m: ScramCredentialUpsertion = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     mechanism: r.readInt8(),
     iterations: r.readInt32(),
     salt: r.readCompactBytes("salt"),
@@ -113,7 +113,7 @@ export function newScramCredentialDeletion(fields: Partial<ScramCredentialDeleti
 
 export function readScramCredentialDeletion(r: Reader, _v: number): ScramCredentialDeletion {
   const m: ScramCredentialDeletion = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     mechanism: r.readInt8(),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -204,7 +204,7 @@ function readAlterUserScramCredentialsResultArray(r: Reader, v: number, length: 
 }
 
 export function writeAlterUserScramCredentialsResult(w: Writer, m: AlterUserScramCredentialsResult, _v: number): void {
-  w.writeCompactString(m.user, "AlterUserScramCredentialsResult.user");
+  w.writeCompactString(w.toShortName(m.user), "AlterUserScramCredentialsResult.user");
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "AlterUserScramCredentialsResult.errorMessage");
   w.writeTagSection(m.unknownTaggedFields);

@@ -117,7 +117,7 @@ export function newBeginQuorumEpochRequestTopicData(fields: Partial<BeginQuorumE
 
 export function readBeginQuorumEpochRequestTopicData(r: Reader, v: number): BeginQuorumEpochRequestTopicData {
   const m: BeginQuorumEpochRequestTopicData = {
-    topicName: v >= 1 ? r.readCompactString("topicName") : r.readString("topicName"),
+    topicName: v >= 1 ? r.toStoredName(r.readCompactString("topicName")) : r.toStoredName(r.readString("topicName")),
     partitions: v >= 1 ? readBeginQuorumEpochRequestPartitionDataArray(r, v, r.readCompactArrayLength("partitions")) : readBeginQuorumEpochRequestPartitionDataArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 1) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -320,8 +320,8 @@ function readBeginQuorumEpochResponseTopicDataArray(r: Reader, v: number, length
 }
 
 export function writeBeginQuorumEpochResponseTopicData(w: Writer, m: BeginQuorumEpochResponseTopicData, v: number): void {
-  if (v >= 1) { w.writeCompactString(m.topicName, "BeginQuorumEpochResponseTopicData.topicName"); }
-  else { w.writeString(m.topicName, "BeginQuorumEpochResponseTopicData.topicName"); }
+  if (v >= 1) { w.writeCompactString(w.toShortName(m.topicName), "BeginQuorumEpochResponseTopicData.topicName"); }
+  else { w.writeString(w.toShortName(m.topicName), "BeginQuorumEpochResponseTopicData.topicName"); }
   if (v >= 1) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeBeginQuorumEpochResponsePartitionData(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeBeginQuorumEpochResponsePartitionData(w, e, v); }
   if (v >= 1) { w.writeTagSection(m.unknownTaggedFields); }

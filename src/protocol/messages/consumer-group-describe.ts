@@ -24,7 +24,7 @@ export function newConsumerGroupDescribeRequest(fields: Partial<ConsumerGroupDes
 
 export function readConsumerGroupDescribeRequest(r: Reader, _v: number): ConsumerGroupDescribeRequest {
   const m: ConsumerGroupDescribeRequest = {
-    groupIds: r.readCompactStringArray(r.readCompactArrayLength("groupIds"), "groupIds"),
+    groupIds: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("groupIds"), "groupIds")),
     includeAuthorizedOperations: r.readBool(),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -135,7 +135,7 @@ function readDescribedGroupArray(r: Reader, v: number, length: number): Describe
 export function writeDescribedGroup(w: Writer, m: DescribedGroup, v: number): void {
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "DescribedGroup.errorMessage");
-  w.writeCompactString(m.groupId, "DescribedGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DescribedGroup.groupId");
   w.writeCompactString(m.groupState, "DescribedGroup.groupState");
   w.writeInt32(m.groupEpoch);
   w.writeInt32(m.assignmentEpoch);
@@ -222,7 +222,7 @@ export function writeMember(w: Writer, m: Member, v: number): void {
   w.writeInt32(m.memberEpoch);
   w.writeCompactString(m.clientId, "Member.clientId");
   w.writeCompactString(m.clientHost, "Member.clientHost");
-  w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(e, "Member.subscribedTopicNames");
+  w.writeCompactArrayLength(m.subscribedTopicNames.length); for (const e of m.subscribedTopicNames) w.writeCompactString(w.toShortName(e), "Member.subscribedTopicNames");
   w.writeCompactNullableString(m.subscribedTopicRegex, "Member.subscribedTopicRegex");
   writeAssignment(w, m.assignment, v);
   writeAssignment(w, m.targetAssignment, v);
@@ -297,7 +297,7 @@ function readTopicPartitionsArray(r: Reader, v: number, length: number): TopicPa
 
 export function writeTopicPartitions(w: Writer, m: TopicPartitions, _v: number): void {
   w.writeUuid(m.topicId);
-  w.writeCompactString(m.topicName, "TopicPartitions.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "TopicPartitions.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }

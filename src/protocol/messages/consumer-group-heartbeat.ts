@@ -50,13 +50,13 @@ export function newConsumerGroupHeartbeatRequest(fields: Partial<ConsumerGroupHe
 export function readConsumerGroupHeartbeatRequest(r: Reader, v: number): ConsumerGroupHeartbeatRequest {
   let n: number;
   const m: ConsumerGroupHeartbeatRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     memberId: r.readCompactString("memberId"),
     memberEpoch: r.readInt32(),
     instanceId: r.readCompactNullableString("instanceId"),
     rackId: r.readCompactNullableString("rackId"),
     rebalanceTimeoutMs: r.readInt32(),
-    subscribedTopicNames: ((n = r.readCompactNullableArrayLength("subscribedTopicNames")) < 0 ? null : r.readCompactStringArray(n, "subscribedTopicNames")),
+    subscribedTopicNames: ((n = r.readCompactNullableArrayLength("subscribedTopicNames")) < 0 ? null : r.toStoredNames(r.readCompactStringArray(n, "subscribedTopicNames"))),
     subscribedTopicRegex: v >= 1 ? r.readCompactNullableString("subscribedTopicRegex") : null,
     serverAssignor: r.readCompactNullableString("serverAssignor"),
     topicPartitions: ((n = r.readCompactNullableArrayLength("topicPartitions")) < 0 ? null : readConsumerGroupHeartbeatRequestTopicPartitionsArray(r, v, n)),

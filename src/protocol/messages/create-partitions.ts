@@ -70,7 +70,7 @@ export function newCreatePartitionsTopic(fields: Partial<CreatePartitionsTopic> 
 export function readCreatePartitionsTopic(r: Reader, v: number): CreatePartitionsTopic {
   let n: number;
   const m: CreatePartitionsTopic = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     count: r.readInt32(),
     assignments: v >= 2 ? ((n = r.readCompactNullableArrayLength("assignments")) < 0 ? null : readCreatePartitionsAssignmentArray(r, v, n)) : ((n = r.readNullableArrayLength("assignments")) < 0 ? null : readCreatePartitionsAssignmentArray(r, v, n)),
   };
@@ -205,8 +205,8 @@ function readCreatePartitionsTopicResultArray(r: Reader, v: number, length: numb
 }
 
 export function writeCreatePartitionsTopicResult(w: Writer, m: CreatePartitionsTopicResult, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "CreatePartitionsTopicResult.name"); }
-  else { w.writeString(m.name, "CreatePartitionsTopicResult.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "CreatePartitionsTopicResult.name"); }
+  else { w.writeString(w.toShortName(m.name), "CreatePartitionsTopicResult.name"); }
   w.writeInt16(m.errorCode);
   if (v >= 2) { w.writeCompactNullableString(m.errorMessage, "CreatePartitionsTopicResult.errorMessage"); }
   else { w.writeNullableString(m.errorMessage, "CreatePartitionsTopicResult.errorMessage"); }

@@ -75,7 +75,7 @@ export function newCreatableTopic(fields: Partial<CreatableTopic> = {}): Creatab
 
 export function readCreatableTopic(r: Reader, v: number): CreatableTopic {
   const m: CreatableTopic = {
-    name: v >= 5 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 5 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     numPartitions: r.readInt32(),
     replicationFactor: r.readInt16(),
     assignments: v >= 5 ? readCreatableReplicaAssignmentArray(r, v, r.readCompactArrayLength("assignments")) : readCreatableReplicaAssignmentArray(r, v, r.readArrayLength("assignments")),
@@ -289,8 +289,8 @@ function readCreatableTopicResultArray(r: Reader, v: number, length: number): Cr
 }
 
 export function writeCreatableTopicResult(w: Writer, m: CreatableTopicResult, v: number): void {
-  if (v >= 5) { w.writeCompactString(m.name, "CreatableTopicResult.name"); }
-  else { w.writeString(m.name, "CreatableTopicResult.name"); }
+  if (v >= 5) { w.writeCompactString(w.toShortName(m.name), "CreatableTopicResult.name"); }
+  else { w.writeString(w.toShortName(m.name), "CreatableTopicResult.name"); }
   if (v >= 7) { w.writeUuid(m.topicId); }
   w.writeInt16(m.errorCode);
   if (v >= 5) { w.writeCompactNullableString(m.errorMessage, "CreatableTopicResult.errorMessage"); }

@@ -22,7 +22,7 @@ export function newDeleteGroupsRequest(fields: Partial<DeleteGroupsRequest> = {}
 
 export function readDeleteGroupsRequest(r: Reader, v: number): DeleteGroupsRequest {
   const m: DeleteGroupsRequest = {
-    groupsNames: v >= 2 ? r.readCompactStringArray(r.readCompactArrayLength("groupsNames"), "groupsNames") : r.readStringArray(r.readArrayLength("groupsNames"), "groupsNames"),
+    groupsNames: v >= 2 ? r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("groupsNames"), "groupsNames")) : r.toStoredNames(r.readStringArray(r.readArrayLength("groupsNames"), "groupsNames")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
   return m;
@@ -109,8 +109,8 @@ function readDeletableGroupResultArray(r: Reader, v: number, length: number): De
 }
 
 export function writeDeletableGroupResult(w: Writer, m: DeletableGroupResult, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.groupId, "DeletableGroupResult.groupId"); }
-  else { w.writeString(m.groupId, "DeletableGroupResult.groupId"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.groupId), "DeletableGroupResult.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "DeletableGroupResult.groupId"); }
   w.writeInt16(m.errorCode);
   if (v >= 3) { w.writeCompactNullableString(m.errorMessage, "DeletableGroupResult.errorMessage"); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

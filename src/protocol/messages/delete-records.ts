@@ -61,7 +61,7 @@ export function newDeleteRecordsTopic(fields: Partial<DeleteRecordsTopic> = {}):
 
 export function readDeleteRecordsTopic(r: Reader, v: number): DeleteRecordsTopic {
   const m: DeleteRecordsTopic = {
-    name: v >= 2 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 2 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 2 ? readDeleteRecordsPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readDeleteRecordsPartitionArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -194,8 +194,8 @@ function readDeleteRecordsTopicResultArray(r: Reader, v: number, length: number)
 }
 
 export function writeDeleteRecordsTopicResult(w: Writer, m: DeleteRecordsTopicResult, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "DeleteRecordsTopicResult.name"); }
-  else { w.writeString(m.name, "DeleteRecordsTopicResult.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "DeleteRecordsTopicResult.name"); }
+  else { w.writeString(w.toShortName(m.name), "DeleteRecordsTopicResult.name"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDeleteRecordsPartitionResult(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeDeleteRecordsPartitionResult(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

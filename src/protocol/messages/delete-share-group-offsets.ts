@@ -24,7 +24,7 @@ export function newDeleteShareGroupOffsetsRequest(fields: Partial<DeleteShareGro
 
 export function readDeleteShareGroupOffsetsRequest(r: Reader, v: number): DeleteShareGroupOffsetsRequest {
   const m: DeleteShareGroupOffsetsRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readDeleteShareGroupOffsetsRequestTopicArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -55,7 +55,7 @@ export function newDeleteShareGroupOffsetsRequestTopic(fields: Partial<DeleteSha
 
 export function readDeleteShareGroupOffsetsRequestTopic(r: Reader, _v: number): DeleteShareGroupOffsetsRequestTopic {
   const m: DeleteShareGroupOffsetsRequestTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
   return m;
@@ -158,7 +158,7 @@ function readDeleteShareGroupOffsetsResponseTopicArray(r: Reader, v: number, len
 }
 
 export function writeDeleteShareGroupOffsetsResponseTopic(w: Writer, m: DeleteShareGroupOffsetsResponseTopic, _v: number): void {
-  w.writeCompactString(m.topicName, "DeleteShareGroupOffsetsResponseTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DeleteShareGroupOffsetsResponseTopic.topicName");
   w.writeUuid(m.topicId);
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "DeleteShareGroupOffsetsResponseTopic.errorMessage");

@@ -24,7 +24,7 @@ export function newDeleteShareGroupStateRequest(fields: Partial<DeleteShareGroup
 
 export function readDeleteShareGroupStateRequest(r: Reader, v: number): DeleteShareGroupStateRequest {
   const m: DeleteShareGroupStateRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readDeleteStateDataArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -29,7 +29,7 @@ export function newDeleteTopicsRequest(fields: Partial<DeleteTopicsRequest> = {}
 export function readDeleteTopicsRequest(r: Reader, v: number): DeleteTopicsRequest {
   const m: DeleteTopicsRequest = {
     topics: v >= 6 ? readDeleteTopicStateArray(r, v, r.readCompactArrayLength("topics")) : [],
-    topicNames: v >= 6 ? [] : v >= 4 ? r.readCompactStringArray(r.readCompactArrayLength("topicNames"), "topicNames") : r.readStringArray(r.readArrayLength("topicNames"), "topicNames"),
+    topicNames: v >= 6 ? [] : v >= 4 ? r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("topicNames"), "topicNames")) : r.toStoredNames(r.readStringArray(r.readArrayLength("topicNames"), "topicNames")),
     timeoutMs: r.readInt32(),
   };
   if (v >= 4) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -67,7 +67,7 @@ export function newDeleteTopicState(fields: Partial<DeleteTopicState> = {}): Del
 
 export function readDeleteTopicState(r: Reader, _v: number): DeleteTopicState {
   const m: DeleteTopicState = {
-    name: r.readCompactNullableString("name"),
+    name: r.toStoredName(r.readCompactNullableString("name")),
     topicId: r.readUuid(),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -164,9 +164,9 @@ function readDeletableTopicResultArray(r: Reader, v: number, length: number): De
 }
 
 export function writeDeletableTopicResult(w: Writer, m: DeletableTopicResult, v: number): void {
-  if (v >= 6) { w.writeCompactNullableString(m.name, "DeletableTopicResult.name"); }
-  else if (v >= 4) { w.writeCompactString(requireNonNull(m.name, "DeletableTopicResult.name"), "DeletableTopicResult.name"); }
-  else { w.writeString(requireNonNull(m.name, "DeletableTopicResult.name"), "DeletableTopicResult.name"); }
+  if (v >= 6) { w.writeCompactNullableString(w.toShortName(m.name), "DeletableTopicResult.name"); }
+  else if (v >= 4) { w.writeCompactString(w.toShortName(requireNonNull(m.name, "DeletableTopicResult.name")), "DeletableTopicResult.name"); }
+  else { w.writeString(w.toShortName(requireNonNull(m.name, "DeletableTopicResult.name")), "DeletableTopicResult.name"); }
   if (v >= 6) { w.writeUuid(m.topicId); }
   w.writeInt16(m.errorCode);
   if (v >= 5) { w.writeCompactNullableString(m.errorMessage, "DeletableTopicResult.errorMessage"); }

@@ -25,7 +25,7 @@ export function newDescribeGroupsRequest(fields: Partial<DescribeGroupsRequest> 
 
 export function readDescribeGroupsRequest(r: Reader, v: number): DescribeGroupsRequest {
   const m: DescribeGroupsRequest = {
-    groups: v >= 5 ? r.readCompactStringArray(r.readCompactArrayLength("groups"), "groups") : r.readStringArray(r.readArrayLength("groups"), "groups"),
+    groups: v >= 5 ? r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("groups"), "groups")) : r.toStoredNames(r.readStringArray(r.readArrayLength("groups"), "groups")),
     includeAuthorizedOperations: v >= 3 ? r.readBool() : false,
   };
   if (v >= 5) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -138,8 +138,8 @@ export function writeDescribedGroup(w: Writer, m: DescribedGroup, v: number): vo
   w.writeInt16(m.errorCode);
   if (v >= 6) { w.writeCompactNullableString(m.errorMessage, "DescribedGroup.errorMessage"); }
   else { if (m.errorMessage !== null) throw unsupportedField("DescribedGroup.errorMessage", v); }
-  if (v >= 5) { w.writeCompactString(m.groupId, "DescribedGroup.groupId"); }
-  else { w.writeString(m.groupId, "DescribedGroup.groupId"); }
+  if (v >= 5) { w.writeCompactString(w.toShortName(m.groupId), "DescribedGroup.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "DescribedGroup.groupId"); }
   if (v >= 5) { w.writeCompactString(m.groupState, "DescribedGroup.groupState"); }
   else { w.writeString(m.groupState, "DescribedGroup.groupState"); }
   if (v >= 5) { w.writeCompactString(m.protocolType, "DescribedGroup.protocolType"); }

@@ -57,7 +57,7 @@ export function newDescribableLogDirTopic(fields: Partial<DescribableLogDirTopic
 
 export function readDescribableLogDirTopic(r: Reader, v: number): DescribableLogDirTopic {
   const m: DescribableLogDirTopic = {
-    topic: v >= 2 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 2 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     partitions: v >= 2 ? r.readInt32Array(r.readCompactArrayLength("partitions")) : r.readInt32Array(r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -217,8 +217,8 @@ function readDescribeLogDirsTopicArray(r: Reader, v: number, length: number): De
 }
 
 export function writeDescribeLogDirsTopic(w: Writer, m: DescribeLogDirsTopic, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.name, "DescribeLogDirsTopic.name"); }
-  else { w.writeString(m.name, "DescribeLogDirsTopic.name"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.name), "DescribeLogDirsTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "DescribeLogDirsTopic.name"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeLogDirsPartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeLogDirsPartition(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

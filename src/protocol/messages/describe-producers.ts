@@ -53,7 +53,7 @@ export function newTopicRequest(fields: Partial<TopicRequest> = {}): TopicReques
 
 export function readTopicRequest(r: Reader, _v: number): TopicRequest {
   const m: TopicRequest = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitionIndexes: r.readInt32Array(r.readCompactArrayLength("partitionIndexes")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -140,7 +140,7 @@ function readTopicResponseArray(r: Reader, v: number, length: number): TopicResp
 }
 
 export function writeTopicResponse(w: Writer, m: TopicResponse, v: number): void {
-  w.writeCompactString(m.name, "TopicResponse.name");
+  w.writeCompactString(w.toShortName(m.name), "TopicResponse.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writePartitionResponse(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

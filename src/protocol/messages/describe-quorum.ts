@@ -54,7 +54,7 @@ export function newDescribeQuorumRequestTopicData(fields: Partial<DescribeQuorum
 
 export function readDescribeQuorumRequestTopicData(r: Reader, v: number): DescribeQuorumRequestTopicData {
   const m: DescribeQuorumRequestTopicData = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: readDescribeQuorumRequestPartitionDataArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -272,7 +272,7 @@ function readDescribeQuorumResponseTopicDataArray(r: Reader, v: number, length: 
 }
 
 export function writeDescribeQuorumResponseTopicData(w: Writer, m: DescribeQuorumResponseTopicData, v: number): void {
-  w.writeCompactString(m.topicName, "DescribeQuorumResponseTopicData.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeQuorumResponseTopicData.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeQuorumResponsePartitionData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -54,7 +54,7 @@ export function newDescribeShareGroupOffsetsRequestGroup(fields: Partial<Describ
 export function readDescribeShareGroupOffsetsRequestGroup(r: Reader, v: number): DescribeShareGroupOffsetsRequestGroup {
   let n: number;
   const m: DescribeShareGroupOffsetsRequestGroup = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: ((n = r.readCompactNullableArrayLength("topics")) < 0 ? null : readDescribeShareGroupOffsetsRequestTopicArray(r, v, n)),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -94,7 +94,7 @@ export function newDescribeShareGroupOffsetsRequestTopic(fields: Partial<Describ
 
 export function readDescribeShareGroupOffsetsRequestTopic(r: Reader, _v: number): DescribeShareGroupOffsetsRequestTopic {
   const m: DescribeShareGroupOffsetsRequestTopic = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: r.readInt32Array(r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -189,7 +189,7 @@ function readDescribeShareGroupOffsetsResponseGroupArray(r: Reader, v: number, l
 }
 
 export function writeDescribeShareGroupOffsetsResponseGroup(w: Writer, m: DescribeShareGroupOffsetsResponseGroup, v: number): void {
-  w.writeCompactString(m.groupId, "DescribeShareGroupOffsetsResponseGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DescribeShareGroupOffsetsResponseGroup.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeDescribeShareGroupOffsetsResponseTopic(w, e, v);
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "DescribeShareGroupOffsetsResponseGroup.errorMessage");
@@ -234,7 +234,7 @@ function readDescribeShareGroupOffsetsResponseTopicArray(r: Reader, v: number, l
 }
 
 export function writeDescribeShareGroupOffsetsResponseTopic(w: Writer, m: DescribeShareGroupOffsetsResponseTopic, v: number): void {
-  w.writeCompactString(m.topicName, "DescribeShareGroupOffsetsResponseTopic.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeShareGroupOffsetsResponseTopic.topicName");
   w.writeUuid(m.topicId);
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeShareGroupOffsetsResponsePartition(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);

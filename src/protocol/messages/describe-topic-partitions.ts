@@ -63,7 +63,7 @@ export function newDescribeTopicPartitionsRequestCursor(fields: Partial<Describe
 
 export function readDescribeTopicPartitionsRequestCursor(r: Reader, _v: number): DescribeTopicPartitionsRequestCursor {
   const m: DescribeTopicPartitionsRequestCursor = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitionIndex: r.readInt32(),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -94,7 +94,7 @@ export function newTopicRequest(fields: Partial<TopicRequest> = {}): TopicReques
 
 export function readTopicRequest(r: Reader, _v: number): TopicRequest {
   const m: TopicRequest = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
   return m;
@@ -178,7 +178,7 @@ export function readDescribeTopicPartitionsResponseCursor(r: Reader, _v: number)
 }
 
 export function writeDescribeTopicPartitionsResponseCursor(w: Writer, m: DescribeTopicPartitionsResponseCursor, _v: number): void {
-  w.writeCompactString(m.topicName, "DescribeTopicPartitionsResponseCursor.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "DescribeTopicPartitionsResponseCursor.topicName");
   w.writeInt32(m.partitionIndex);
   w.writeTagSection(m.unknownTaggedFields);
 }
@@ -235,7 +235,7 @@ function readDescribeTopicPartitionsResponseTopicArray(r: Reader, v: number, len
 
 export function writeDescribeTopicPartitionsResponseTopic(w: Writer, m: DescribeTopicPartitionsResponseTopic, v: number): void {
   w.writeInt16(m.errorCode);
-  w.writeCompactNullableString(m.name, "DescribeTopicPartitionsResponseTopic.name");
+  w.writeCompactNullableString(w.toShortName(m.name), "DescribeTopicPartitionsResponseTopic.name");
   w.writeUuid(m.topicId);
   w.writeBool(m.isInternal);
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeDescribeTopicPartitionsResponsePartition(w, e, v);

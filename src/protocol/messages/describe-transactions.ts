@@ -21,7 +21,7 @@ export function newDescribeTransactionsRequest(fields: Partial<DescribeTransacti
 
 export function readDescribeTransactionsRequest(r: Reader, _v: number): DescribeTransactionsRequest {
   const m: DescribeTransactionsRequest = {
-    transactionalIds: r.readCompactStringArray(r.readCompactArrayLength("transactionalIds"), "transactionalIds"),
+    transactionalIds: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("transactionalIds"), "transactionalIds")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
   return m;
@@ -125,7 +125,7 @@ function readTransactionStateArray(r: Reader, v: number, length: number): Transa
 
 export function writeTransactionState(w: Writer, m: TransactionState, v: number): void {
   w.writeInt16(m.errorCode);
-  w.writeCompactString(m.transactionalId, "TransactionState.transactionalId");
+  w.writeCompactString(w.toShortName(m.transactionalId), "TransactionState.transactionalId");
   w.writeCompactString(m.transactionState, "TransactionState.transactionState");
   w.writeInt32(m.transactionTimeoutMs);
   w.writeInt64(m.transactionStartTimeMs);
@@ -170,7 +170,7 @@ function readTopicDataArray(r: Reader, v: number, length: number): TopicData[] {
 }
 
 export function writeTopicData(w: Writer, m: TopicData, _v: number): void {
-  w.writeCompactString(m.topic, "TopicData.topic");
+  w.writeCompactString(w.toShortName(m.topic), "TopicData.topic");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -51,7 +51,7 @@ export function newUserName(fields: Partial<UserName> = {}): UserName {
 
 export function readUserName(r: Reader, _v: number): UserName {
   const m: UserName = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
   return m;
@@ -154,7 +154,7 @@ function readDescribeUserScramCredentialsResultArray(r: Reader, v: number, lengt
 }
 
 export function writeDescribeUserScramCredentialsResult(w: Writer, m: DescribeUserScramCredentialsResult, v: number): void {
-  w.writeCompactString(m.user, "DescribeUserScramCredentialsResult.user");
+  w.writeCompactString(w.toShortName(m.user), "DescribeUserScramCredentialsResult.user");
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "DescribeUserScramCredentialsResult.errorMessage");
   w.writeCompactArrayLength(m.credentialInfos.length); for (const e of m.credentialInfos) writeCredentialInfo(w, e, v);

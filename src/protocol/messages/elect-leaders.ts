@@ -68,7 +68,7 @@ export function newTopicPartitions(fields: Partial<TopicPartitions> = {}): Topic
 
 export function readTopicPartitions(r: Reader, v: number): TopicPartitions {
   const m: TopicPartitions = {
-    topic: v >= 2 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 2 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     partitions: v >= 2 ? r.readInt32Array(r.readCompactArrayLength("partitions")) : r.readInt32Array(r.readArrayLength("partitions")),
   };
   if (v >= 2) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -166,8 +166,8 @@ function readReplicaElectionResultArray(r: Reader, v: number, length: number): R
 }
 
 export function writeReplicaElectionResult(w: Writer, m: ReplicaElectionResult, v: number): void {
-  if (v >= 2) { w.writeCompactString(m.topic, "ReplicaElectionResult.topic"); }
-  else { w.writeString(m.topic, "ReplicaElectionResult.topic"); }
+  if (v >= 2) { w.writeCompactString(w.toShortName(m.topic), "ReplicaElectionResult.topic"); }
+  else { w.writeString(w.toShortName(m.topic), "ReplicaElectionResult.topic"); }
   if (v >= 2) { w.writeCompactArrayLength(m.partitionResult.length); for (const e of m.partitionResult) writePartitionResult(w, e, v); }
   else { w.writeArrayLength(m.partitionResult.length); for (const e of m.partitionResult) writePartitionResult(w, e, v); }
   if (v >= 2) { w.writeTagSection(m.unknownTaggedFields); }

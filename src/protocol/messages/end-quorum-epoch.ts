@@ -112,7 +112,7 @@ export function newEndQuorumEpochRequestTopicData(fields: Partial<EndQuorumEpoch
 
 export function readEndQuorumEpochRequestTopicData(r: Reader, v: number): EndQuorumEpochRequestTopicData {
   const m: EndQuorumEpochRequestTopicData = {
-    topicName: v >= 1 ? r.readCompactString("topicName") : r.readString("topicName"),
+    topicName: v >= 1 ? r.toStoredName(r.readCompactString("topicName")) : r.toStoredName(r.readString("topicName")),
     partitions: v >= 1 ? readEndQuorumEpochRequestPartitionDataArray(r, v, r.readCompactArrayLength("partitions")) : readEndQuorumEpochRequestPartitionDataArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 1) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -360,8 +360,8 @@ function readEndQuorumEpochResponseTopicDataArray(r: Reader, v: number, length: 
 }
 
 export function writeEndQuorumEpochResponseTopicData(w: Writer, m: EndQuorumEpochResponseTopicData, v: number): void {
-  if (v >= 1) { w.writeCompactString(m.topicName, "EndQuorumEpochResponseTopicData.topicName"); }
-  else { w.writeString(m.topicName, "EndQuorumEpochResponseTopicData.topicName"); }
+  if (v >= 1) { w.writeCompactString(w.toShortName(m.topicName), "EndQuorumEpochResponseTopicData.topicName"); }
+  else { w.writeString(w.toShortName(m.topicName), "EndQuorumEpochResponseTopicData.topicName"); }
   if (v >= 1) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeEndQuorumEpochResponsePartitionData(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeEndQuorumEpochResponsePartitionData(w, e, v); }
   if (v >= 1) { w.writeTagSection(m.unknownTaggedFields); }

@@ -31,7 +31,7 @@ export function newEndTxnRequest(fields: Partial<EndTxnRequest> = {}): EndTxnReq
 
 export function readEndTxnRequest(r: Reader, v: number): EndTxnRequest {
   const m: EndTxnRequest = {
-    transactionalId: v >= 3 ? r.readCompactString("transactionalId") : r.readString("transactionalId"),
+    transactionalId: v >= 3 ? r.toStoredName(r.readCompactString("transactionalId")) : r.toStoredName(r.readString("transactionalId")),
     producerId: r.readInt64(),
     producerEpoch: r.readInt16(),
     committed: r.readBool(),

@@ -78,7 +78,7 @@ export function newFetchSnapshotRequestTopicSnapshot(fields: Partial<FetchSnapsh
 
 export function readFetchSnapshotRequestTopicSnapshot(r: Reader, v: number): FetchSnapshotRequestTopicSnapshot {
   const m: FetchSnapshotRequestTopicSnapshot = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: readFetchSnapshotRequestPartitionSnapshotArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -328,7 +328,7 @@ function readFetchSnapshotResponseTopicSnapshotArray(r: Reader, v: number, lengt
 }
 
 export function writeFetchSnapshotResponseTopicSnapshot(w: Writer, m: FetchSnapshotResponseTopicSnapshot, v: number): void {
-  w.writeCompactString(m.name, "FetchSnapshotResponseTopicSnapshot.name");
+  w.writeCompactString(w.toShortName(m.name), "FetchSnapshotResponseTopicSnapshot.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeFetchSnapshotResponsePartitionSnapshot(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

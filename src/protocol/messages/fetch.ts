@@ -130,7 +130,7 @@ export function newForgottenTopic(fields: Partial<ForgottenTopic> = {}): Forgott
 
 export function readForgottenTopic(r: Reader, v: number): ForgottenTopic {
   const m: ForgottenTopic = {
-    topic: v >= 13 ? "" : v >= 12 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 13 ? "" : v >= 12 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     topicId: v >= 13 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 12 ? r.readInt32Array(r.readCompactArrayLength("partitions")) : r.readInt32Array(r.readArrayLength("partitions")),
   };
@@ -178,7 +178,7 @@ export function newFetchTopic(fields: Partial<FetchTopic> = {}): FetchTopic {
 
 export function readFetchTopic(r: Reader, v: number): FetchTopic {
   const m: FetchTopic = {
-    topic: v >= 13 ? "" : v >= 12 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 13 ? "" : v >= 12 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     topicId: v >= 13 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 12 ? readFetchPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readFetchPartitionArray(r, v, r.readArrayLength("partitions")),
   };
@@ -473,8 +473,8 @@ function readFetchableTopicResponseArray(r: Reader, v: number, length: number): 
 }
 
 export function writeFetchableTopicResponse(w: Writer, m: FetchableTopicResponse, v: number): void {
-  if (v >= 12 && v < 13) { w.writeCompactString(m.topic, "FetchableTopicResponse.topic"); }
-  else if (v < 12) { w.writeString(m.topic, "FetchableTopicResponse.topic"); }
+  if (v >= 12 && v < 13) { w.writeCompactString(w.toShortName(m.topic), "FetchableTopicResponse.topic"); }
+  else if (v < 12) { w.writeString(w.toShortName(m.topic), "FetchableTopicResponse.topic"); }
   if (v >= 13) { w.writeUuid(m.topicId); }
   if (v >= 12) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writePartitionData(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writePartitionData(w, e, v); }

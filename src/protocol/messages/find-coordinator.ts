@@ -28,9 +28,9 @@ export function newFindCoordinatorRequest(fields: Partial<FindCoordinatorRequest
 
 export function readFindCoordinatorRequest(r: Reader, v: number): FindCoordinatorRequest {
   const m: FindCoordinatorRequest = {
-    key: v >= 4 ? "" : v >= 3 ? r.readCompactString("key") : r.readString("key"),
+    key: v >= 4 ? "" : v >= 3 ? r.toStoredName(r.readCompactString("key")) : r.toStoredName(r.readString("key")),
     keyType: v >= 1 ? r.readInt8() : 0,
-    coordinatorKeys: v >= 4 ? r.readCompactStringArray(r.readCompactArrayLength("coordinatorKeys"), "coordinatorKeys") : [],
+    coordinatorKeys: v >= 4 ? r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("coordinatorKeys"), "coordinatorKeys")) : [],
   };
   if (v >= 3) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
   return m;
@@ -165,7 +165,7 @@ function readCoordinatorArray(r: Reader, v: number, length: number): Coordinator
 }
 
 export function writeCoordinator(w: Writer, m: Coordinator, _v: number): void {
-  w.writeCompactString(m.key, "Coordinator.key");
+  w.writeCompactString(w.toShortName(m.key), "Coordinator.key");
   w.writeInt32(m.nodeId);
   w.writeCompactString(m.host, "Coordinator.host");
   w.writeInt32(m.port);

@@ -31,7 +31,7 @@ export function newHeartbeatRequest(fields: Partial<HeartbeatRequest> = {}): Hea
 
 export function readHeartbeatRequest(r: Reader, v: number): HeartbeatRequest {
   const m: HeartbeatRequest = {
-    groupId: v >= 4 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 4 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     generationId: r.readInt32(),
     memberId: v >= 4 ? r.readCompactString("memberId") : r.readString("memberId"),
     groupInstanceId: v >= 4 ? r.readCompactNullableString("groupInstanceId") : v >= 3 ? r.readNullableString("groupInstanceId") : null,

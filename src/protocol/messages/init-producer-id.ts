@@ -37,7 +37,7 @@ export function newInitProducerIdRequest(fields: Partial<InitProducerIdRequest> 
 
 export function readInitProducerIdRequest(r: Reader, v: number): InitProducerIdRequest {
   const m: InitProducerIdRequest = {
-    transactionalId: v >= 2 ? r.readCompactNullableString("transactionalId") : r.readNullableString("transactionalId"),
+    transactionalId: v >= 2 ? r.toStoredName(r.readCompactNullableString("transactionalId")) : r.toStoredName(r.readNullableString("transactionalId")),
     transactionTimeoutMs: r.readInt32(),
     producerId: v >= 3 ? r.readInt64() : -1n,
     producerEpoch: v >= 3 ? r.readInt16() : -1,

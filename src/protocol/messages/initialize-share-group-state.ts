@@ -24,7 +24,7 @@ export function newInitializeShareGroupStateRequest(fields: Partial<InitializeSh
 
 export function readInitializeShareGroupStateRequest(r: Reader, v: number): InitializeShareGroupStateRequest {
   const m: InitializeShareGroupStateRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readInitializeStateDataArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -43,7 +43,7 @@ export function newJoinGroupRequest(fields: Partial<JoinGroupRequest> = {}): Joi
 
 export function readJoinGroupRequest(r: Reader, v: number): JoinGroupRequest {
   const m: JoinGroupRequest = {
-    groupId: v >= 6 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 6 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     sessionTimeoutMs: r.readInt32(),
     rebalanceTimeoutMs: v >= 1 ? r.readInt32() : -1,
     memberId: v >= 6 ? r.readCompactString("memberId") : r.readString("memberId"),

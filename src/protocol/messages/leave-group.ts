@@ -28,7 +28,7 @@ export function newLeaveGroupRequest(fields: Partial<LeaveGroupRequest> = {}): L
 
 export function readLeaveGroupRequest(r: Reader, v: number): LeaveGroupRequest {
   const m: LeaveGroupRequest = {
-    groupId: v >= 4 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 4 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     memberId: v >= 3 ? "" : r.readString("memberId"),
     members: v >= 4 ? readMemberIdentityArray(r, v, r.readCompactArrayLength("members")) : v >= 3 ? readMemberIdentityArray(r, v, r.readArrayLength("members")) : [],
   };

@@ -124,8 +124,8 @@ function readListedGroupArray(r: Reader, v: number, length: number): ListedGroup
 }
 
 export function writeListedGroup(w: Writer, m: ListedGroup, v: number): void {
-  if (v >= 3) { w.writeCompactString(m.groupId, "ListedGroup.groupId"); }
-  else { w.writeString(m.groupId, "ListedGroup.groupId"); }
+  if (v >= 3) { w.writeCompactString(w.toShortName(m.groupId), "ListedGroup.groupId"); }
+  else { w.writeString(w.toShortName(m.groupId), "ListedGroup.groupId"); }
   if (v >= 3) { w.writeCompactString(m.protocolType, "ListedGroup.protocolType"); }
   else { w.writeString(m.protocolType, "ListedGroup.protocolType"); }
   if (v >= 4) { w.writeCompactString(m.groupState, "ListedGroup.groupState"); }

@@ -72,7 +72,7 @@ export function newListOffsetsTopic(fields: Partial<ListOffsetsTopic> = {}): Lis
 
 export function readListOffsetsTopic(r: Reader, v: number): ListOffsetsTopic {
   const m: ListOffsetsTopic = {
-    name: v >= 6 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitions: v >= 6 ? readListOffsetsPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readListOffsetsPartitionArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 6) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -210,8 +210,8 @@ function readListOffsetsTopicResponseArray(r: Reader, v: number, length: number)
 }
 
 export function writeListOffsetsTopicResponse(w: Writer, m: ListOffsetsTopicResponse, v: number): void {
-  if (v >= 6) { w.writeCompactString(m.name, "ListOffsetsTopicResponse.name"); }
-  else { w.writeString(m.name, "ListOffsetsTopicResponse.name"); }
+  if (v >= 6) { w.writeCompactString(w.toShortName(m.name), "ListOffsetsTopicResponse.name"); }
+  else { w.writeString(w.toShortName(m.name), "ListOffsetsTopicResponse.name"); }
   if (v >= 6) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeListOffsetsPartitionResponse(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeListOffsetsPartitionResponse(w, e, v); }
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }

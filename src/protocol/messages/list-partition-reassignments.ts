@@ -59,7 +59,7 @@ export function newListPartitionReassignmentsTopics(fields: Partial<ListPartitio
 
 export function readListPartitionReassignmentsTopics(r: Reader, _v: number): ListPartitionReassignmentsTopics {
   const m: ListPartitionReassignmentsTopics = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitionIndexes: r.readInt32Array(r.readCompactArrayLength("partitionIndexes")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -156,7 +156,7 @@ function readOngoingTopicReassignmentArray(r: Reader, v: number, length: number)
 }
 
 export function writeOngoingTopicReassignment(w: Writer, m: OngoingTopicReassignment, v: number): void {
-  w.writeCompactString(m.name, "OngoingTopicReassignment.name");
+  w.writeCompactString(w.toShortName(m.name), "OngoingTopicReassignment.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOngoingPartitionReassignment(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

@@ -132,7 +132,7 @@ function readTransactionStateArray(r: Reader, v: number, length: number): Transa
 }
 
 export function writeTransactionState(w: Writer, m: TransactionState, _v: number): void {
-  w.writeCompactString(m.transactionalId, "TransactionState.transactionalId");
+  w.writeCompactString(w.toShortName(m.transactionalId), "TransactionState.transactionalId");
   w.writeInt64(m.producerId);
   w.writeCompactString(m.transactionState, "TransactionState.transactionState");
   w.writeTagSection(m.unknownTaggedFields);

@@ -78,7 +78,7 @@ export function newMetadataRequestTopic(fields: Partial<MetadataRequestTopic> = 
 export function readMetadataRequestTopic(r: Reader, v: number): MetadataRequestTopic {
   const m: MetadataRequestTopic = {
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
-    name: v >= 10 ? r.readCompactNullableString("name") : v >= 9 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 10 ? r.toStoredName(r.readCompactNullableString("name")) : v >= 9 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
   };
   if (v >= 9) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
   return m;
@@ -215,9 +215,9 @@ function readMetadataResponseTopicArray(r: Reader, v: number, length: number): M
 
 export function writeMetadataResponseTopic(w: Writer, m: MetadataResponseTopic, v: number): void {
   w.writeInt16(m.errorCode);
-  if (v >= 12) { w.writeCompactNullableString(m.name, "MetadataResponseTopic.name"); }
-  else if (v >= 9) { w.writeCompactString(requireNonNull(m.name, "MetadataResponseTopic.name"), "MetadataResponseTopic.name"); }
-  else { w.writeString(requireNonNull(m.name, "MetadataResponseTopic.name"), "MetadataResponseTopic.name"); }
+  if (v >= 12) { w.writeCompactNullableString(w.toShortName(m.name), "MetadataResponseTopic.name"); }
+  else if (v >= 9) { w.writeCompactString(w.toShortName(requireNonNull(m.name, "MetadataResponseTopic.name")), "MetadataResponseTopic.name"); }
+  else { w.writeString(w.toShortName(requireNonNull(m.name, "MetadataResponseTopic.name")), "MetadataResponseTopic.name"); }
   if (v >= 10) { w.writeUuid(m.topicId); }
   if (v >= 1) { w.writeBool(m.isInternal); }
   if (v >= 9) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeMetadataResponsePartition(w, e, v); }

@@ -37,7 +37,7 @@ export function newOffsetCommitRequest(fields: Partial<OffsetCommitRequest> = {}
 
 export function readOffsetCommitRequest(r: Reader, v: number): OffsetCommitRequest {
   const m: OffsetCommitRequest = {
-    groupId: v >= 8 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 8 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     generationIdOrMemberEpoch: r.readInt32(),
     memberId: v >= 8 ? r.readCompactString("memberId") : r.readString("memberId"),
     groupInstanceId: v >= 8 ? r.readCompactNullableString("groupInstanceId") : v >= 7 ? r.readNullableString("groupInstanceId") : null,
@@ -88,7 +88,7 @@ export function newOffsetCommitRequestTopic(fields: Partial<OffsetCommitRequestT
 
 export function readOffsetCommitRequestTopic(r: Reader, v: number): OffsetCommitRequestTopic {
   const m: OffsetCommitRequestTopic = {
-    name: v >= 10 ? "" : v >= 8 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 10 ? "" : v >= 8 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 8 ? readOffsetCommitRequestPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readOffsetCommitRequestPartitionArray(r, v, r.readArrayLength("partitions")),
   };
@@ -238,8 +238,8 @@ function readOffsetCommitResponseTopicArray(r: Reader, v: number, length: number
 }
 
 export function writeOffsetCommitResponseTopic(w: Writer, m: OffsetCommitResponseTopic, v: number): void {
-  if (v >= 8 && v < 10) { w.writeCompactString(m.name, "OffsetCommitResponseTopic.name"); }
-  else if (v < 8) { w.writeString(m.name, "OffsetCommitResponseTopic.name"); }
+  if (v >= 8 && v < 10) { w.writeCompactString(w.toShortName(m.name), "OffsetCommitResponseTopic.name"); }
+  else if (v < 8) { w.writeString(w.toShortName(m.name), "OffsetCommitResponseTopic.name"); }
   if (v >= 10) { w.writeUuid(m.topicId); }
   if (v >= 8) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetCommitResponsePartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetCommitResponsePartition(w, e, v); }

@@ -20,7 +20,7 @@ export function newOffsetDeleteRequest(fields: Partial<OffsetDeleteRequest> = {}
 
 export function readOffsetDeleteRequest(r: Reader, v: number): OffsetDeleteRequest {
   return {
-    groupId: r.readString("groupId"),
+    groupId: r.toStoredName(r.readString("groupId")),
     topics: readOffsetDeleteRequestTopicArray(r, v, r.readArrayLength("topics")),
   };
 }
@@ -48,7 +48,7 @@ export function newOffsetDeleteRequestTopic(fields: Partial<OffsetDeleteRequestT
 
 export function readOffsetDeleteRequestTopic(r: Reader, v: number): OffsetDeleteRequestTopic {
   return {
-    name: r.readString("name"),
+    name: r.toStoredName(r.readString("name")),
     partitions: readOffsetDeleteRequestPartitionArray(r, v, r.readArrayLength("partitions")),
   };
 }
@@ -155,7 +155,7 @@ function readOffsetDeleteResponseTopicArray(r: Reader, v: number, length: number
 }
 
 export function writeOffsetDeleteResponseTopic(w: Writer, m: OffsetDeleteResponseTopic, v: number): void {
-  w.writeString(m.name, "OffsetDeleteResponseTopic.name");
+  w.writeString(w.toShortName(m.name), "OffsetDeleteResponseTopic.name");
   w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetDeleteResponsePartition(w, e, v);
 }
 

@@ -32,7 +32,7 @@ export function newOffsetFetchRequest(fields: Partial<OffsetFetchRequest> = {}):
 export function readOffsetFetchRequest(r: Reader, v: number): OffsetFetchRequest {
   let n: number;
   const m: OffsetFetchRequest = {
-    groupId: v >= 8 ? "" : v >= 6 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 8 ? "" : v >= 6 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     topics: v >= 8 ? [] : v >= 6 ? ((n = r.readCompactNullableArrayLength("topics")) < 0 ? null : readOffsetFetchRequestTopicArray(r, v, n)) : v >= 2 ? ((n = r.readNullableArrayLength("topics")) < 0 ? null : readOffsetFetchRequestTopicArray(r, v, n)) : readOffsetFetchRequestTopicArray(r, v, r.readArrayLength("topics")),
     groups: v >= 8 ? readOffsetFetchRequestGroupArray(r, v, r.readCompactArrayLength("groups")) : [],
     requireStable: v >= 7 ? r.readBool() : false,
@@ -85,7 +85,7 @@ export function newOffsetFetchRequestGroup(fields: Partial<OffsetFetchRequestGro
 export function readOffsetFetchRequestGroup(r: Reader, v: number): OffsetFetchRequestGroup {
   let n: number;
   const m: OffsetFetchRequestGroup = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     memberId: v >= 9 ? r.readCompactNullableString("memberId") : null,
     memberEpoch: v >= 9 ? r.readInt32() : -1,
     topics: ((n = r.readCompactNullableArrayLength("topics")) < 0 ? null : readOffsetFetchRequestTopicsArray(r, v, n)),
@@ -132,7 +132,7 @@ export function newOffsetFetchRequestTopics(fields: Partial<OffsetFetchRequestTo
 
 export function readOffsetFetchRequestTopics(r: Reader, v: number): OffsetFetchRequestTopics {
   const m: OffsetFetchRequestTopics = {
-    name: v >= 10 ? "" : r.readCompactString("name"),
+    name: v >= 10 ? "" : r.toStoredName(r.readCompactString("name")),
     topicId: v >= 10 ? r.readUuid() : ZERO_UUID,
     partitionIndexes: r.readInt32Array(r.readCompactArrayLength("partitionIndexes")),
   };
@@ -174,7 +174,7 @@ export function newOffsetFetchRequestTopic(fields: Partial<OffsetFetchRequestTop
 
 export function readOffsetFetchRequestTopic(r: Reader, v: number): OffsetFetchRequestTopic {
   const m: OffsetFetchRequestTopic = {
-    name: v >= 6 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     partitionIndexes: v >= 6 ? r.readInt32Array(r.readCompactArrayLength("partitionIndexes")) : r.readInt32Array(r.readArrayLength("partitionIndexes")),
   };
   if (v >= 6) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -282,7 +282,7 @@ function readOffsetFetchResponseGroupArray(r: Reader, v: number, length: number)
 }
 
 export function writeOffsetFetchResponseGroup(w: Writer, m: OffsetFetchResponseGroup, v: number): void {
-  w.writeCompactString(m.groupId, "OffsetFetchResponseGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "OffsetFetchResponseGroup.groupId");
   w.writeCompactArrayLength(m.topics.length); for (const e of m.topics) writeOffsetFetchResponseTopics(w, e, v);
   w.writeInt16(m.errorCode);
   w.writeTagSection(m.unknownTaggedFields);
@@ -327,7 +327,7 @@ function readOffsetFetchResponseTopicsArray(r: Reader, v: number, length: number
 }
 
 export function writeOffsetFetchResponseTopics(w: Writer, m: OffsetFetchResponseTopics, v: number): void {
-  if (v < 10) { w.writeCompactString(m.name, "OffsetFetchResponseTopics.name"); }
+  if (v < 10) { w.writeCompactString(w.toShortName(m.name), "OffsetFetchResponseTopics.name"); }
   if (v >= 10) { w.writeUuid(m.topicId); }
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetFetchResponsePartitions(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -423,8 +423,8 @@ function readOffsetFetchResponseTopicArray(r: Reader, v: number, length: number)
 }
 
 export function writeOffsetFetchResponseTopic(w: Writer, m: OffsetFetchResponseTopic, v: number): void {
-  if (v >= 6) { w.writeCompactString(m.name, "OffsetFetchResponseTopic.name"); }
-  else { w.writeString(m.name, "OffsetFetchResponseTopic.name"); }
+  if (v >= 6) { w.writeCompactString(w.toShortName(m.name), "OffsetFetchResponseTopic.name"); }
+  else { w.writeString(w.toShortName(m.name), "OffsetFetchResponseTopic.name"); }
   if (v >= 6) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetFetchResponsePartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeOffsetFetchResponsePartition(w, e, v); }
   if (v >= 6) { w.writeTagSection(m.unknownTaggedFields); }

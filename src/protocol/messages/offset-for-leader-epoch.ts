@@ -61,7 +61,7 @@ export function newOffsetForLeaderTopic(fields: Partial<OffsetForLeaderTopic> = 
 
 export function readOffsetForLeaderTopic(r: Reader, v: number): OffsetForLeaderTopic {
   const m: OffsetForLeaderTopic = {
-    topic: v >= 4 ? r.readCompactString("topic") : r.readString("topic"),
+    topic: v >= 4 ? r.toStoredName(r.readCompactString("topic")) : r.toStoredName(r.readString("topic")),
     partitions: v >= 4 ? readOffsetForLeaderPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readOffsetForLeaderPartitionArray(r, v, r.readArrayLength("partitions")),
   };
   if (v >= 4) { const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags; }
@@ -199,8 +199,8 @@ function readOffsetForLeaderTopicResultArray(r: Reader, v: number, length: numbe
 }
 
 export function writeOffsetForLeaderTopicResult(w: Writer, m: OffsetForLeaderTopicResult, v: number): void {
-  if (v >= 4) { w.writeCompactString(m.topic, "OffsetForLeaderTopicResult.topic"); }
-  else { w.writeString(m.topic, "OffsetForLeaderTopicResult.topic"); }
+  if (v >= 4) { w.writeCompactString(w.toShortName(m.topic), "OffsetForLeaderTopicResult.topic"); }
+  else { w.writeString(w.toShortName(m.topic), "OffsetForLeaderTopicResult.topic"); }
   if (v >= 4) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeEpochEndOffset(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeEpochEndOffset(w, e, v); }
   if (v >= 4) { w.writeTagSection(m.unknownTaggedFields); }

@@ -31,7 +31,7 @@ export function newProduceRequest(fields: Partial<ProduceRequest> = {}): Produce
 
 export function readProduceRequest(r: Reader, v: number): ProduceRequest {
   const m: ProduceRequest = {
-    transactionalId: v >= 9 ? r.readCompactNullableString("transactionalId") : r.readNullableString("transactionalId"),
+    transactionalId: v >= 9 ? r.toStoredName(r.readCompactNullableString("transactionalId")) : r.toStoredName(r.readNullableString("transactionalId")),
     acks: r.readInt16(),
     timeoutMs: r.readInt32(),
     topicData: v >= 9 ? readTopicProduceDataArray(r, v, r.readCompactArrayLength("topicData")) : readTopicProduceDataArray(r, v, r.readArrayLength("topicData")),
@@ -75,7 +75,7 @@ export function newTopicProduceData(fields: Partial<TopicProduceData> = {}): Top
 
 export function readTopicProduceData(r: Reader, v: number): TopicProduceData {
   const m: TopicProduceData = {
-    name: v >= 13 ? "" : v >= 9 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 13 ? "" : v >= 9 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 13 ? r.readUuid() : ZERO_UUID,
     partitionData: v >= 9 ? readPartitionProduceDataArray(r, v, r.readCompactArrayLength("partitionData")) : readPartitionProduceDataArray(r, v, r.readArrayLength("partitionData")),
   };
@@ -280,8 +280,8 @@ function readTopicProduceResponseArray(r: Reader, v: number, length: number): To
 }
 
 export function writeTopicProduceResponse(w: Writer, m: TopicProduceResponse, v: number): void {
-  if (v >= 9 && v < 13) { w.writeCompactString(m.name, "TopicProduceResponse.name"); }
-  else if (v < 9) { w.writeString(m.name, "TopicProduceResponse.name"); }
+  if (v >= 9 && v < 13) { w.writeCompactString(w.toShortName(m.name), "TopicProduceResponse.name"); }
+  else if (v < 9) { w.writeString(w.toShortName(m.name), "TopicProduceResponse.name"); }
   if (v >= 13) { w.writeUuid(m.topicId); }
   if (v >= 9) { w.writeCompactArrayLength(m.partitionResponses.length); for (const e of m.partitionResponses) writePartitionProduceResponse(w, e, v); }
   else { w.writeArrayLength(m.partitionResponses.length); for (const e of m.partitionResponses) writePartitionProduceResponse(w, e, v); }

@@ -24,7 +24,7 @@ export function newReadShareGroupStateSummaryRequest(fields: Partial<ReadShareGr
 
 export function readReadShareGroupStateSummaryRequest(r: Reader, v: number): ReadShareGroupStateSummaryRequest {
   const m: ReadShareGroupStateSummaryRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readReadStateSummaryDataArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

@@ -24,7 +24,7 @@ export function newReadShareGroupStateRequest(fields: Partial<ReadShareGroupStat
 
 export function readReadShareGroupStateRequest(r: Reader, v: number): ReadShareGroupStateRequest {
   const m: ReadShareGroupStateRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readReadStateDataArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

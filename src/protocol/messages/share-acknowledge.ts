@@ -34,7 +34,7 @@ export function newShareAcknowledgeRequest(fields: Partial<ShareAcknowledgeReque
 
 export function readShareAcknowledgeRequest(r: Reader, v: number): ShareAcknowledgeRequest {
   const m: ShareAcknowledgeRequest = {
-    groupId: r.readCompactNullableString("groupId"),
+    groupId: r.toStoredName(r.readCompactNullableString("groupId")),
     memberId: r.readCompactNullableString("memberId"),
     shareSessionEpoch: r.readInt32(),
     isRenewAck: v >= 2 ? r.readBool() : false,

@@ -55,7 +55,7 @@ export function newShareFetchRequest(fields: Partial<ShareFetchRequest> = {}): S
 
 export function readShareFetchRequest(r: Reader, v: number): ShareFetchRequest {
   const m: ShareFetchRequest = {
-    groupId: r.readCompactNullableString("groupId"),
+    groupId: r.toStoredName(r.readCompactNullableString("groupId")),
     memberId: r.readCompactNullableString("memberId"),
     shareSessionEpoch: r.readInt32(),
     maxWaitMs: r.readInt32(),

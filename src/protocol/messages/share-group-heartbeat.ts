@@ -34,11 +34,11 @@ export function newShareGroupHeartbeatRequest(fields: Partial<ShareGroupHeartbea
 export function readShareGroupHeartbeatRequest(r: Reader, _v: number): ShareGroupHeartbeatRequest {
   let n: number;
   const m: ShareGroupHeartbeatRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     memberId: r.readCompactString("memberId"),
     memberEpoch: r.readInt32(),
     rackId: r.readCompactNullableString("rackId"),
-    subscribedTopicNames: ((n = r.readCompactNullableArrayLength("subscribedTopicNames")) < 0 ? null : r.readCompactStringArray(n, "subscribedTopicNames")),
+    subscribedTopicNames: ((n = r.readCompactNullableArrayLength("subscribedTopicNames")) < 0 ? null : r.toStoredNames(r.readCompactStringArray(n, "subscribedTopicNames"))),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
   return m;

@@ -28,7 +28,7 @@ export function newStreamsGroupDescribeRequest(fields: Partial<StreamsGroupDescr
 
 export function readStreamsGroupDescribeRequest(r: Reader, v: number): StreamsGroupDescribeRequest {
   const m: StreamsGroupDescribeRequest = {
-    groupIds: r.readCompactStringArray(r.readCompactArrayLength("groupIds"), "groupIds"),
+    groupIds: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("groupIds"), "groupIds")),
     includeAuthorizedOperations: r.readBool(),
     includeTopologyDescription: v >= 1 ? r.readBool() : false,
   };
@@ -154,7 +154,7 @@ function readDescribedGroupArray(r: Reader, v: number, length: number): Describe
 export function writeDescribedGroup(w: Writer, m: DescribedGroup, v: number): void {
   w.writeInt16(m.errorCode);
   w.writeCompactNullableString(m.errorMessage, "DescribedGroup.errorMessage");
-  w.writeCompactString(m.groupId, "DescribedGroup.groupId");
+  w.writeCompactString(w.toShortName(m.groupId), "DescribedGroup.groupId");
   w.writeCompactString(m.groupState, "DescribedGroup.groupState");
   w.writeInt32(m.groupEpoch);
   w.writeInt32(m.assignmentEpoch);
@@ -332,8 +332,8 @@ function readTopologyDescriptionNodeArray(r: Reader, v: number, length: number):
 export function writeTopologyDescriptionNode(w: Writer, m: TopologyDescriptionNode, _v: number): void {
   w.writeCompactString(m.name, "TopologyDescriptionNode.name");
   w.writeInt8(m.nodeType);
-  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(e, "TopologyDescriptionNode.sourceTopics");
-  w.writeCompactNullableString(m.sinkTopic, "TopologyDescriptionNode.sinkTopic");
+  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(w.toShortName(e), "TopologyDescriptionNode.sourceTopics");
+  w.writeCompactNullableString(w.toShortName(m.sinkTopic), "TopologyDescriptionNode.sinkTopic");
   w.writeCompactArrayLength(m.stores.length); for (const e of m.stores) w.writeCompactString(e, "TopologyDescriptionNode.stores");
   w.writeCompactArrayLength(m.successors.length); for (const e of m.successors) w.writeCompactString(e, "TopologyDescriptionNode.successors");
   w.writeTagSection(m.unknownTaggedFields);
@@ -681,8 +681,8 @@ function readSubtopologyArray(r: Reader, v: number, length: number): Subtopology
 
 export function writeSubtopology(w: Writer, m: Subtopology, v: number): void {
   w.writeCompactString(m.subtopologyId, "Subtopology.subtopologyId");
-  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(e, "Subtopology.sourceTopics");
-  w.writeCompactArrayLength(m.repartitionSinkTopics.length); for (const e of m.repartitionSinkTopics) w.writeCompactString(e, "Subtopology.repartitionSinkTopics");
+  w.writeCompactArrayLength(m.sourceTopics.length); for (const e of m.sourceTopics) w.writeCompactString(w.toShortName(e), "Subtopology.sourceTopics");
+  w.writeCompactArrayLength(m.repartitionSinkTopics.length); for (const e of m.repartitionSinkTopics) w.writeCompactString(w.toShortName(e), "Subtopology.repartitionSinkTopics");
   w.writeCompactArrayLength(m.stateChangelogTopics.length); for (const e of m.stateChangelogTopics) writeTopicInfo(w, e, v);
   w.writeCompactArrayLength(m.repartitionSourceTopics.length); for (const e of m.repartitionSourceTopics) writeTopicInfo(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
@@ -730,7 +730,7 @@ function readTopicInfoArray(r: Reader, v: number, length: number): TopicInfo[] {
 }
 
 export function writeTopicInfo(w: Writer, m: TopicInfo, v: number): void {
-  w.writeCompactString(m.name, "TopicInfo.name");
+  w.writeCompactString(w.toShortName(m.name), "TopicInfo.name");
   w.writeInt32(m.partitions);
   w.writeInt16(m.replicationFactor);
   w.writeCompactArrayLength(m.topicConfigs.length); for (const e of m.topicConfigs) writeKeyValue(w, e, v);

@@ -71,7 +71,7 @@ export function newStreamsGroupHeartbeatRequest(fields: Partial<StreamsGroupHear
 export function readStreamsGroupHeartbeatRequest(r: Reader, v: number): StreamsGroupHeartbeatRequest {
   let n: number;
   const m: StreamsGroupHeartbeatRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     memberId: r.readCompactString("memberId"),
     memberEpoch: r.readInt32(),
     endpointInformationEpoch: r.readInt32(),
@@ -301,10 +301,10 @@ export function newSubtopology(fields: Partial<Subtopology> = {}): Subtopology {
 export function readSubtopology(r: Reader, v: number): Subtopology {
   const m: Subtopology = {
     subtopologyId: r.readCompactString("subtopologyId"),
-    sourceTopics: r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics"),
+    sourceTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics")),
     sourceTopicRegex: r.readCompactStringArray(r.readCompactArrayLength("sourceTopicRegex"), "sourceTopicRegex"),
     stateChangelogTopics: readTopicInfoArray(r, v, r.readCompactArrayLength("stateChangelogTopics")),
-    repartitionSinkTopics: r.readCompactStringArray(r.readCompactArrayLength("repartitionSinkTopics"), "repartitionSinkTopics"),
+    repartitionSinkTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("repartitionSinkTopics"), "repartitionSinkTopics")),
     repartitionSourceTopics: readTopicInfoArray(r, v, r.readCompactArrayLength("repartitionSourceTopics")),
     copartitionGroups: readCopartitionGroupArray(r, v, r.readCompactArrayLength("copartitionGroups")),
   };
@@ -400,7 +400,7 @@ export function newTopicInfo(fields: Partial<TopicInfo> = {}): TopicInfo {
 
 export function readTopicInfo(r: Reader, v: number): TopicInfo {
   const m: TopicInfo = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitions: r.readInt32(),
     replicationFactor: r.readInt16(),
     topicConfigs: readKeyValueArray(r, v, r.readCompactArrayLength("topicConfigs")),
@@ -647,7 +647,7 @@ function readTopicPartitionArray(r: Reader, v: number, length: number): TopicPar
 }
 
 export function writeTopicPartition(w: Writer, m: TopicPartition, _v: number): void {
-  w.writeCompactString(m.topic, "TopicPartition.topic");
+  w.writeCompactString(w.toShortName(m.topic), "TopicPartition.topic");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) w.writeInt32(e);
   w.writeTagSection(m.unknownTaggedFields);
 }

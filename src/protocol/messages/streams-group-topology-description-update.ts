@@ -30,7 +30,7 @@ export function newStreamsGroupTopologyDescriptionUpdateRequest(fields: Partial<
 
 export function readStreamsGroupTopologyDescriptionUpdateRequest(r: Reader, v: number): StreamsGroupTopologyDescriptionUpdateRequest {
   const m: StreamsGroupTopologyDescriptionUpdateRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     memberId: r.readCompactString("memberId"),
     topologyEpoch: r.readInt32(),
     topologyDescription: readTopologyDescription(r, v),
@@ -192,8 +192,8 @@ export function readTopologyDescriptionNode(r: Reader, _v: number): TopologyDesc
   const m: TopologyDescriptionNode = {
     name: r.readCompactString("name"),
     nodeType: r.readInt8(),
-    sourceTopics: r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics"),
-    sinkTopic: r.readCompactNullableString("sinkTopic"),
+    sourceTopics: r.toStoredNames(r.readCompactStringArray(r.readCompactArrayLength("sourceTopics"), "sourceTopics")),
+    sinkTopic: r.toStoredName(r.readCompactNullableString("sinkTopic")),
     stores: r.readCompactStringArray(r.readCompactArrayLength("stores"), "stores"),
     successors: r.readCompactStringArray(r.readCompactArrayLength("successors"), "successors"),
   };

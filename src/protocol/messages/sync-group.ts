@@ -40,7 +40,7 @@ export function newSyncGroupRequest(fields: Partial<SyncGroupRequest> = {}): Syn
 
 export function readSyncGroupRequest(r: Reader, v: number): SyncGroupRequest {
   const m: SyncGroupRequest = {
-    groupId: v >= 4 ? r.readCompactString("groupId") : r.readString("groupId"),
+    groupId: v >= 4 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     generationId: r.readInt32(),
     memberId: v >= 4 ? r.readCompactString("memberId") : r.readString("memberId"),
     groupInstanceId: v >= 4 ? r.readCompactNullableString("groupInstanceId") : v >= 3 ? r.readNullableString("groupInstanceId") : null,

@@ -43,8 +43,8 @@ export function newTxnOffsetCommitRequest(fields: Partial<TxnOffsetCommitRequest
 
 export function readTxnOffsetCommitRequest(r: Reader, v: number): TxnOffsetCommitRequest {
   const m: TxnOffsetCommitRequest = {
-    transactionalId: v >= 3 ? r.readCompactString("transactionalId") : r.readString("transactionalId"),
-    groupId: v >= 3 ? r.readCompactString("groupId") : r.readString("groupId"),
+    transactionalId: v >= 3 ? r.toStoredName(r.readCompactString("transactionalId")) : r.toStoredName(r.readString("transactionalId")),
+    groupId: v >= 3 ? r.toStoredName(r.readCompactString("groupId")) : r.toStoredName(r.readString("groupId")),
     producerId: r.readInt64(),
     producerEpoch: r.readInt16(),
     generationIdOrMemberEpoch: v >= 3 ? r.readInt32() : -1,
@@ -99,7 +99,7 @@ export function newTxnOffsetCommitRequestTopic(fields: Partial<TxnOffsetCommitRe
 
 export function readTxnOffsetCommitRequestTopic(r: Reader, v: number): TxnOffsetCommitRequestTopic {
   const m: TxnOffsetCommitRequestTopic = {
-    name: v >= 6 ? "" : v >= 3 ? r.readCompactString("name") : r.readString("name"),
+    name: v >= 6 ? "" : v >= 3 ? r.toStoredName(r.readCompactString("name")) : r.toStoredName(r.readString("name")),
     topicId: v >= 6 ? r.readUuid() : ZERO_UUID,
     partitions: v >= 3 ? readTxnOffsetCommitRequestPartitionArray(r, v, r.readCompactArrayLength("partitions")) : readTxnOffsetCommitRequestPartitionArray(r, v, r.readArrayLength("partitions")),
   };
@@ -249,8 +249,8 @@ function readTxnOffsetCommitResponseTopicArray(r: Reader, v: number, length: num
 }
 
 export function writeTxnOffsetCommitResponseTopic(w: Writer, m: TxnOffsetCommitResponseTopic, v: number): void {
-  if (v >= 3 && v < 6) { w.writeCompactString(m.name, "TxnOffsetCommitResponseTopic.name"); }
-  else if (v < 3) { w.writeString(m.name, "TxnOffsetCommitResponseTopic.name"); }
+  if (v >= 3 && v < 6) { w.writeCompactString(w.toShortName(m.name), "TxnOffsetCommitResponseTopic.name"); }
+  else if (v < 3) { w.writeString(w.toShortName(m.name), "TxnOffsetCommitResponseTopic.name"); }
   if (v >= 6) { w.writeUuid(m.topicId); }
   if (v >= 3) { w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeTxnOffsetCommitResponsePartition(w, e, v); }
   else { w.writeArrayLength(m.partitions.length); for (const e of m.partitions) writeTxnOffsetCommitResponsePartition(w, e, v); }

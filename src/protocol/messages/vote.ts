@@ -64,7 +64,7 @@ export function newVoteRequestTopicData(fields: Partial<VoteRequestTopicData> = 
 
 export function readVoteRequestTopicData(r: Reader, v: number): VoteRequestTopicData {
   const m: VoteRequestTopicData = {
-    topicName: r.readCompactString("topicName"),
+    topicName: r.toStoredName(r.readCompactString("topicName")),
     partitions: readVoteRequestPartitionDataArray(r, v, r.readCompactArrayLength("partitions")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -282,7 +282,7 @@ function readVoteResponseTopicDataArray(r: Reader, v: number, length: number): V
 }
 
 export function writeVoteResponseTopicData(w: Writer, m: VoteResponseTopicData, v: number): void {
-  w.writeCompactString(m.topicName, "VoteResponseTopicData.topicName");
+  w.writeCompactString(w.toShortName(m.topicName), "VoteResponseTopicData.topicName");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeVoteResponsePartitionData(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }

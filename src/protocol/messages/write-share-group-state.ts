@@ -24,7 +24,7 @@ export function newWriteShareGroupStateRequest(fields: Partial<WriteShareGroupSt
 
 export function readWriteShareGroupStateRequest(r: Reader, v: number): WriteShareGroupStateRequest {
   const m: WriteShareGroupStateRequest = {
-    groupId: r.readCompactString("groupId"),
+    groupId: r.toStoredName(r.readCompactString("groupId")),
     topics: readWriteStateDataArray(r, v, r.readCompactArrayLength("topics")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;

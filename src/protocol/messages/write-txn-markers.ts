@@ -113,7 +113,7 @@ export function newWritableTxnMarkerTopic(fields: Partial<WritableTxnMarkerTopic
 
 export function readWritableTxnMarkerTopic(r: Reader, _v: number): WritableTxnMarkerTopic {
   const m: WritableTxnMarkerTopic = {
-    name: r.readCompactString("name"),
+    name: r.toStoredName(r.readCompactString("name")),
     partitionIndexes: r.readInt32Array(r.readCompactArrayLength("partitionIndexes")),
   };
   const tags = r.readUnknownTags(); if (tags !== undefined) m.unknownTaggedFields = tags;
@@ -235,7 +235,7 @@ function readWritableTxnMarkerTopicResultArray(r: Reader, v: number, length: num
 }
 
 export function writeWritableTxnMarkerTopicResult(w: Writer, m: WritableTxnMarkerTopicResult, v: number): void {
-  w.writeCompactString(m.name, "WritableTxnMarkerTopicResult.name");
+  w.writeCompactString(w.toShortName(m.name), "WritableTxnMarkerTopicResult.name");
   w.writeCompactArrayLength(m.partitions.length); for (const e of m.partitions) writeWritableTxnMarkerPartitionResult(w, e, v);
   w.writeTagSection(m.unknownTaggedFields);
 }
