@@ -28,6 +28,8 @@ interface ApiRights {
   readonly all?: readonly Right[];
   /** `all` is asked from this version on. */
   readonly allFrom?: number;
+  /** Administrators of tenants pass without `all`. The handler confines them with `tenants/access-scope.ts`. */
+  readonly isForAdmins?: boolean;
 }
 
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS } = Operation;
@@ -118,11 +120,11 @@ export const RIGHTS = {
   /** TxnOffsetCommit */
   28: { upTo: 6, transaction: transaction(WRITE), group: group(READ), topic: topic(READ) },
   /** DescribeAcls */
-  29: { upTo: 3, all: [cluster(DESCRIBE)] },
+  29: { upTo: 3, all: [cluster(DESCRIBE)], isForAdmins: true },
   /** CreateAcls */
-  30: { upTo: 3, all: [cluster(ALTER)] },
+  30: { upTo: 3, all: [cluster(ALTER)], isForAdmins: true },
   /** DeleteAcls */
-  31: { upTo: 3, all: [cluster(ALTER)] },
+  31: { upTo: 3, all: [cluster(ALTER)], isForAdmins: true },
   /** DescribeConfigs. `cluster` for brokers, loggers and client metrics. */
   32: { upTo: 4, topic: topic(DESCRIBE_CONFIGS), group: group(DESCRIBE_CONFIGS), cluster: cluster(DESCRIBE_CONFIGS) },
   /** AlterConfigs and, with the same permissions, IncrementalAlterConfigs (44). */
@@ -160,9 +162,9 @@ export const RIGHTS = {
   /** AlterClientQuotas */
   49: { upTo: 1, all: [cluster(ALTER_CONFIGS)] },
   /** DescribeUserScramCredentials */
-  50: { upTo: 0, all: [cluster(DESCRIBE)] },
+  50: { upTo: 0, all: [cluster(DESCRIBE)], isForAdmins: true },
   /** AlterUserScramCredentials */
-  51: { upTo: 0, all: [cluster(ALTER)] },
+  51: { upTo: 0, all: [cluster(ALTER)], isForAdmins: true },
   /** DescribeQuorum */
   55: { upTo: 2, all: [cluster(DESCRIBE)] },
   /** UpdateFeatures */
@@ -288,11 +290,11 @@ export function guardHandlers(authorizer: Authorizer, handlers: readonly ApiHand
     const { api, maxVersion } = handler;
     const rights = table[api.key];
     assert(rights !== undefined && maxVersion <= rights.upTo, `${api.name} ${maxVersion} has no entry in the table of rights`);
-    return rights.all === undefined ? handler : guard(authorizer, handler, rights.all, rights.allFrom ?? 0);
+    return rights.all === undefined ? handler : guard(authorizer, handler, rights.all, rights);
   });
 }
 
-function guard(authorizer: Authorizer, handler: ApiHandler, rights: readonly Right[], from: number): ApiHandler {
+function guard(authorizer: Authorizer, handler: ApiHandler, rights: readonly Right[], { allFrom = 0, isForAdmins }: ApiRights): ApiHandler {
   const { api } = handler;
   assert(handler.kind === "serial" && handler.refuse !== undefined, `${api.name} cannot be refused as a whole`);
   if (!authorizer.isEnabled) return handler;
@@ -301,7 +303,8 @@ function guard(authorizer: Authorizer, handler: ApiHandler, rights: readonly Rig
     ...factsOf(handler),
     handle(request, context) {
       const isRight =
-        context.apiVersion < from ||
+        context.apiVersion < allFrom ||
+        (isForAdmins === true && authorizer.listAdministered(context.connection).length > 0) ||
         rights.some((right, index) => isAllowedOnCluster({ authorizer }, context, right, index < rights.length - 1));
       return isRight ? handler.handle(request, context) : handler.refuse?.(request, refusalOf(first), context);
     },

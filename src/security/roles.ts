@@ -4,8 +4,11 @@
  *
  * `api/rights.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
  */
+
+import { tryReadTenantName } from "../metadata/tables/tenants.ts";
 import { type Acl, type AclPattern, PatternType, Permission, PROTO_IMPORTS, WILDCARD } from "./acl.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "./authorizer.ts";
+import { narrowToTenant } from "./tenants/tenant-acls.ts";
 
 const { TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER } = AclResource;
 const { ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = Operation;
@@ -69,10 +72,14 @@ export type RoleName = keyof typeof ROLES;
 
 export const ROLE_NAMES = Object.keys(ROLES) as readonly RoleName[];
 
-/** `scope` empty: the whole cluster. Otherwise only what it names, and nothing of the cluster. */
-export function expandRole(role: RoleName, principal: string, scope: readonly AclPattern[]): readonly Acl[] {
+/**
+ * `scope` empty: the whole cluster. Otherwise only what it names, and nothing of the cluster. `tenant`: the principal is inside it, so "all"
+ * means all of that tenant.
+ */
+export function expandRole(role: RoleName, principal: string, scope: readonly AclPattern[], tenant?: string): readonly Acl[] {
   const acls = expandScope(role, principal, scope);
-  return role === "producer" && !acls.some(isImportsAcl) ? [...acls, makeImportsAcl(principal)] : acls;
+  const all = role === "producer" && !acls.some(isImportsAcl) ? [...acls, makeImportsAcl(principal)] : acls;
+  return tenant === undefined ? all : all.filter(({ resourceType }) => resourceType !== CLUSTER).map((acl) => narrowToTenant(acl, tenant));
 }
 
 /** A producer has this ACL once, whatever its topics are. The role is recognized without it too. */
@@ -81,7 +88,11 @@ function makeImportsAcl(principal: string): Acl {
 }
 
 const IMPORTS_PATTERN: AclPattern = { resourceType: TOPIC, patternType: PatternType.LITERAL, resourceName: PROTO_IMPORTS };
-const isImportsPattern = (pattern: AclPattern): boolean => keyOfPattern(pattern) === keyOfPattern(IMPORTS_PATTERN);
+/** Also that of a tenant. */
+const isImportsPattern = (pattern: AclPattern): boolean =>
+  [IMPORTS_PATTERN, narrowToTenant(IMPORTS_PATTERN, tryReadTenantName(pattern.resourceName) ?? "")]
+    .map(keyOfPattern)
+    .includes(keyOfPattern(pattern));
 const isImportsAcl = (acl: Acl): boolean =>
   isImportsPattern(acl) && acl.host === WILDCARD && acl.operation === WRITE && acl.permission === Permission.ALLOW;
 const isTopicProducer = ({ pattern, roles }: HeldRoles): boolean => pattern.resourceType === TOPIC && roles.includes("producer");
@@ -177,8 +188,9 @@ function explain(held: readonly Acl[], candidates: readonly RoleName[]): HeldRol
 /**
  * The ACLs that go with a role, and that no other role of the user needs. `held`: all ACLs of the user. `scope` empty: wherever the user has the role.
  */
-export function listRevocations(role: RoleName, scope: readonly AclPattern[], held: readonly Acl[]): readonly Acl[] {
-  const wanted = new Set(scope.map(keyOfPattern));
+export function listRevocations(role: RoleName, scope: readonly AclPattern[], held: readonly Acl[], tenant?: string): readonly Acl[] {
+  const narrowed = tenant === undefined ? [] : scope.map((pattern) => narrowToTenant(pattern, tenant));
+  const wanted = new Set([...scope, ...narrowed].map(keyOfPattern));
   const isRevoked = ({ pattern, roles }: HeldRoles): boolean =>
     roles.includes(role) && (wanted.size === 0 || wanted.has(keyOfPattern(pattern)));
   const found = findRoles(held);

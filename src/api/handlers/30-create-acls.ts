@@ -19,6 +19,8 @@ import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { RIGHTS } from "../rights.ts";
+import { AccessScope } from "../tenants/access-scope.ts";
 
 export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAclsResponse> {
   readonly api = createAclsApi;
@@ -27,10 +29,14 @@ export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAcls
 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
-    const acls = request.creations.map(toAcl);
-    const errors = acls.map(findAclError);
+    const scope = new AccessScope(this.services, context, RIGHTS[30]);
+    const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));
+    const errors = acls.map((acl) => findAclError(acl) ?? scope.findAclRefusal(acl));
     const valid = acls.filter((_, index) => errors[index] === undefined);
-    const failure = await changeAcls(this.services, context, () => ({ add: valid }));
+    const failure = await scope.withRoom(
+      { acls: valid },
+      async (full) => full ?? changeAcls(this.services, context, () => ({ add: valid })),
+    );
     return newCreateAclsResponse({ results: errors.map((error) => describe(error ?? failure)) });
   }
 

@@ -10,10 +10,12 @@ import {
   newDeleteAclsMatchingAcl,
   newDeleteAclsResponse,
 } from "../../protocol/messages/delete-acls.ts";
-import { type Acl, matchesAcl } from "../../security/acl.ts";
+import type { Acl } from "../../security/acl.ts";
 import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { RIGHTS } from "../rights.ts";
+import { AccessScope } from "../tenants/access-scope.ts";
 
 export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAclsResponse> {
   readonly api = deleteAclsApi;
@@ -22,6 +24,7 @@ export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAcls
 
   async handle(request: DeleteAclsRequest, context: RequestContext): Promise<DeleteAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
+    const scope = new AccessScope(this.services, context, RIGHTS[31]);
     const filters = request.filters.map((each) => {
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
@@ -30,7 +33,7 @@ export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAcls
     const failure = await changeAcls(this.services, context, (present) => {
       for (const { filter, error, matching } of filters) {
         if (error !== undefined) continue;
-        for (const acl of present) if (matchesAcl(filter, acl)) matching.set(JSON.stringify(acl), acl);
+        for (const acl of present) if (scope.matches(filter, acl)) matching.set(JSON.stringify(acl), acl);
       }
       return { remove: filters.flatMap(({ matching }) => [...matching.values()]) };
     });

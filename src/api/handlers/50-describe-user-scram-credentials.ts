@@ -14,7 +14,9 @@ import {
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
 import type { ApiError } from "../answers.ts";
-import { BaseHandler } from "../handler.ts";
+import { BaseHandler, type RequestContext } from "../handler.ts";
+import { RIGHTS } from "../rights.ts";
+import { AccessScope } from "../tenants/access-scope.ts";
 import { findRepeated } from "../topics/topic-names.ts";
 
 export class DescribeUserScramCredentialsHandler extends BaseHandler<
@@ -25,12 +27,17 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle({ users }: DescribeUserScramCredentialsRequest): Promise<DescribeUserScramCredentialsResponse> {
+  async handle({ users }: DescribeUserScramCredentialsRequest, context: RequestContext): Promise<DescribeUserScramCredentialsResponse> {
     const { credentials, metadata } = this.services;
+    const scope = new AccessScope(this.services, context, RIGHTS[50]);
     await metadata.readOn();
-    const named = users === null || users.length === 0 ? credentials.users() : users.map(({ name }) => name);
+    const named =
+      users === null || users.length === 0 ? credentials.users().filter((user) => scope.hasUser(user)) : users.map(({ name }) => name);
     const repeated = findRepeated(named);
     const results = [...new Set(named)].map((user) => {
+      const refusal = scope.findUserRefusal(user);
+      if (refusal !== undefined)
+        return newDescribeUserScramCredentialsResult({ user, errorCode: refusal.code, errorMessage: refusal.message });
       if (repeated.has(user)) {
         const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
         return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.DUPLICATE_RESOURCE, errorMessage });

@@ -17,10 +17,15 @@ import {
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
 import { type ApiError, TIMED_OUT } from "../answers.ts";
-import { BaseHandler } from "../handler.ts";
+import { BaseHandler, type RequestContext } from "../handler.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
+import { RIGHTS } from "../rights.ts";
+import { AccessScope } from "../tenants/access-scope.ts";
 import { findRepeated } from "../topics/topic-names.ts";
+
+/** A salt is stored, and a tenant's administrator must not fill the image. */
+const MAX_TENANT_SALT_BYTES = 512;
 
 type Planned = CredentialChange | (ApiError & { readonly user: string });
 
@@ -30,9 +35,20 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle(request: AlterUserScramCredentialsRequest): Promise<AlterUserScramCredentialsResponse> {
-    await this.services.metadata.readOn();
-    const planned = this.#plan(request);
+  async handle(request: AlterUserScramCredentialsRequest, context: RequestContext): Promise<AlterUserScramCredentialsResponse> {
+    const { credentials, metadata } = this.services;
+    const scope = new AccessScope(this.services, context, RIGHTS[51]);
+    await metadata.readOn();
+    const planned = this.#plan(request, scope);
+    const users = planned.flatMap((each) => ("code" in each ? [] : [each.user]));
+    return scope.withRoom({ users }, (full) =>
+      this.#applyAll(
+        planned.map((each) => (full === undefined || "code" in each || credentials.has(each.user) ? each : { user: each.user, ...full })),
+      ),
+    );
+  }
+
+  async #applyAll(planned: readonly Planned[]): Promise<AlterUserScramCredentialsResponse> {
     const repeated = findRepeated(planned.map(({ user }) => user));
     const unique = [...new Map(planned.map((each) => [each.user, each])).values()];
     const results = await Promise.all(
@@ -53,17 +69,22 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScram
     return newAlterUserScramCredentialsResponse({ results });
   }
 
-  #plan({ deletions, upsertions }: AlterUserScramCredentialsRequest): readonly Planned[] {
+  #plan({ deletions, upsertions }: AlterUserScramCredentialsRequest, scope: AccessScope): readonly Planned[] {
     const { credentials } = this.services;
     const deleted = deletions.map(({ name: user, mechanism: type }): Planned => {
       const mechanism = findScramMechanism(type);
       if (user === "" || mechanism === undefined) return { user, ...refuseNames(user) };
+      const refusal = scope.findUserRefusal(user);
+      if (refusal !== undefined) return { user, ...refusal };
       if (credentials.find(user, mechanism) !== undefined) return { user, mechanism, credential: undefined };
       return { user, code: ErrorCodes.RESOURCE_NOT_FOUND, message: "Attempt to delete a user credential that does not exist" };
     });
     const upserted = upsertions.map(({ name: user, mechanism: type, iterations, salt, saltedPassword }): Planned => {
       const mechanism = findScramMechanism(type);
       if (user === "" || mechanism === undefined) return { user, ...refuseNames(user) };
+      const refusal = scope.findUserRefusal(user);
+      if (refusal !== undefined) return { user, ...refusal };
+      if (!scope.isWholeCluster && salt.length > MAX_TENANT_SALT_BYTES) return { user, ...unacceptable("Salt is too long") };
       if (iterations < MIN_ITERATIONS) return { user, ...unacceptable("Too few iterations") };
       if (iterations > MAX_ITERATIONS) return { user, ...unacceptable("Too many iterations") };
       if (salt.length === 0 || saltedPassword.length === 0) return { user, ...unacceptable("Salt and salted password must not be empty") };

@@ -1,13 +1,19 @@
 /** The ACL APIs as `weir acl` and the console use them, and one ACL in words. */
 
+import { mistake } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../protocol/messages/create-acls.ts";
 import { deleteAclsApi, newDeleteAclsFilter, newDeleteAclsRequest } from "../../protocol/messages/delete-acls.ts";
 import { describeAclsApi, newDescribeAclsRequest } from "../../protocol/messages/describe-acls.ts";
-import { type Acl, type AclFilter, PatternType, Permission } from "../../security/acl.ts";
+import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
+import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
+import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
+import { expandRole, type RoleName } from "../../security/roles.ts";
+import { tryReadPrincipalTenant } from "../../security/tenants/tenant-acls.ts";
 import { expectNone } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
 
 /** `onAdded` is also called if another ACL fails, and again after a retry. */
@@ -56,6 +62,32 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
       expectNone(errorCode, task(failure, "revoke rights", ["ALTER", "cluster"]), errorMessage);
     return removed.map(({ permissionType, ...acl }): Acl => ({ ...acl, permission: permissionType }));
   });
+}
+
+/** Undefined: the principal is in no tenant that this client sees, or the server has no tenants. */
+export async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
+  const tenant = tryReadPrincipalTenant(principal);
+  if (tenant === undefined) return undefined;
+  const answer = await client.retrying(async () => {
+    const connection = await client.any();
+    return connection.serves(describeClusterApi)
+      ? askBroker(connection, TENANT_CALL, { verb: "list" }, "the tenants cannot be listed")
+      : undefined;
+  });
+  return answer?.kind === "tenants" && answer.tenants.some(({ name }) => name === tenant) ? tenant : undefined;
+}
+
+/** The ACLs of a role (`security/roles.ts`). They depend on whether the principal is inside a tenant. */
+export async function planGrant(
+  client: KafkaClient,
+  role: RoleName,
+  principal: string,
+  scope: readonly AclPattern[],
+): Promise<readonly Acl[]> {
+  const tenant = await findRoleTenant(client, principal);
+  if (role !== "admin" || tenant === undefined) return expandRole(role, principal, scope, tenant);
+  const remedy = `an operator names the tenant's administrators with \`weir tenant set ${tenant}\``;
+  throw mistake("invalid-scope", `the role admin is for the whole cluster, and this principal is inside the tenant ${tenant}`, remedy);
 }
 
 /** null: of all principals. */

@@ -1,18 +1,10 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
-import { deleteAcls, describe, everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { deleteAcls, describe, everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
 import { AclResource } from "../../../security/authorizer.ts";
-import {
-  expandRole,
-  findForeignType,
-  findMissingType,
-  listRevocations,
-  ROLE_NAMES,
-  type RoleName,
-  summarizeRoles,
-} from "../../../security/roles.ts";
+import { findForeignType, findMissingType, listRevocations, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../security/roles.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { addAndReport, renderAcls } from "./acl-command.ts";
@@ -44,7 +36,8 @@ export async function grantRole(session: BrokerSession, roleName: string, words:
     const option = OPTIONS.get(absent);
     throw usage(`the role ${role} needs ${option}`, `add ${option} NAME or ${option}-prefix PREFIX; ${option} '*' stands for all`);
   }
-  const acls = listPrincipals(words).flatMap((principal) => expandRole(role, principal, scope));
+  const acls: Acl[] = [];
+  for (const principal of listPrincipals(words)) acls.push(...(await planGrant(session.client, role, principal, scope)));
   await addAndReport(session, acls);
   return 0;
 }
@@ -54,7 +47,7 @@ export async function revokeRole({ client, output, print }: BrokerSession, roleN
   const scope = listScope(role, words);
   const all: Acl[] = [];
   for (const principal of listPrincipals(words)) {
-    const acls = listRevocations(role, scope, await findAcls(client, [everythingOf(principal)]));
+    const acls = listRevocations(role, scope, await findAcls(client, [everythingOf(principal)]), await findRoleTenant(client, principal));
     const removed: readonly Acl[] = acls.length === 0 ? [] : await deleteAcls(client, acls);
     all.push(...removed);
     if (output === "json") continue;

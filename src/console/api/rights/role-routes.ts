@@ -1,9 +1,9 @@
 /** Roles, as `weir acl roles`, `grant` and `revoke` have them. */
 import { createRoute } from "@hono/zod-openapi";
-import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
+import { everythingOf, findAcls, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
-import { expandRole, findForeignType, findMissingType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
+import { findForeignType, findMissingType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls } from "./acl-changes.ts";
@@ -46,7 +46,7 @@ export function addRoleRoutes(api: ApiRouter): void {
         const remedy = "name one, or a prefix; * stands for all";
         throw new ApiProblem(400, "invalid-scope", `the role ${edit.role} needs a ${toWord(missing)}`, { remedy });
       }
-      const acls = expandRole(edit.role, edit.principal, scope);
+      const acls = await planGrant(context.var.kafka, edit.role, edit.principal, scope);
       return context.json(await changeAcls(context.var, { kind: "add", dryRun: edit.dryRun }, () => acls), 200);
     },
   );
@@ -64,9 +64,10 @@ export function addRoleRoutes(api: ApiRouter): void {
     async (context) => {
       const edit = context.req.valid("json");
       const scope = toScope(edit);
+      const tenant = await findRoleTenant(context.var.kafka, edit.principal);
       const change = await changeAcls(context.var, { kind: "remove", dryRun: edit.dryRun }, (present) => {
         const held = present.filter(({ principal }) => principal === edit.principal);
-        return listRevocations(edit.role, scope, held);
+        return listRevocations(edit.role, scope, held, tenant);
       });
       return context.json(change, 200);
     },

@@ -1,0 +1,116 @@
+/**
+ * The users and ACLs that one request may see and change: all with the right on the cluster, and otherwise those inside the tenants that its
+ * client administers (`security/tenants/tenant-acls.ts`).
+ *
+ * Administrators cannot fill the image. Their names are bounded, and so is the number of a tenant's entries. Each broker counts for itself,
+ * so requests that reach several brokers at the same moment can pass that number together.
+ */
+import { toTenantPrefix } from "../../metadata/tables/tenants.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Acl, type AclFilter, matchesAcl } from "../../security/acl.ts";
+import { ACLS, readAcls } from "../../security/acl-store.ts";
+import {
+  matchesTenantAcl,
+  narrowToTenant,
+  tryReadAclTenant,
+  tryReadPrincipalTenant,
+  tryReadUserTenant,
+} from "../../security/tenants/tenant-acls.ts";
+import type { ApiError } from "../answers.ts";
+import type { RequestContext } from "../handler.ts";
+import { isAllowedOnCluster, type Right } from "../rights.ts";
+import type { ApiServices } from "../services.ts";
+
+export const MAX_TENANT_ENTRIES = 10_000;
+const MAX_NAME_LENGTH = 512;
+
+/** For each broker: the tenant of every entry that is being added. */
+const UNDER_WAY = new WeakMap<ApiServices, Set<readonly string[]>>();
+
+export class AccessScope {
+  readonly #services: ApiServices;
+  readonly #context: RequestContext;
+  readonly #right: Right;
+  /** Undefined: the whole cluster. */
+  readonly #tenants: ReadonlySet<string | undefined> | undefined;
+
+  constructor(services: ApiServices, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
+    this.#services = services;
+    this.#context = context;
+    this.#right = right;
+    const isWhole = isAllowedOnCluster(services, context, right, true);
+    this.#tenants = isWhole ? undefined : new Set(services.authorizer.listAdministered(context.connection).map(({ name }) => name));
+  }
+
+  get isWholeCluster(): boolean {
+    return this.#tenants === undefined;
+  }
+
+  hasUser(user: string): boolean {
+    return this.#tenants?.has(tryReadUserTenant(user)) ?? true;
+  }
+
+  matches(filter: AclFilter, acl: Acl): boolean {
+    if (this.#tenants === undefined) return matchesAcl(filter, acl);
+    const tenant = tryReadAclTenant(acl);
+    return tenant !== undefined && this.#tenants.has(tenant) && matchesTenantAcl(filter, acl, tenant);
+  }
+
+  /** The principal says which tenant `*` stands for. */
+  toStored(acl: Acl): Acl {
+    const tenant = tryReadPrincipalTenant(acl.principal);
+    return tenant !== undefined && this.#tenants?.has(tenant) === true ? narrowToTenant(acl, tenant) : acl;
+  }
+
+  findUserRefusal(user: string): ApiError | undefined {
+    return this.hasUser(user) ? this.#findTooLong(user) : this.#refuse("manages only users whose stored names begin with");
+  }
+
+  findAclRefusal(acl: Acl): ApiError | undefined {
+    if (this.#tenants?.has(tryReadAclTenant(acl)) ?? true) return this.#findTooLong(acl.resourceName, acl.principal);
+    return this.#refuse("cannot name the cluster or all users. The stored names of resource and principal must both begin with");
+  }
+
+  /** `add` receives an error if the entries that are new do not fit. They count as present until it has settled. */
+  async withRoom<Result>(
+    { acls = [], users = [] }: { readonly acls?: readonly Acl[]; readonly users?: readonly string[] },
+    add: (full: ApiError | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    if (this.#tenants === undefined) return add(undefined);
+    const { credentials, metadata } = this.#services;
+    await metadata.readOn();
+    const { image } = metadata;
+    const newAcls = new Map(acls.filter((acl) => ACLS.get(image, acl) === undefined).map((acl) => [JSON.stringify(acl), acl]));
+    const wanted = listTenantsOf(
+      [...newAcls.values()],
+      [...new Set(users)].filter((user) => !credentials.has(user)),
+    );
+    if (wanted.length === 0) return add(undefined);
+    const underWay = UNDER_WAY.getOrInsertComputed(this.#services, () => new Set());
+    const all = Map.groupBy([listTenantsOf([...readAcls(image)], credentials.users()), wanted, ...underWay].flat(), String);
+    const full = wanted.find((tenant) => (all.get(tenant)?.length ?? 0) > MAX_TENANT_ENTRIES);
+    if (full !== undefined) {
+      const message = `The tenant ${full} can have at most ${MAX_TENANT_ENTRIES} ACLs and users together. Delete some, or use prefixed ACLs.`;
+      return add({ code: ErrorCodes.POLICY_VIOLATION, message });
+    }
+    underWay.add(wanted);
+    return add(undefined).finally(() => underWay.delete(wanted));
+  }
+
+  #findTooLong(...names: readonly string[]): ApiError | undefined {
+    if (this.#tenants === undefined || names.every(({ length }) => length <= MAX_NAME_LENGTH)) return undefined;
+    return { code: ErrorCodes.POLICY_VIOLATION, message: `In a tenant, a name can have at most ${MAX_NAME_LENGTH} characters.` };
+  }
+
+  #refuse(rule: string): ApiError {
+    // The authorizer logs and counts the refusal.
+    isAllowedOnCluster(this.#services, this.#context, this.#right);
+    const prefixes = [...(this.#tenants ?? [])].map((tenant = "") => `'${toTenantPrefix(tenant)}'`).join(" or ");
+    return { code: this.#right.refusal, message: `A tenant's administrator ${rule} ${prefixes}.` };
+  }
+}
+
+/** One item for each entry that a tenant could have. */
+function listTenantsOf(acls: readonly Acl[], users: readonly string[]): string[] {
+  return [...acls.map(tryReadAclTenant), ...users.map(tryReadUserTenant)].filter((tenant) => tenant !== undefined);
+}

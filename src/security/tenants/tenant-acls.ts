@@ -1,0 +1,53 @@
+/**
+ * Which users and ACLs are inside a tenant, and so its administrators' to see and change. An ACL is inside if its resource and its principal
+ * both are. So an operator's ACL for an outsider, for `User:*` or on a wider pattern is not.
+ */
+import { toTenantPrefix, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
+import { AclResource } from "../authorizer.ts";
+
+/** What the names of a type have before the tenant's prefix. Other types belong to no tenant. */
+const NAME_STARTS: Readonly<Record<number, string>> = {
+  [AclResource.TOPIC]: "",
+  [AclResource.GROUP]: "",
+  [AclResource.TRANSACTIONAL_ID]: "",
+  [AclResource.USER]: "User:",
+};
+
+/** The tenant that would have this user. `shop.*` is none: it would look like all members, and be one user. */
+export function tryReadUserTenant(user: string): string | undefined {
+  const tenant = tryReadTenantName(user);
+  return tenant === undefined || ["", WILDCARD].includes(user.slice(toTenantPrefix(tenant).length)) ? undefined : tenant;
+}
+
+/** For `User:shop.x` and `Group:shop.x`. */
+export function tryReadPrincipalTenant(principal: string): string | undefined {
+  return tryReadUserTenant(tryReadUserName(principal) ?? /^Group:(.*)$/s.exec(principal)?.[1] ?? "");
+}
+
+/** The tenant that this ACL would be inside of. */
+export function tryReadAclTenant({ resourceType, resourceName, principal }: Acl): string | undefined {
+  const [tenant, start] = [tryReadPrincipalTenant(principal), NAME_STARTS[resourceType]];
+  return tenant !== undefined && start !== undefined && resourceName.startsWith(start + toTenantPrefix(tenant)) ? tenant : undefined;
+}
+
+/** Inside a tenant, `*` stands for the prefix, and the imports of Protobuf schemas are the tenant's own. Other patterns stay. */
+export function narrowToTenant<Pattern extends AclPattern>(pattern: Pattern, tenant: string): Pattern {
+  const { resourceType, patternType, resourceName } = pattern;
+  const start = NAME_STARTS[resourceType];
+  if (start === undefined || patternType !== PatternType.LITERAL) return pattern;
+  const prefix = start + toTenantPrefix(tenant);
+  if (resourceName === WILDCARD) return { ...pattern, patternType: PatternType.PREFIXED, resourceName: prefix };
+  return resourceType === AclResource.TOPIC && resourceName === PROTO_IMPORTS
+    ? { ...pattern, resourceName: prefix + resourceName }
+    : pattern;
+}
+
+/** A filter also finds an ACL by the name that it had before `narrowToTenant`. */
+export function matchesTenantAcl(filter: AclFilter, acl: Acl, tenant: string): boolean {
+  if (matchesAcl(filter, acl)) return true;
+  if (filter.resourceName !== WILDCARD && filter.resourceName !== PROTO_IMPORTS) return false;
+  const given = { ...acl, patternType: PatternType.LITERAL, resourceName: filter.resourceName };
+  const { patternType, resourceName } = narrowToTenant(given, tenant);
+  return patternType === acl.patternType && resourceName === acl.resourceName && matchesAcl(filter, given);
+}
