@@ -152,7 +152,7 @@ const INTRODUCTION = `# Metrics
 \`GET /metrics\` on \`http.listener\` returns these metrics in Prometheus's text format.
 
 - Names end with their unit (\`_seconds\`, \`_bytes\`, \`_blocks\` of 4 KiB). Counters end with \`_total\`. A name without a unit is a number of things. Histograms have \`_bucket\`, \`_sum\` and \`_count\`.
-- The number of series is fixed, except for [the lag of consumer groups](lag.md#metrics) and for tables. Each of their metrics has at most 5,000 series.
+- The number of series is fixed, except for [the lag of consumer groups](lag.md#metrics), tables and tenants. Each of their metrics has at most 5,000 series.
 - Names that begin with \`weir_client_\` are [metrics of clients](operations.md#metrics-of-clients), which are shown only if \`client.metrics.enable\` is set.
 - The last column names the MBean of Apache Kafka for the same or the nearest figure. Units and windows may differ: Kafka's rates are counters here, to be used with \`rate()\`.
 - Alert rules: \`packaging/prometheus/weir-alerts.yaml\`. Grafana dashboard: \`packaging/grafana/weir.json\`. What to do about each alert: [alerts.md](alerts.md).

@@ -67,7 +67,8 @@ export const LABELS: Readonly<Record<string, string>> = {
     "won, lost. Of a delivery: accepted, released, rejected, expired, abandoned, gap. Of a trial: proven, quiet, unclear, unreachable. Of a table's job: done, failed, cancelled.",
   fault: "cluster-object, metadata-log, conditional-writes.",
   partition: "Of the topic, from 0.",
-  quota: "produce, fetch, connection.",
+  quota: "produce, fetch, request, mutation, connection.",
+  tenant: "The names of the tenants. A limit that is not set has no series.",
   attempt: "Why a PUT is sent: first, hedge (the first one is slow), retry (after a failure or a long silence).",
   reason: `${CLOSE_REASONS.join(", ")}. Of the balancer: join, load, coordinators, assigned, kept-empty, zone, spread. Of schema validation: no-id, not-registered, unavailable.`,
   state:

@@ -2,6 +2,7 @@
 
 import { auditHandlers } from "./audit.ts";
 import { fenceHandlers } from "./fencing/answer-rules.ts";
+import { declareTenantMetrics } from "./figures/tenant-metrics.ts";
 import type { ApiHandler } from "./handler.ts";
 import { ProduceHandler } from "./handlers/00-produce.ts";
 import { FetchHandler } from "./handlers/01-fetch.ts";
@@ -90,6 +91,7 @@ import type { ApiServices } from "./services.ts";
 
 export function createApiHandlers(services: ApiServices): readonly ApiHandler[] {
   const { relay } = services;
+  declareTenantMetrics(services);
   const produce = new ProduceHandler(services);
   const handlers: ApiHandler[] = [
     relay === undefined ? produce : new RelayedProduce(services, relay, produce),

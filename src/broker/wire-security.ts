@@ -79,6 +79,7 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
   warnOfHttpPasswords(parts, logins);
   const quotas = new Quotas({ config, clock, metrics, metadata });
   server.limitAddresses((host) => quotas.countConnection(host));
+  server.limitTenants(quotas.tenants);
   server.renameForTenants((who) => {
     const tenant = authorizer.findTenant(who);
     return tenant === undefined ? "" : toTenantPrefix(tenant.name);

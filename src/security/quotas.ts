@@ -5,7 +5,9 @@
  * A rate is kept on average over the quota windows (`quota.window.num`, `quota.window.size.seconds`): after a quiet time a client may send ten seconds' worth at once, and then as
  * fast as its quota. What a client has sent is always served. It is told how long it is above its quota, and its connection is not read for so long.
  *
- * Without any quota a request costs three comparisons.
+ * A member also counts for its tenant (`tenants/tenant-quotas.ts`), and is told the longer of the two throttle times.
+ *
+ * Without any quota or tenant a request costs a few comparisons.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -16,6 +18,8 @@ import { type MutationQuota, meterMutations, NO_MUTATION_QUOTA } from "./mutatio
 import { QUOTAS } from "./quota-entity.ts";
 import { type ClientLimit, QuotaLimits } from "./quota-limits.ts";
 import { QuotaMeters } from "./quota-meters.ts";
+import { BURST_S, LONGEST_FETCH_WAIT_MS, type TenantQuota } from "./tenants/tenant-pacer.ts";
+import { TenantQuotas } from "./tenants/tenant-quotas.ts";
 
 /** Who sends a request, and whose connection waits. */
 export interface QuotaClient {
@@ -45,6 +49,7 @@ const KINDS = ["produce", "fetch", "request", "mutation", "connection"] as const
 type Kind = (typeof KINDS)[number];
 
 export class Quotas {
+  readonly tenants: TenantQuotas;
   readonly #options: QuotasOptions;
   readonly #sampleS: number;
   readonly #windowS: number;
@@ -56,6 +61,7 @@ export class Quotas {
   constructor(options: QuotasOptions) {
     const { config, metrics } = options;
     this.#options = options;
+    this.tenants = new TenantQuotas(options);
     this.#sampleS = config.getNumber("quota.window.size.seconds");
     this.#windowS = Math.max(1, config.getNumber("quota.window.num") - 1) * this.#sampleS;
     // Kafka's bucket of mutations holds all windows, the current one too.
@@ -66,24 +72,30 @@ export class Quotas {
   /** Counts a Produce request. Answers how long its client is throttled, in ms; its connection waits from now on. */
   countProduced(client: QuotaClient, bytes: number): number {
     const { produced } = this.#refresh();
-    return produced.isEmpty ? 0 : this.#count("produce", produced.find(...namesOf(client)), client, bytes);
+    const ownMs = produced.isEmpty ? 0 : this.#count("produce", produced.find(...namesOf(client)), client, bytes);
+    return Math.max(ownMs, this.#countForTenant("produce", client, bytes));
   }
 
   /** Counts what a Fetch answers. See `countProduced`. */
   countFetched(client: QuotaClient, bytes: number): number {
     const { fetched } = this.#refresh();
-    return fetched.isEmpty || bytes === 0 ? 0 : this.#count("fetch", fetched.find(...namesOf(client)), client, bytes);
+    if (bytes === 0) return 0;
+    const ownMs = fetched.isEmpty ? 0 : this.#count("fetch", fetched.find(...namesOf(client)), client, bytes);
+    return Math.max(ownMs, this.#countForTenant("fetch", client, bytes));
   }
 
   /** Whether requests must be timed. */
   get limitsRequestTime(): boolean {
-    return !this.#refresh().requestTime.isEmpty;
+    return !this.#refresh().requestTime.isEmpty || this.tenants.limitsRequestTime;
   }
 
   /** Counts the time that a request has taken. See `countProduced`. As in Kafka, no throttle time is longer than a window. */
   countRequestTime(client: QuotaClient, usedMs: number): number {
     const percentOfSecond = usedMs / 10;
-    return this.#count("request", this.#refresh().requestTime.find(...namesOf(client)), client, percentOfSecond, this.#sampleS * 1000);
+    const { requestTime } = this.#refresh();
+    const limit = requestTime.isEmpty ? undefined : requestTime.find(...namesOf(client));
+    const ownMs = this.#count("request", limit, client, percentOfSecond, this.#sampleS * 1000);
+    return Math.max(ownMs, this.#countForTenant("request", client, percentOfSecond));
   }
 
   /** For a request that creates or deletes partitions. `isStrict`: what is above the quota is refused. Otherwise the client is only throttled. */
@@ -99,6 +111,17 @@ export class Quotas {
 
   /** Before anything is read for a Fetch. A client above its quota gets nothing, and its connection waits. */
   getFetchRoom(client: QuotaClient): FetchRoom {
+    const own = this.#getOwnFetchRoom(client);
+    const pacer = client.relayed === undefined ? this.tenants.find(client.connection.principal)?.pacer : undefined;
+    const rate = pacer?.getRate("fetch");
+    if (rate === undefined) return own;
+    const tenantMs = this.#countForTenant("fetch", client, 0);
+    if (tenantMs === 0) return { maxBytes: Math.min(own.maxBytes, Math.ceil(rate * BURST_S)), throttleMs: own.throttleMs };
+    client.connection.pauseReading(Math.min(tenantMs, LONGEST_FETCH_WAIT_MS));
+    return { maxBytes: 0, throttleMs: Math.max(own.throttleMs, tenantMs) };
+  }
+
+  #getOwnFetchRoom(client: QuotaClient): FetchRoom {
     const { fetched } = this.#refresh();
     const limit = fetched.isEmpty ? undefined : fetched.find(...namesOf(client));
     if (limit === undefined || client.relayed !== undefined) return UNLIMITED;
@@ -132,6 +155,21 @@ export class Quotas {
     const room = meter.getRoom(nowMs, limit.rate, this.#windowS) - amount;
     meter.count(nowMs, amount);
     return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, maxThrottleMs);
+  }
+
+  /** No connection is paused, because its next request waits at the pacer. */
+  #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
+    const use = this.tenants.find(client.connection.principal);
+    if (use === undefined || client.relayed !== undefined) return 0;
+    const { pacer, counts } = use;
+    counts[quota].amount += amount;
+    // The pacer has counted a Produce request already. One slow request, or a pause of the broker in it, stops a tenant for one window at most.
+    if (quota === "fetch") pacer.count(quota, amount);
+    else if (quota === "request") pacer.count(quota, Math.min(amount, (pacer.getRate(quota) ?? 0) * this.#sampleS));
+    const throttleMs = Math.min(pacer.getThrottleMs(quota), MAX_THROTTLE_MS);
+    if (throttleMs > 0) counts[quota].throttles += 1;
+    counts[quota].throttleMs += throttleMs;
+    return throttleMs;
   }
 
   #throttle({ connection }: QuotaClient, delayMs: number, kind: Kind, maxMs = MAX_THROTTLE_MS): number {

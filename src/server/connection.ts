@@ -5,6 +5,7 @@
  *
  * Above a quota only the socket is paused. Requests that have arrived are served, and one whose bytes have begun to be gathered may end. What is left then is less than a chunk:
  * the beginning of a request, kept outside of the request memory, so that throttled clients take nothing from their neighbours.
+ * The requests of a tenant with limits are all gathered, each in its turn, so the rest of their chunk waits there too.
  *
  * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue` (bytes to send).
  */
@@ -27,6 +28,7 @@ import { type MemoryGate, MemoryLease } from "./memory-gate.ts";
 import { OutputQueue } from "./output-queue.ts";
 import { RequestLine } from "./request-line.ts";
 import type { CloseCause, ServerShared } from "./server-shared.ts";
+import { Throttle } from "./throttle.ts";
 
 /** Unsent private bytes above which a connection is not read. */
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
@@ -95,9 +97,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private budgetWait: BudgetWait | undefined;
   private heldBytes = 0;
   private pauses = 0;
-  /** Until when a client quota stops reading, by the monotonic clock; 0: it does not. */
-  private throttledUntilMs = 0;
-  private throttleTimer: TimerHandle | undefined;
+  private readonly throttle: Throttle;
   private isFlushScheduled = false;
   private isCutting = false;
   /** No more requests are taken; the connection ends when all output is sent. */
@@ -125,6 +125,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.host = hostOf(transport.remoteAddress);
     this.transport = transport;
     this.shared = shared;
+    this.throttle = new Throttle(shared, () => this.readOn());
     this.isVisit = identity.principal !== undefined;
     this.usesStoredNames = this.isVisit;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
@@ -231,19 +232,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.setPause(PAUSE_PRESSURE, isPressing);
   }
 
-  /** Above a client quota. A longer pause replaces a shorter one. */
   pauseReading(delayMs: number): void {
-    const untilMs = this.shared.clock.monotonicMs() + delayMs;
-    if (this.isClosed || untilMs <= this.throttledUntilMs) return;
-    this.throttledUntilMs = untilMs;
-    this.throttleTimer?.cancel();
-    this.throttleTimer = this.shared.clock.schedule(delayMs, () => this.readOn());
-    if (this.gatheringLease === undefined) this.setPause(PAUSE_QUOTA, true);
+    if (this.isClosed) return;
+    this.throttle.pause(delayMs);
+    if (this.gatheringLease === undefined) this.setPause(PAUSE_QUOTA, this.throttle.isPaused);
   }
 
   private readOn(): void {
-    this.throttledUntilMs = 0;
-    this.throttleTimer = undefined;
     this.lastActivityMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_QUOTA, false);
     this.cut();
@@ -283,7 +278,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       return;
     }
     const { idleMs, progressTimeoutMs } = this.shared.limits;
-    const isWaitingForClient = (this.line.length === 0 && this.throttledUntilMs === 0) || !this.output.isEmpty;
+    const isWaitingForClient = (this.line.length === 0 && !this.throttle.isWaiting) || !this.output.isEmpty;
     if (idleMs >= 0 && nowMs - this.lastActivityMs > idleMs && isWaitingForClient) {
       this.shared.metrics.countClose("idle");
       this.transport.terminate();
@@ -318,7 +313,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private cutOne(): boolean {
     const chunk = this.chunks[0];
     if (chunk === undefined || this.isHeldUp() || !this.mayTakeMore()) return false;
-    const step = this.cutter.step(chunk);
+    const step = this.cutter.step(chunk, this.throttle.isPaced(this.principal));
     switch (step.kind) {
       case "more":
         this.dropChunk();
@@ -331,11 +326,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
         });
         return false;
       case "claim":
-        if (this.throttledUntilMs > 0) {
-          this.leaveChunk();
-          return false;
-        }
-        return this.claim(step.bytes, this.beginGathering);
+        if (this.throttle.mayBegin(this.principal, step.bytes, chunk, this.cutter.position))
+          return this.claim(step.bytes, this.beginGathering);
+        this.leaveChunk();
+        return false;
       case "frame":
         return step.gatheredIn === undefined ? this.takeInPlace(chunk, step.frame) : this.takeGathered(step.frame, step.gatheredIn);
     }
@@ -369,7 +363,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     assert(lease !== undefined, "a frame was gathered without a lease");
     this.gatheringLease = undefined;
     if (this.gate.isPressing) this.setPressure(true);
-    if (this.throttledUntilMs > 0) this.setPause(PAUSE_QUOTA, true);
+    if (this.throttle.isPaused) this.setPause(PAUSE_QUOTA, true);
     const request = this.route(frame);
     if (leavesNothing(request)) lease.recycleAfterwards(buffer, this.recycleFrame);
     this.take(request, lease);
@@ -449,7 +443,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private settleParking(): void {
     if (this.isClosed) return;
     const isParked = this.chunks.length > 0;
-    const isCounted = isParked && this.chunkLease === undefined && this.throttledUntilMs === 0;
+    const isCounted = isParked && this.chunkLease === undefined && !this.throttle.isWaiting;
     const heldBytes = isCounted ? this.chunks.reduce((sum, chunk) => sum + chunk.length, 0) : 0;
     const change = heldBytes - this.heldBytes;
     this.heldBytes = heldBytes;
@@ -575,7 +569,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.meter?.ended();
     this.login?.close();
     this.endAttempt?.();
-    this.throttleTimer?.cancel();
+    this.throttle.close();
     this.endTimer?.cancel();
     this.budgetWait?.cancel();
     this.budgetWait = undefined;

@@ -50,13 +50,15 @@ export class FrameCutter {
     return Math.max(this.#frameBytes, 0);
   }
 
-  step(chunk: Uint8Array): CutStep {
+  /** `gathersAll`: also a frame that lies whole in the chunk. Its claim then comes when its first byte is there. */
+  step(chunk: Uint8Array, gathersAll = false): CutStep {
     if (this.#gathered !== undefined) return this.#gather(chunk);
     if (this.#frameBytes < 0) {
       if (!this.#readHeader(chunk)) return MORE;
       if (this.#frameBytes < 0 || this.#frameBytes > this.maxFrameBytes) return { kind: "bad", sizeBytes: this.#frameBytes };
     }
     const size = this.#frameBytes;
+    if (gathersAll && size > 0) return this.position < chunk.length ? { kind: "claim", bytes: size } : MORE;
     if (chunk.length - this.position < size) return { kind: "claim", bytes: size };
     const start = this.position;
     this.position += size;

@@ -242,6 +242,10 @@ export class KafkaServer {
     this.dispatcher.findTenantPrefix = findPrefix;
   }
 
+  limitTenants(tenants: ServerShared<Connection>["tenants"]): void {
+    this.shared.tenants = tenants;
+  }
+
   /** `catchUp` resolves when this broker knows what others have changed. After a standstill of this process, requests wait for it. */
   startServing(handlers: readonly ApiHandler[], catchUp?: () => Promise<void>): void {
     this.dispatcher.setHandlers(handlers);

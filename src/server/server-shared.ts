@@ -1,6 +1,7 @@
 /** What all connections of a server share. */
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
+import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { ChunkPool } from "./chunk-pool.ts";
@@ -62,6 +63,8 @@ export interface ServerShared<Connection> {
   readonly limits: ConnectionLimits;
   readonly logins: LoginRules;
   readonly traffic?: Pick<ZoneTraffic, "meterClient"> | undefined;
+  /** Undefined until the broker has read the metadata log. */
+  tenants?: Pick<TenantQuotas, "findPacer"> | undefined;
   /** For frames that span chunks. */
   readonly frameBuffers: BufferPool;
   readonly chunkPool: ChunkPool;

@@ -162,6 +162,7 @@ export interface LoginOfTest {
 }
 
 export interface TestServer {
+  readonly shared: ServerShared<Connection>;
   readonly logger: RecordingLogger;
   readonly logins: LoginRules;
   readonly clock: ManualClock;
@@ -229,6 +230,7 @@ export function makeServer(
   };
   let nextId = 1;
   return {
+    shared,
     logger,
     logins,
     clock,

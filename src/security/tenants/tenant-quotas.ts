@@ -1,0 +1,100 @@
+/**
+ * The rates of all tenants on this broker, and their metrics. What counts is the traffic of a tenant's members, whichever users, client ids
+ * and connections they have. Other users have their own quotas, also on a tenant's topics.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { TableSource } from "../../metadata/tables/metadata-table.ts";
+import { listTenants, TENANTS, type TenantLimits, tryReadTenantName, tryReadUserName } from "../../metadata/tables/tenants.ts";
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
+
+/** Of one metric. */
+export const MAX_TENANT_SERIES = 5_000;
+
+/** What a tenant has used since the broker started. */
+export interface TenantUse {
+  limits: TenantLimits;
+  readonly pacer: TenantPacer;
+  /** `amount` is in bytes, or in percent of a second. */
+  readonly counts: Readonly<Record<TenantQuota, { amount: number; throttles: number; throttleMs: number }>>;
+}
+
+export class TenantQuotas {
+  readonly #clock: Clock;
+  readonly #metadata: { readonly image: TableSource };
+  /** Tenants are never removed. */
+  readonly #uses = new Map<string, TenantUse>();
+  readonly #refresh = TENANTS.derive((image) => {
+    const tenants = listTenants(image);
+    for (const { name, limits } of tenants) this.#uses.getOrInsertComputed(name, () => this.#makeUse(name)).limits = limits;
+    return { limitsRequestTime: tenants.some(({ limits }) => limits.requestPercentage !== undefined) };
+  });
+
+  constructor({ clock, metadata, metrics }: { clock: Clock; metadata: { readonly image: TableSource }; metrics: Metrics }) {
+    this.#clock = clock;
+    this.#metadata = metadata;
+    this.#declareMetrics(metrics);
+  }
+
+  get limitsRequestTime(): boolean {
+    return this.#refresh(this.#metadata.image).limitsRequestTime;
+  }
+
+  /** Undefined: the principal is no member. */
+  find(principal: string): TenantUse | undefined {
+    const uses = this.#getUses();
+    return uses.size === 0 ? undefined : uses.get(tryReadTenantName(tryReadUserName(principal) ?? "") ?? "");
+  }
+
+  /** Undefined: the requests of this principal never wait. */
+  findPacer(principal: string): TenantPacer | undefined {
+    const use = this.find(principal);
+    if (use === undefined) return undefined;
+    const { produceBytesPerSecond, fetchBytesPerSecond, requestPercentage } = use.limits;
+    return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.pacer;
+  }
+
+  #getUses(): ReadonlyMap<string, TenantUse> {
+    this.#refresh(this.#metadata.image);
+    return this.#uses;
+  }
+
+  #makeUse(name: string): TenantUse {
+    const none = () => ({ amount: 0, throttles: 0, throttleMs: 0 });
+    const pacer = new TenantPacer(this.#clock, () => this.#getUses().get(name)!.limits);
+    return { limits: {}, pacer, counts: { produce: none(), fetch: none(), request: none() } };
+  }
+
+  #declareMetrics(metrics: Metrics): void {
+    const declare = (name: string, help: string, read: (use: TenantUse) => number | undefined): void =>
+      metrics.observedSeries(name, help, ["tenant"], () =>
+        Iterator.from(this.#getUses())
+          .flatMap(([tenant, use]) => (read(use) === undefined ? [] : [{ labels: { tenant }, value: read(use)! }]))
+          .take(MAX_TENANT_SERIES),
+      );
+    const declareByQuota = (name: string, help: string, read: (counts: TenantUse["counts"][TenantQuota]) => number): void =>
+      metrics.observedSeries(name, help, ["tenant", "quota"], () =>
+        Iterator.from(this.#getUses())
+          .flatMap(([tenant, { pacer, counts }]) =>
+            TENANT_QUOTAS.flatMap((quota) =>
+              pacer.getRate(quota) === undefined ? [] : { labels: { tenant, quota }, value: read(counts[quota]) },
+            ),
+          )
+          .take(MAX_TENANT_SERIES),
+      );
+    const toSeconds = ({ limits }: TenantUse, percent = limits.requestPercentage): number | undefined =>
+      limits.requestPercentage === undefined ? undefined : percent! / 100;
+
+    declare("weir_tenant_produced_bytes_total", "Bytes of Produce requests from a tenant's members.", (use) => use.counts.produce.amount);
+    declare("weir_tenant_fetched_bytes_total", "Bytes of record batches sent to a tenant's members.", (use) => use.counts.fetch.amount);
+    declare("weir_tenant_request_seconds_total", "Request time of a tenant that has a limit for it.", (use) =>
+      toSeconds(use, use.counts.request.amount),
+    );
+    declare("weir_tenant_produce_limit_bytes", "What a tenant may produce in a second.", (use) => use.limits.produceBytesPerSecond);
+    declare("weir_tenant_fetch_limit_bytes", "What a tenant may fetch in a second.", (use) => use.limits.fetchBytesPerSecond);
+    declare("weir_tenant_request_limit_seconds", "The request time that a tenant may use in a second.", (use) => toSeconds(use));
+    declare("weir_tenant_partition_limit", "The most partitions of a tenant, in the whole cluster.", (use) => use.limits.partitions);
+    declareByQuota("weir_tenant_throttled_total", "Requests above a tenant's limit.", ({ throttles }) => throttles);
+    declareByQuota("weir_tenant_throttle_seconds_total", "Sum of a tenant's throttle times.", ({ throttleMs }) => throttleMs / 1000);
+  }
+}

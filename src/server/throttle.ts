@@ -1,0 +1,84 @@
+/** Whether a connection may begin to receive a request: it may be paused by a client quota, or wait for its turn in its tenant. */
+import type { TimerHandle } from "../base/clock.ts";
+import { fetchApi } from "../protocol/messages/fetch.ts";
+import { produceApi } from "../protocol/messages/produce.ts";
+import { saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
+import { saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
+import { shareFetchApi } from "../protocol/messages/share-fetch.ts";
+import type { TenantPacer, TenantQuota } from "../security/tenants/tenant-pacer.ts";
+import type { ServerShared } from "./server-shared.ts";
+
+type Shared = Pick<ServerShared<unknown>, "clock" | "tenants">;
+
+export class Throttle {
+  readonly #shared: Shared;
+  readonly #readOn: () => void;
+  /** By the monotonic clock; 0: not paused. */
+  #pausedUntilMs = 0;
+  #timer: TimerHandle | undefined;
+  #waitsAt: TenantPacer | undefined;
+  /** The pacer has admitted the next request. */
+  #hasTurn = false;
+
+  /** `readOn` is called when `isWaiting` has become false. */
+  constructor(shared: Shared, readOn: () => void) {
+    this.#shared = shared;
+    this.#readOn = readOn;
+  }
+
+  get isPaused(): boolean {
+    return this.#pausedUntilMs > 0;
+  }
+
+  get isWaiting(): boolean {
+    return this.isPaused || this.#waitsAt !== undefined;
+  }
+
+  /** Each request must then pass `mayBegin`. */
+  isPaced(principal: string): boolean {
+    return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findPacer(principal) !== undefined;
+  }
+
+  /** A longer pause replaces a shorter one. */
+  pause(delayMs: number): void {
+    const { clock } = this.#shared;
+    const untilMs = clock.monotonicMs() + delayMs;
+    if (untilMs <= this.#pausedUntilMs) return;
+    this.#pausedUntilMs = untilMs;
+    this.#timer?.cancel();
+    this.#timer = clock.schedule(delayMs, () => {
+      this.#pausedUntilMs = 0;
+      if (!this.isWaiting) this.#readOn();
+    });
+  }
+
+  /** For a frame of `bytes`, which begins with its API key at `chunk[at]`. After true, the frame must be taken. */
+  mayBegin(principal: string, bytes: number, chunk: Uint8Array, at: number): boolean {
+    if (this.isWaiting) return false;
+    const pacer = this.#hasTurn ? undefined : this.#shared.tenants?.findPacer(principal);
+    this.#hasTurn = false;
+    // The first byte of every served key is 0. If the chunk ends after it, the request counts as Produce.
+    const quota = findQuota(chunk[at + 1] ?? produceApi.key);
+    if (pacer === undefined || quota === undefined || pacer.tryAdmit(quota, bytes, this.#takeTurn)) return true;
+    this.#waitsAt = pacer;
+    return false;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#waitsAt?.remove(this.#takeTurn);
+  }
+
+  readonly #takeTurn = (): void => {
+    this.#waitsAt = undefined;
+    this.#hasTurn = true;
+    if (!this.isWaiting) this.#readOn();
+  };
+}
+
+/** Logins never wait. */
+function findQuota(apiKey: number): TenantQuota | undefined {
+  if (apiKey === produceApi.key) return "produce";
+  if (apiKey === fetchApi.key || apiKey === shareFetchApi.key) return "fetch";
+  return apiKey === saslHandshakeApi.key || apiKey === saslAuthenticateApi.key ? undefined : "request";
+}
